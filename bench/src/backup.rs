@@ -34,8 +34,8 @@ impl BackupArgs {
 /// # Errors
 /// The cluster does not start, or a backup fails.
 pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
-    let target = Target::Own(Box::new(Target::own(target).await?));
-    let Target::Own(cluster) = &target else {
+    let target = Target::Local(Box::new(Target::own(target).await?));
+    let Target::Local(cluster) = &target else {
         anyhow::bail!("this measurement needs a cluster that it started itself")
     };
     fill(&target, load, args.backup.unwrap_or(0) << 20).await?;
@@ -53,7 +53,7 @@ pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow:
                 }
                 match cluster.command(&command, "").await {
                     Ok(text) => outputs.borrow_mut().push(text.trim().to_owned()),
-                    // The backup that the previous rate started last may still run. It ends by itself.
+                    // The last backup of the previous rate may still be running. It finishes on its own.
                     Err(error) if format!("{error:#}").contains("a backup is already running") => {
                         tokio::time::sleep(Duration::from_millis(200)).await;
                     }

@@ -37,7 +37,7 @@ impl BalanceArgs {
 
 /// How often the load of all agents is sampled.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Time for the conversations that are still open at the end of the day.
+/// How long to wait for the conversations that are still open at the end of the day.
 const CLOSING_TIME: Duration = Duration::from_secs(10);
 
 /// An agent's shift and load statistics.
@@ -56,14 +56,14 @@ struct Worker {
 type Workers = Rc<RefCell<Vec<Worker>>>;
 
 /// Returns a random number of at least `from` and below `to`.
-fn between(rng: &mut Rng, from: f64, to: f64) -> f64 {
+fn random_between(rng: &mut Rng, from: f64, to: f64) -> f64 {
     from + (to - from) * rng.f64()
 }
 
 fn workers(count: usize, rng: &mut Rng) -> Vec<Worker> {
     let worker = |number: usize, rng: &mut Rng| {
-        let from = between(rng, 0.0, 20.0 / 24.0);
-        let shift = (from, from + between(rng, 4.0, 10.0) / 24.0);
+        let from = random_between(rng, 0.0, 20.0 / 24.0);
+        let shift = (from, from + random_between(rng, 4.0, 10.0) / 24.0);
         // One in ten agents is online all day, so that somebody always is.
         let shift = if number < count.div_ceil(10) { (0.0, 1.0) } else { shift };
         let capacity = 2 + rng.u64(..7) as u32;
@@ -110,7 +110,7 @@ fn report(workers: &[Worker], visitors: usize, day: Duration, as_json: bool) -> 
     let given: u64 = workers.iter().map(|worker| worker.given).sum();
     let shares: Vec<f64> =
         workers.iter().filter(|worker| worker.fair > 0.0).map(|worker| worker.own / worker.fair).collect();
-    let index = round(jain(&shares), 4);
+    let index = round(jain_fairness_index(&shares), 4);
     if as_json {
         println!("{}", json!({ "agents": workers.len(), "visitors": visitors, "given": given, "jain": index }));
     } else {
@@ -120,7 +120,7 @@ fn report(workers: &[Worker], visitors: usize, day: Duration, as_json: bool) -> 
 }
 
 /// Source: Jain, Chiu, Hawe, "A quantitative measure of fairness" (1984).
-fn jain(shares: &[f64]) -> f64 {
+fn jain_fairness_index(shares: &[f64]) -> f64 {
     let (sum, squares) = shares.iter().fold((0.0, 0.0), |(sum, squares), share| (sum + share, squares + share * share));
     sum * sum / (shares.len() as f64 * squares)
 }
@@ -149,7 +149,7 @@ async fn agent(
                 continue;
             }
             record_assignment(&mut workers.borrow_mut()[number]);
-            let duration_s = if rng.u64(..20) == 0 { 5.0 } else { between(&mut rng, 0.3, 1.5) };
+            let duration_s = if rng.u64(..20) == 0 { 5.0 } else { random_between(&mut rng, 0.3, 1.5) };
             let (client, workers) = (closer.clone(), workers.clone());
             closing.spawn_local(async move {
                 tokio::time::sleep(Duration::from_secs_f64(duration_s)).await;
@@ -173,9 +173,9 @@ fn record_assignment(worker: &mut Worker) {
 /// Visitors write one message and leave. Most arrive in two waves, the others at any time.
 async fn waves(cluster: &Cluster, visitors: usize, day: Duration, rng: &mut Rng) -> anyhow::Result<()> {
     let moment = |rng: &mut Rng| match rng.u64(..10) {
-        0..4 => between(rng, 9.0, 14.0) / 24.0,
-        4..7 => between(rng, 17.0, 22.0) / 24.0,
-        _ => between(rng, 0.0, 1.0),
+        0..4 => random_between(rng, 9.0, 14.0) / 24.0,
+        4..7 => random_between(rng, 17.0, 22.0) / 24.0,
+        _ => random_between(rng, 0.0, 1.0),
     };
     let mut moments: Vec<Duration> = (0..visitors).map(|_| day.mul_f64(moment(rng))).collect();
     moments.sort_unstable();
@@ -187,7 +187,7 @@ async fn waves(cluster: &Cluster, visitors: usize, day: Duration, rng: &mut Rng)
     Ok(())
 }
 
-/// Puts agents online and offline by their shifts, and samples the load of all.
+/// Sets each agent online or busy according to their shift, and samples everyone's load.
 async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began: Instant) -> anyhow::Result<()> {
     let mut last = Instant::now();
     loop {
@@ -196,18 +196,18 @@ async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began:
         let mut changed = Vec::new();
         {
             let mut workers = workers.borrow_mut();
-            let here = workers.iter().filter(|worker| worker.is_online);
-            let (busy, room) = here.fold((0, 0), |(busy, room), of| (busy + of.open, room + of.capacity));
+            let online = workers.iter().filter(|worker| worker.is_online);
+            let (busy, room) = online.fold((0, 0), |(busy, room), worker| (busy + worker.open, room + worker.capacity));
             for (number, worker) in workers.iter_mut().enumerate() {
                 if worker.is_online {
                     let seconds = (now - last).as_secs_f64();
                     worker.own += f64::from(worker.open) / f64::from(worker.capacity) * seconds;
                     worker.fair += f64::from(busy) / f64::from(room) * seconds;
                 }
-                let is_due = (worker.shift.0..worker.shift.1).contains(&at);
-                if is_due != worker.is_online {
-                    worker.is_online = is_due;
-                    changed.push((number, if is_due { SeatState::Online } else { SeatState::Busy }));
+                let is_on_shift = (worker.shift.0..worker.shift.1).contains(&at);
+                if is_on_shift != worker.is_online {
+                    worker.is_online = is_on_shift;
+                    changed.push((number, if is_on_shift { SeatState::Online } else { SeatState::Busy }));
                 }
             }
         }

@@ -24,7 +24,7 @@ const APP_SECRET: &str = "a secret for the benchmark";
 /// The phone number ids, which are also the names of the accounts.
 const MEASURED: &str = "1";
 const STALLED: &str = "2";
-/// Callbacks a second whose image the stalled platform never delivers.
+/// Callbacks per second for the stalled account. Each refers to an image that its platform never delivers.
 const STALLED_RATE: u32 = 20;
 
 #[derive(Debug, clap::Args)]
@@ -89,12 +89,12 @@ pub async fn add_account(cluster: &Cluster, token: &str, id: &str, platform: Soc
 
 /// Prints a phase's latencies, and returns p50 and p99 in milliseconds.
 async fn measure(title: &str, phase: impl Future<Output = anyhow::Result<Vec<Duration>>>) -> anyhow::Result<[f64; 2]> {
-    let (before, started) = (Counters::of_machine(), Instant::now());
+    let (before, started) = (Counters::read_local(), Instant::now());
     let mut times = phase.await?;
     let took = started.elapsed();
     times.sort_unstable();
     let [p50, p99, max] = [50, 99, 100].map(|percent| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3);
-    let (rate, steal) = (times.len() as f64 / took.as_secs_f64(), Counters::of_machine().steal_percent(&before, took));
+    let (rate, steal) = (times.len() as f64 / took.as_secs_f64(), Counters::read_local().steal_percent(&before, took));
     println!(
         "{title:<26} {rate:>5.0} callbacks/s   p50 {p50:>7.2}  p99 {p99:>7.2}  max {max:>7.2} ms   {steal:.0} % steal"
     );

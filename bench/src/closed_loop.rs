@@ -15,16 +15,16 @@ use tokio::task::JoinSet;
 use crate::Load;
 use crate::figures::Level;
 use crate::target::Counters;
-use crate::wire::{Answer, Line, Wire};
+use crate::wire::{Answer, BufferedSocket, Wire};
 
 /// Time within which the messages still in flight at the end must be answered.
-const DRAINED_WITHIN: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// At a fixed rate, a lane sends its due messages together. A write for each would take the CPU from the nodes.
 const SEND_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// A socket and its messages in flight.
 pub struct Lane<W> {
-    line: Line,
+    line: BufferedSocket,
     wire: W,
     /// Number of the oldest message that is not acked.
     base: u64,
@@ -47,7 +47,7 @@ struct Totals {
 }
 
 impl<W: Wire> Lane<W> {
-    pub fn new(line: Line, wire: W) -> Self {
+    pub fn new(line: BufferedSocket, wire: W) -> Self {
         Lane { line, wire, base: 1, sent: VecDeque::new(), unanswered: 0, refused_until: None, rate: None }
     }
 
@@ -96,7 +96,7 @@ impl<W: Wire> Lane<W> {
                     self.refused_until = Some(self.refused_until.map_or(until, |other| other.max(until)));
                 }
             }
-            self.unanswered = self.unanswered.checked_sub(1).context("an answer to nothing")?;
+            self.unanswered = self.unanswered.checked_sub(1).context("a response arrived without a pending send")?;
         }
     }
 
@@ -166,7 +166,7 @@ async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, totals: Rc<Totals>) -> any
 /// One level of load on one system. It can be paused, so that two systems take turns.
 pub struct ClosedLoop<W> {
     in_flight: usize,
-    /// Empty while the tasks have them.
+    /// Empty while the running tasks own the lanes.
     lanes: Vec<Lane<W>>,
     tasks: Tasks<W>,
     totals: Rc<Totals>,
@@ -267,7 +267,7 @@ impl<W: Wire + 'static> ClosedLoop<W> {
             }
             Ok(())
         };
-        tokio::time::timeout(DRAINED_WITHIN, drained).await.context("messages without an answer")?
+        tokio::time::timeout(DRAIN_TIMEOUT, drained).await.context("messages without an answer")?
     }
 }
 

@@ -32,7 +32,7 @@ pub async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let mut rounds = vec![Vec::new(); levels.len()];
     for round in 0..args.rounds.max(1) {
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
-            // The systems take turns to begin, so that a warm disk or a hot machine favours neither.
+            // The systems alternate in going first, so that a warm disk or a hot machine favours neither.
             rounds.push(measure_both(args, *in_flight, round.is_multiple_of(2)).await?);
         }
     }
@@ -52,11 +52,11 @@ pub async fn run(args: &CompareArgs) -> anyhow::Result<()> {
 }
 
 /// Measures one level on new processes of both systems, one right after the other.
-async fn measure_both(args: &CompareArgs, in_flight: usize, we_begin: bool) -> anyhow::Result<Pair> {
+async fn measure_both(args: &CompareArgs, in_flight: usize, everdesk_first: bool) -> anyhow::Result<Pair> {
     let load = &args.load;
     let ours = Box::pin(async { everdesk::measure_level(&Target::open(&args.target).await?, load, in_flight).await });
     let theirs = Box::pin(async { nats::measure_level(&Servers::open(&args.nats).await?, load, in_flight).await });
-    let (ours, theirs) = if we_begin {
+    let (ours, theirs) = if everdesk_first {
         (ours.await?, theirs.await?)
     } else {
         let theirs = theirs.await?;
@@ -66,7 +66,7 @@ async fn measure_both(args: &CompareArgs, in_flight: usize, we_begin: bool) -> a
     Ok((ours, theirs))
 }
 
-/// Returns one system's round with the median throughput. Its figures stay together: they are not medians of their own.
+/// Returns one system's round with the median throughput. All other figures come from that same round.
 fn median(rounds: &[Pair], system: fn(&Pair) -> &Level) -> &Level {
     let mut levels: Vec<&Level> = rounds.iter().map(system).collect();
     levels.sort_by(|a, b| a.acked_per_s.total_cmp(&b.acked_per_s));

@@ -40,12 +40,12 @@ impl DeskArgs {
 
 pub const PASSWORD: &str = "correct horse battery staple";
 /// Length of the short queue, and how many conversations of a queue are assigned while it is measured.
-const SHORT: usize = 6_000;
+const SHORT_QUEUE_LEN: usize = 6_000;
 const MEASURED: u64 = 4_000;
 /// Conversations assigned before the measurement begins, while agents come online.
 const WARMUP: u64 = 500;
 /// Visitors who arrive in parallel.
-const ARRIVING_AT_ONCE: usize = 64;
+const ARRIVAL_CONCURRENCY: usize = 64;
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs the measurement and prints the result.
@@ -53,11 +53,11 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 /// The cluster does not start, or the desk assigns nothing.
 pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let cluster = Target::own(target).await?;
-    let long = args.desk_queue.unwrap_or_default().max(SHORT);
+    let long = args.desk_queue.unwrap_or_default().max(SHORT_QUEUE_LEN);
     let assigned = Rc::new(Cell::new(0));
     let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &assigned).await?;
     let mut rates = Vec::new();
-    for waiting in [SHORT, long, SHORT] {
+    for waiting in [SHORT_QUEUE_LEN, long, SHORT_QUEUE_LEN] {
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")? as usize;
         let began = Instant::now();
         enqueue_visitors(&cluster, waiting.saturating_sub(queued)).await?;
@@ -70,7 +70,7 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
         );
         rates.push((queued, per_s));
         // Conversations left over from a long queue would distort the next measurement.
-        if queued as usize > 2 * SHORT {
+        if queued as usize > 2 * SHORT_QUEUE_LEN {
             empty(&cluster, &agents).await?;
         }
     }
@@ -137,20 +137,20 @@ async fn agents(
 /// Lets `count` visitors write one message each and leave.
 pub async fn enqueue_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
     let mut lanes = JoinSet::new();
-    for lane in 0..ARRIVING_AT_ONCE {
+    for lane in 0..ARRIVAL_CONCURRENCY {
         let nodes = cluster.clients_from(lane);
-        let mine = count / ARRIVING_AT_ONCE + usize::from(lane < count % ARRIVING_AT_ONCE);
+        let lane_count = count / ARRIVAL_CONCURRENCY + usize::from(lane < count % ARRIVAL_CONCURRENCY);
         lanes.spawn_local(async move {
-            for visitor in create_visitors(&nodes[0], mine).await? {
-                let mut line = connect(&nodes[0], &visitor).await?;
+            for visitor in create_visitors(&nodes[0], lane_count).await? {
+                let mut socket = connect(&nodes[0], &visitor).await?;
                 let mut wire = EverdeskWire::new(visitor.session, Texts::new(TextKind::Letter, 200));
-                wire.put(1, &mut line.out);
-                line.flush().await?;
+                wire.put(1, &mut socket.out);
+                socket.flush().await?;
                 loop {
-                    line.read().await?;
-                    let (input, out) = line.parts();
+                    socket.read().await?;
+                    let (input, out) = socket.parts();
                     let Some((length, answer)) = wire.take(input, out)? else { continue };
-                    line.advance(length);
+                    socket.advance(length);
                     if answer.is_some() {
                         break;
                     }

@@ -35,11 +35,11 @@ impl DrainArgs {
 /// Number of the drained node: `n2`.
 const VICTIM: u64 = 2;
 /// How long the sessions send before and after the drain.
-const AROUND: Duration = Duration::from_secs(5);
-const LEFT_WITHIN: Duration = Duration::from_secs(60);
+const MARGIN: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The longest wait of each session since the last reset.
-type Waits = Rc<RefCell<Vec<Duration>>>;
+type LongestWaits = Rc<RefCell<Vec<Duration>>>;
 
 /// Runs the measurement and prints the result.
 /// # Errors
@@ -47,40 +47,45 @@ type Waits = Rc<RefCell<Vec<Duration>>>;
 pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let cluster = Target::own(target).await?;
     let count = args.drain_sockets.unwrap_or_default().max(1);
-    let waits: Waits = Rc::new(RefCell::new(vec![Duration::ZERO; count]));
+    let waits: LongestWaits = Rc::new(RefCell::new(vec![Duration::ZERO; count]));
     let _senders = start_senders(&cluster, count, Duration::from_millis(args.drain_pace_ms), &waits).await?;
-    tokio::time::sleep(AROUND).await;
+    tokio::time::sleep(MARGIN).await;
     // The waits so far include the time in which sockets were opened.
     reset(&waits);
-    tokio::time::sleep(AROUND).await;
-    let calm = Gaps::of(reset(&waits));
+    tokio::time::sleep(MARGIN).await;
+    let baseline = Gaps::of(reset(&waits));
     let (sockets, leaders) = (connections(&cluster).await?, cluster.overview().await?.led_by(VICTIM).len());
     cluster.command(&["admin", "drain", &format!("n{VICTIM}")], "").await?;
     let since = Instant::now();
     let empty = async || (connections(&cluster).await.ok()? == 0).then_some(());
-    wait::until("no socket is left on the drained node", LEFT_WITHIN, empty).await?;
+    wait::until("no socket is left on the drained node", DRAIN_TIMEOUT, empty).await?;
     let took = since.elapsed();
-    tokio::time::sleep(AROUND).await;
+    tokio::time::sleep(MARGIN).await;
     let drained = Gaps::of(reset(&waits));
     if as_json {
         println!(
             "{}",
-            json!({ "sockets": sockets, "leaders": leaders, "left_after_ms": took.as_millis() as u64, "pause_ms": drained.json(), "calm_ms": calm.json() })
+            json!({ "sockets": sockets, "leaders": leaders, "left_after_ms": took.as_millis() as u64, "pause_ms": drained.json(), "calm_ms": baseline.json() })
         );
     } else {
         println!("n{VICTIM} had {sockets} sockets and led {leaders} shards; the last socket left after {took:.1?}");
-        println!("longest wait for an ack per session, calm:    {}", calm.text());
+        println!("longest wait for an ack per session, calm:    {}", baseline.text());
         println!("longest wait for an ack per session, drained: {}", drained.text());
     }
     Ok(())
 }
 
-fn reset(waits: &Waits) -> Vec<f64> {
+fn reset(waits: &LongestWaits) -> Vec<f64> {
     waits.borrow_mut().iter_mut().map(|wait| std::mem::take(wait).as_secs_f64() * 1e3).collect()
 }
 
-/// Starts sessions that connect to the node to be drained first. Dropping the set ends them.
-async fn start_senders(cluster: &Cluster, count: usize, pace: Duration, waits: &Waits) -> anyhow::Result<JoinSet<()>> {
+/// Starts sessions that first connect to the node that will be drained. Dropping the set ends them.
+async fn start_senders(
+    cluster: &Cluster,
+    count: usize,
+    pace: Duration,
+    waits: &LongestWaits,
+) -> anyhow::Result<JoinSet<()>> {
     let nodes = cluster.clients_from(VICTIM as usize - 1);
     let mut senders = JoinSet::new();
     for number in 0..count {
@@ -89,7 +94,7 @@ async fn start_senders(cluster: &Cluster, count: usize, pace: Duration, waits: &
         drop(items);
         let waits = waits.clone();
         senders.spawn_local(async move {
-            // The sessions start spread over one pace, so that they do not all send at once.
+            // The sessions' starts are spread over one send interval, so that they do not all send at once.
             tokio::time::sleep(pace * (number as u32) / (count as u32)).await;
             loop {
                 let sent = Instant::now();
@@ -105,7 +110,7 @@ async fn start_senders(cluster: &Cluster, count: usize, pace: Duration, waits: &
     Ok(senders)
 }
 
-fn record_wait(waits: &Waits, number: usize, took: Duration) {
+fn record_wait(waits: &LongestWaits, number: usize, took: Duration) {
     let longest = &mut waits.borrow_mut()[number];
     *longest = took.max(*longest);
 }

@@ -16,7 +16,7 @@ use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::{Target, TargetArgs};
 use crate::texts::Texts;
-use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
+use crate::wire::{Answer, BufferedSocket, Wire, find, put_number, take_number};
 
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
@@ -52,9 +52,9 @@ pub async fn open_level(target: &Target, load: &Load, in_flight: usize) -> anyho
     for number in 0..sockets {
         let addr = &clients[number % clients.len()];
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
-        let line = connect_with(&addresses[number % addresses.len()], &visitor, load.format(), "").await?;
+        let socket = connect_with(&addresses[number % addresses.len()], &visitor, load.format(), "").await?;
         let wire = EverdeskWire { format: load.format(), ..EverdeskWire::new(visitor.session, texts.fork()) };
-        lanes.push(Lane::new(line, wire));
+        lanes.push(Lane::new(socket, wire));
     }
     Ok(ClosedLoop::new(in_flight, lanes))
 }
@@ -80,59 +80,64 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
 /// Connects, upgrades to a WebSocket and sends the hello.
 /// # Errors
 /// The node refuses.
-pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<Line> {
+pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<BufferedSocket> {
     connect_with(addr, visitor, Format::Json, "").await
 }
 
 /// Like [`connect`], with a format and a query that starts with `?`.
 /// # Errors
 /// The node refuses.
-pub async fn connect_with(addr: &str, visitor: &VisitorCreated, format: Format, query: &str) -> anyhow::Result<Line> {
+pub async fn connect_with(
+    addr: &str,
+    visitor: &VisitorCreated,
+    format: Format,
+    query: &str,
+) -> anyhow::Result<BufferedSocket> {
     let subprotocol = if format == Format::Json { SUBPROTOCOL } else { SUBPROTOCOL_PROTOBUF };
-    let mut line = Line::connect(addr).await?;
+    let mut socket = BufferedSocket::connect(addr).await?;
     let host = addr.trim_start_matches(crate::tls::SCHEME);
     let upgrade = format!(
         "GET /v1/ws{query} HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
          Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: {subprotocol}\r\n\r\n"
     );
-    line.out.extend_from_slice(upgrade.as_bytes());
-    line.flush().await?;
+    socket.out.extend_from_slice(upgrade.as_bytes());
+    socket.flush().await?;
     let head = loop {
-        line.read().await?;
-        if let Some(end) = find(line.unread(), b"\r\n\r\n") {
+        socket.read().await?;
+        if let Some(end) = find(socket.unread(), b"\r\n\r\n") {
             break end + 4;
         }
     };
-    let status = String::from_utf8_lossy(&line.unread()[..head]).lines().next().unwrap_or_default().to_owned();
+    let status = String::from_utf8_lossy(&socket.unread()[..head]).lines().next().unwrap_or_default().to_owned();
     ensure!(status.contains(" 101 "), "no upgrade: {status}");
-    line.advance(head);
+    socket.advance(head);
     let resume = vec![SessionSeq { session: visitor.session, seq: 0, watch: false }];
     let hello = Hello { token: visitor.token.as_str().into(), device: "bench".into(), resume };
-    put_request(&ClientFrame { id: 0, verb: Verb::Hello(hello) }, format, &mut line.out);
-    line.flush().await?;
-    let answer = next_message(&mut line).await?;
+    put_request(&ClientFrame { id: 0, verb: Verb::Hello(hello) }, format, &mut socket.out);
+    socket.flush().await?;
+    let answer = next_message(&mut socket).await?;
     let answer = format.parse_reply(&answer).map_err(anyhow::Error::msg)?;
     ensure!(matches!(answer.body, Reply::Welcome(_)), "no welcome: {}", answer.to_json());
-    Ok(line)
+    Ok(socket)
 }
 
 /// Waits for the next text or binary message, and answers pings meanwhile.
 /// # Errors
 /// The node closed the socket, or violated the protocol.
-pub async fn next_message(line: &mut Line) -> anyhow::Result<Vec<u8>> {
+pub async fn next_message(socket: &mut BufferedSocket) -> anyhow::Result<Vec<u8>> {
     loop {
-        let Some(Frame { opcode, head, end }) = frame(line.unread())? else {
-            line.read().await?;
+        let Some(Frame { opcode, head, end }) = frame(socket.unread())? else {
+            socket.read().await?;
             continue;
         };
-        let body = line.unread()[head..end].to_vec();
-        line.advance(end);
+        let body = socket.unread()[head..end].to_vec();
+        socket.advance(end);
         match opcode {
             1 | 2 => return Ok(body),
             8 => bail!("the node closed: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
             9 => {
-                line.out.extend_from_slice(&PONG);
-                line.flush().await?;
+                socket.out.extend_from_slice(&PONG);
+                socket.flush().await?;
             }
             _ => {}
         }
@@ -159,9 +164,9 @@ impl EverdeskWire {
     }
 
     /// Parses a whole frame. Only plain JSON acks take the shortcut of `quick_ack`.
-    fn read_slowly(&mut self, text: &[u8]) -> anyhow::Result<Option<Answer>> {
-        let shown = || String::from_utf8_lossy(text).into_owned();
-        let frame = self.format.parse_reply(text).map_err(anyhow::Error::msg).with_context(shown)?;
+    fn parse_frame(&mut self, text: &[u8]) -> anyhow::Result<Option<Answer>> {
+        let frame_text = || String::from_utf8_lossy(text).into_owned();
+        let frame = self.format.parse_reply(text).map_err(anyhow::Error::msg).with_context(frame_text)?;
         match (frame.body, frame.id) {
             // After a timeout, a message can arrive as an event before its retry is acknowledged.
             (Reply::Ack(ack), Some(n)) if ack.dup && ack.seq <= self.seq_last => Ok(Some(Answer::Acked { n })),
@@ -176,7 +181,7 @@ impl EverdeskWire {
                 let after = error.retry_after_ms.map_or(RETRY_AFTER, Duration::from_millis);
                 Ok(Some(Answer::Refused { n, after: if gap { Duration::ZERO } else { after } }))
             }
-            (Reply::Error(_), _) => bail!("refused for good: {}", shown()),
+            (Reply::Error(_), _) => bail!("refused for good: {}", frame_text()),
             _ => Ok(None),
         }
     }
@@ -191,7 +196,7 @@ impl EverdeskWire {
 impl Wire for EverdeskWire {
     fn put(&mut self, n: u64, out: &mut Vec<u8>) {
         if self.format == Format::Protobuf {
-            let text = std::str::from_utf8(self.texts.draw()).expect("texts are UTF-8").into();
+            let text = std::str::from_utf8(self.texts.next_text()).expect("texts are UTF-8").into();
             let content = Content::Text { text, reply_to: None, attachments: Vec::new() };
             let send = Send { session: self.session, cid: format!("c{n}").into(), content, n: Some(n) };
             return put_request(&ClientFrame { id: n, verb: Verb::Send(send) }, self.format, out);
@@ -202,7 +207,7 @@ impl Wire for EverdeskWire {
         out.extend_from_slice(b"{\"id\":");
         put_number(n, out);
         out.extend_from_slice(&self.before_text);
-        out.extend_from_slice(self.texts.draw());
+        out.extend_from_slice(self.texts.next_text());
         out.extend_from_slice(b"\",\"cid\":\"c");
         put_number(n, out);
         out.extend_from_slice(b"\",\"n\":");
@@ -218,7 +223,7 @@ impl Wire for EverdeskWire {
         let answer = match frame.opcode {
             1 | 2 => match quick_ack(body) {
                 Some((n, seq)) => Some(self.acked(n, seq)?),
-                None => self.read_slowly(body)?,
+                None => self.parse_frame(body)?,
             },
             9 => {
                 out.extend_from_slice(&PONG);
@@ -234,14 +239,14 @@ impl Wire for EverdeskWire {
 /// Reads id and seq of an ack in the form in which a node writes it:
 /// `{"id":7,"ack":{"session":"<32>","cid":"c7","seq":7,"ts":..}}`.
 fn quick_ack(body: &[u8]) -> Option<(u64, u64)> {
-    const MIDDLE: &[u8] = b",\"ack\":{\"session\":\"";
+    const ACK_SESSION_PREFIX: &[u8] = b",\"ack\":{\"session\":\"";
     const SEQ: &[u8] = b"\",\"seq\":";
     let rest = body.strip_prefix(b"{\"id\":")?;
     let (n, len) = take_number(rest)?;
-    let rest = rest[len..].strip_prefix(MIDDLE)?.get(32..)?;
+    let rest = rest[len..].strip_prefix(ACK_SESSION_PREFIX)?.get(32..)?;
     let at = find(rest, SEQ)? + SEQ.len();
     let (seq, len) = take_number(&rest[at..])?;
-    // An ack with `dup` is rare and means something else, so `read_slowly` handles it.
+    // An ack with `dup` is rare and means something else, so `parse_frame` handles it.
     (rest.get(at + len) == Some(&b',') && !body.ends_with(b"true}}")).then_some((n, seq))
 }
 
@@ -298,7 +303,7 @@ mod tests {
     use proto::client::Ack;
 
     #[test]
-    fn acks_are_read_as_the_node_writes_them() {
+    fn ack_parser_matches_the_node_encoding() {
         let session = SessionId(7);
         let mut out = Vec::new();
         let ack = Ack { session, cid: "c41".into(), seq: 42, ts: 1_763_700_000_000, dup: false, text: None };
@@ -310,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn sends_are_frames_of_v1() {
+    fn sends_are_valid_v1_frames() {
         let mut wire = EverdeskWire::new(SessionId(7), Texts::new(TextKind::Letter, 200));
         let mut out = Vec::new();
         wire.put(12, &mut out);

@@ -81,16 +81,16 @@ impl Fault {
     }
 }
 
-/// Acks count from this long before the fault.
-const BEFORE: Duration = Duration::from_millis(300);
+/// Gaps are measured starting this long before the fault.
+const PRE_FAULT_WINDOW: Duration = Duration::from_millis(300);
 /// A killed node restarts only after this time, so that its return does not end the gap.
 const DOWNTIME: Duration = Duration::from_secs(3);
 const STOP: Duration = Duration::from_secs(10);
-/// The clients of a drained node leave it over 5 s.
+/// How long to wait after a drain. The node's clients move away over 5 s.
 const DRAINED: Duration = Duration::from_secs(7);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
-/// Counted for a gap that did not end.
-const NEVER: Duration = Duration::from_secs(60);
+/// The gap that is reported for a shard that never recovers.
+const UNRECOVERED_GAP: Duration = Duration::from_secs(60);
 
 /// The times of the acks of each shard.
 type Acks = Rc<RefCell<BTreeMap<u64, Vec<Instant>>>>;
@@ -106,7 +106,7 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
     for count in 1..=args.kills.max(1) {
         tokio::time::sleep(Duration::from_secs(1)).await;
         acks.borrow_mut().clear();
-        tokio::time::sleep(BEFORE).await;
+        tokio::time::sleep(PRE_FAULT_WINDOW).await;
         let (victim, mut shards) = victim(&cluster, count).await?;
         if args.fault() == Fault::Transfer {
             shards.truncate(1);
@@ -213,12 +213,12 @@ async fn gaps(acks: &Acks, lost_at: Instant) -> BTreeMap<u64, Duration> {
             .then_some(())
     })
     .await;
-    let from = lost_at.checked_sub(BEFORE).unwrap_or(lost_at);
+    let from = lost_at.checked_sub(PRE_FAULT_WINDOW).unwrap_or(lost_at);
     let acks = acks.borrow();
     let largest = |times: &Vec<Instant>| {
         let healed = times.last().is_some_and(|&last| last > lost_at + Duration::from_secs(1));
         let pairs = times.windows(2).filter(|pair| pair[1] >= from).map(|pair| pair[1] - pair[0]);
-        if healed { pairs.max().unwrap_or(NEVER) } else { NEVER }
+        if healed { pairs.max().unwrap_or(UNRECOVERED_GAP) } else { UNRECOVERED_GAP }
     };
     acks.iter().map(|(shard, times)| (*shard, largest(times))).collect()
 }

@@ -5,7 +5,7 @@ use fastrand::Rng;
 
 /// Number of different words in each language.
 const VOCABULARY: usize = 40_000;
-/// Words per message: at least `WORDS_MIN`, and fewer than `WORDS_MORE` more.
+/// Words per message: `WORDS_MIN` plus a random number below `WORDS_MORE`.
 const WORDS_MIN: u64 = 6;
 const WORDS_MORE: u64 = 14;
 /// Words with a rank below `COMMON` are common, those from `RARE_FROM` on are rare.

@@ -8,7 +8,7 @@ use chaos_tests::cluster::NodeProcess;
 
 use crate::Load;
 use crate::everdesk::measure_level;
-use crate::idle::make_visitors;
+use crate::idle::create_idle_visitors;
 use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]
@@ -25,24 +25,24 @@ impl GrowthArgs {
 }
 
 /// Time for flushes and indexes to catch up with new sessions.
-const SETTLE: Duration = Duration::from_secs(10);
+const SETTLE_TIME: Duration = Duration::from_secs(10);
 
 /// Runs the measurement and prints a line for each number.
 /// # Errors
 /// The cluster does not start, or violated the protocol.
 pub async fn run(args: &GrowthArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
     load.validate()?;
-    let mut target = Target::Own(Box::new(Target::own(target).await?));
+    let mut target = Target::Local(Box::new(Target::own(target).await?));
     let mut stored = 0;
     for &wanted in &args.stored {
         let addr = target.clients().into_iter().next().context("no node")?;
-        make_visitors(&addr, wanted.saturating_sub(stored)).await?;
+        create_idle_visitors(&addr, wanted.saturating_sub(stored)).await?;
         stored = stored.max(wanted);
-        tokio::time::sleep(SETTLE).await;
+        tokio::time::sleep(SETTLE_TIME).await;
         for in_flight in load.levels() {
             println!("{stored:>9} sessions {}", measure_level(&target, load, in_flight).await?);
         }
-        let Target::Own(cluster) = &mut target else { continue };
+        let Target::Local(cluster) = &mut target else { continue };
         cluster.kill(1);
         let began = Instant::now();
         cluster.run(1).await?;

@@ -13,7 +13,7 @@ use crate::everdesk::open_level;
 use crate::ratios::{Pair, Ratios};
 use crate::target::Target;
 
-/// A level fails below this share of the other build's messages.
+/// A level fails if its throughput is below this fraction of the other build's.
 const RATIO_MIN: f64 = 0.9;
 /// How long one build gets the load before the other does.
 const TURN: Duration = Duration::from_millis(200);
@@ -68,7 +68,7 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
 
 async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Target> {
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
-    Ok(Target::Own(Box::new(Cluster::start_build(build, 3, &flags).await?)))
+    Ok(Target::Local(Box::new(Cluster::start_build(build, 3, &flags).await?)))
 }
 
 /// Gives two clusters their load in turns. The first load sets the duration.

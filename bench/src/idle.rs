@@ -1,5 +1,5 @@
 //! Measures what idle clients cost: memory per socket and per session, and the CPU time of an idle cluster.
-//! Sockets ping as the protocol asks, so that none is closed during the measurement.
+//! Sockets ping as the protocol requires, so that none is closed during the measurement.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use crate::everdesk::{connect, create_visitors, put_frame};
 use crate::figures::round;
 use crate::target::{Target, TargetArgs};
-use crate::wire::Line;
+use crate::wire::BufferedSocket;
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct IdleArgs {
@@ -41,9 +41,9 @@ const PARALLEL: usize = 32;
 /// Time in which each socket pings once. The protocol asks for a ping every 15 s.
 const ROUND: Duration = Duration::from_secs(12);
 /// Time for allocators to return memory before it is read.
-const SETTLE: Duration = Duration::from_secs(15);
+const SETTLE_TIME: Duration = Duration::from_secs(15);
 /// A session's actor is passivated after 60 s without a call, and its memory is returned within 10 s more.
-const PASSIVATED: Duration = Duration::from_secs(90);
+const PASSIVATION_WAIT: Duration = Duration::from_secs(90);
 const SPARE_FILES: u64 = 200;
 
 /// Runs the measurements and prints the results.
@@ -65,7 +65,7 @@ pub async fn run(args: &IdleArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     if as_json {
         println!("{object}");
     } else {
-        for (key, value) in object.as_object().context("made above")? {
+        for (key, value) in object.as_object().context("the result is a JSON object")? {
             println!("{key:<32} {value}");
         }
     }
@@ -85,7 +85,7 @@ async fn cpu_percent(cluster: &Cluster, time: Duration) -> Vec<f64> {
 #[derive(Clone, Copy)]
 struct Memory {
     resident: u64,
-    /// The basis for differences. In the resident memory, evicted code pages would hide what sessions use.
+    /// Used to compute differences, because evicted code pages would distort those of the resident memory.
     anonymous: u64,
 }
 
@@ -107,27 +107,27 @@ async fn idle_sockets(
     let (_, files) = rlimit::getrlimit(rlimit::Resource::NOFILE)?;
     ensure!(count as u64 + SPARE_FILES <= files, "{count} sockets need more than {files} open files: raise the limit");
     let addr = cluster.node(1).client.clone();
-    tokio::time::sleep(SETTLE).await;
+    tokio::time::sleep(SETTLE_TIME).await;
     let at_start = Memory::of(cluster)?;
-    let visitors = make_visitors(&addr, count).await?;
-    tokio::time::sleep(SETTLE).await;
+    let visitors = create_idle_visitors(&addr, count).await?;
+    tokio::time::sleep(SETTLE_TIME).await;
     let with_new_visitors = Memory::of(cluster)?;
-    // New sessions release most of their memory.
+    // New sessions release most of their memory when they are passivated.
     // With an earlier baseline, sockets would seem to cost less than they do.
-    tokio::time::sleep(PASSIVATED).await;
+    tokio::time::sleep(PASSIVATION_WAIT).await;
     let with_visitors = Memory::of(cluster)?;
-    let mut lines = open_sockets(&crate::tls::socket_address(cluster.node(1)), visitors).await?;
-    keep_alive(&mut lines, SETTLE).await?;
+    let mut sockets = open_sockets(&crate::tls::socket_address(cluster.node(1)), visitors).await?;
+    keep_alive(&mut sockets, SETTLE_TIME).await?;
     let with_fresh_sockets = Memory::of(cluster)?;
-    keep_alive(&mut lines, PASSIVATED).await?;
+    keep_alive(&mut sockets, PASSIVATION_WAIT).await?;
     let with_sockets = Memory::of(cluster)?;
     let before = cluster.process(1).context("node 1 runs")?.cpu();
-    keep_alive(&mut lines, ROUND * 2).await?;
+    keep_alive(&mut sockets, ROUND * 2).await?;
     let cpu = cluster.process(1).context("node 1 runs")?.cpu().saturating_sub(before);
     let kib = |after: Memory, before: Memory| {
         round((after.anonymous as f64 - before.anonymous as f64) / 1024.0 / count as f64, 2)
     };
-    object["connections"] = json!(lines.len());
+    object["connections"] = json!(sockets.len());
     object["rss_start_mib"] = json!(at_start.resident >> 20);
     object["rss_with_connections_mib"] = json!(with_sockets.resident >> 20);
     object["kib_per_new_visitor"] = json!(kib(with_new_visitors, at_start));
@@ -135,7 +135,7 @@ async fn idle_sockets(
     object["kib_per_connection"] = json!(kib(with_sockets, with_visitors));
     object["kib_per_connection_and_visitor"] = json!(kib(with_sockets, at_start));
     object["cpu_percent_with_pings"] = json!(round(cpu.as_secs_f64() / (ROUND * 2).as_secs_f64() * 100.0, 2));
-    drop(lines);
+    drop(sockets);
     if let Some(secs) = args.hibernate {
         tokio::time::sleep(Duration::from_secs(secs)).await;
         object["kib_per_hibernated_session"] = json!(kib(Memory::of(cluster)?, at_start));
@@ -146,24 +146,24 @@ async fn idle_sockets(
 /// Creates visitors over several connections.
 /// # Errors
 /// The node refuses.
-pub async fn make_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<VisitorCreated>> {
-    let mut makers = JoinSet::new();
+pub async fn create_idle_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<VisitorCreated>> {
+    let mut tasks = JoinSet::new();
     for number in 0..PARALLEL {
         let share = count / PARALLEL + usize::from(number < count % PARALLEL);
         let addr = addr.to_owned();
-        makers.spawn_local(async move { create_visitors(&addr, share).await });
+        tasks.spawn_local(async move { create_visitors(&addr, share).await });
     }
     let mut visitors = Vec::with_capacity(count);
-    while let Some(made) = makers.join_next().await {
-        visitors.extend(made??);
+    while let Some(created) = tasks.join_next().await {
+        visitors.extend(created??);
     }
     eprintln!("{} visitors are made", visitors.len());
     Ok(visitors)
 }
 
-async fn open_sockets(addr: &str, mut visitors: Vec<VisitorCreated>) -> anyhow::Result<Vec<Line>> {
+async fn open_sockets(addr: &str, mut visitors: Vec<VisitorCreated>) -> anyhow::Result<Vec<BufferedSocket>> {
     let mut openers = JoinSet::new();
-    let mut lines = Vec::with_capacity(visitors.len());
+    let mut sockets = Vec::with_capacity(visitors.len());
     let mut pinged = Instant::now();
     loop {
         while openers.len() < PARALLEL
@@ -173,25 +173,25 @@ async fn open_sockets(addr: &str, mut visitors: Vec<VisitorCreated>) -> anyhow::
             openers.spawn_local(async move { connect(&addr, &visitor).await });
         }
         let Some(opened) = openers.join_next().await else { break };
-        let mut line = opened?.with_context(|| format!("socket {}", lines.len() + 1))?;
-        line.shrink();
-        lines.push(line);
+        let mut socket = opened?.with_context(|| format!("socket {}", sockets.len() + 1))?;
+        socket.shrink();
+        sockets.push(socket);
         if pinged.elapsed() > ROUND {
-            ping(&mut lines).await?;
+            ping(&mut sockets).await?;
             pinged = Instant::now();
         }
     }
-    eprintln!("{} sockets are open", lines.len());
-    Ok(lines)
+    eprintln!("{} sockets are open", sockets.len());
+    Ok(sockets)
 }
 
 /// Pings every socket once per `ROUND` for `time`, spread evenly.
-async fn keep_alive(lines: &mut [Line], time: Duration) -> anyhow::Result<()> {
+async fn keep_alive(sockets: &mut [BufferedSocket], time: Duration) -> anyhow::Result<()> {
     const SLICES: u32 = 60;
     let until = Instant::now() + time;
-    let slice = lines.len().div_ceil(SLICES as usize).max(1);
+    let slice = sockets.len().div_ceil(SLICES as usize).max(1);
     loop {
-        for part in lines.chunks_mut(slice) {
+        for part in sockets.chunks_mut(slice) {
             if Instant::now() >= until {
                 return Ok(());
             }
@@ -201,16 +201,16 @@ async fn keep_alive(lines: &mut [Line], time: Duration) -> anyhow::Result<()> {
     }
 }
 
-async fn ping(lines: &mut [Line]) -> anyhow::Result<()> {
-    for line in lines {
-        put_frame(br#"{"id":2,"ping":{}}"#, &mut line.out);
-        line.flush().await?;
+async fn ping(sockets: &mut [BufferedSocket]) -> anyhow::Result<()> {
+    for socket in sockets {
+        put_frame(br#"{"id":2,"ping":{}}"#, &mut socket.out);
+        socket.flush().await?;
         // Discards the pong of the previous round.
-        if line.read_now()? {
-            let len = line.unread().len();
-            line.advance(len);
+        if socket.read_now()? {
+            let len = socket.unread().len();
+            socket.advance(len);
         }
-        line.shrink();
+        socket.shrink();
     }
     Ok(())
 }

@@ -66,7 +66,7 @@ use crate::texts::{TextKind, Texts};
 #[command(args_conflicts_with_subcommands = true)]
 struct Args {
     #[command(subcommand)]
-    other: Option<Other>,
+    other: Option<BenchCommand>,
     #[command(flatten)]
     load: Load,
     #[command(flatten)]
@@ -93,7 +93,7 @@ struct Args {
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Other {
+enum BenchCommand {
     /// Measure the same load on NATS JetStream: three servers, three replicas, fsync before every ack.
     Nats(NatsArgs),
     /// Measure Everdesk and JetStream in turns, and print the ratios.
@@ -212,15 +212,15 @@ impl Load {
 
 fn main() -> anyhow::Result<()> {
     let args = Args::parse();
-    // A socket is an open file. The nodes inherit the limit.
+    // Every socket counts toward the limit of open files, which the nodes inherit.
     rlimit::increase_nofile_limit(u64::MAX)?;
-    if !matches!(args.other, Some(Other::Flood { .. })) {
+    if !matches!(args.other, Some(BenchCommand::Flood { .. })) {
         eprintln!("Rate limits are off on the nodes that this benchmark starts.");
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let local = tokio::task::LocalSet::new();
     let result = runtime.block_on(local.run_until(async {
-        // Dropping the run drops its processes, which ends them by their process ids.
+        // Dropping the `run` future kills the processes that it started, by PID.
         tokio::select! {
             result = Box::pin(run(args)) => result,
             stopped = stopped() => stopped.and(Err(anyhow::anyhow!("stopped"))),
@@ -232,22 +232,22 @@ fn main() -> anyhow::Result<()> {
 
 async fn run(args: Args) -> anyhow::Result<()> {
     match args.other {
-        Some(Other::Nats(args)) => {
+        Some(BenchCommand::Nats(args)) => {
             args.load.validate()?;
             let levels = nats::measure(&args.load, &args.nats).await?;
             figures::print(&levels, &args.load)
         }
-        Some(Other::Compare(args)) => compare::run(&args).await,
-        Some(Other::Guard(args)) => guard::run(&args).await,
-        Some(Other::Flood { only }) => flood::run(&only).await,
-        Some(Other::Bots(args)) => bots::run(&args).await,
-        Some(Other::Channels(args)) => channels::run(args).await,
-        Some(Other::Formats(args)) => formats::run(&args).await,
-        Some(Other::Scenarios(args)) => scenarios::run(&args).await,
-        Some(Other::Sustained(args)) => sustained::run(&args).await,
-        Some(Other::Soak(args)) => soak::run(args).await,
-        Some(Other::Heal(args)) => heal::run(&args).await,
-        Some(Other::Train) => train::run().await,
+        Some(BenchCommand::Compare(args)) => compare::run(&args).await,
+        Some(BenchCommand::Guard(args)) => guard::run(&args).await,
+        Some(BenchCommand::Flood { only }) => flood::run(&only).await,
+        Some(BenchCommand::Bots(args)) => bots::run(&args).await,
+        Some(BenchCommand::Channels(args)) => channels::run(args).await,
+        Some(BenchCommand::Formats(args)) => formats::run(&args).await,
+        Some(BenchCommand::Scenarios(args)) => scenarios::run(&args).await,
+        Some(BenchCommand::Sustained(args)) => sustained::run(&args).await,
+        Some(BenchCommand::Soak(args)) => soak::run(args).await,
+        Some(BenchCommand::Heal(args)) => heal::run(&args).await,
+        Some(BenchCommand::Train) => train::run().await,
         None if args.failover.is_requested() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_requested() => drain::run(&args.drain, &args.target, args.load.json).await,
         None if args.desk.is_requested() => desk::run(&args.desk, &args.target, args.load.json).await,

@@ -15,11 +15,11 @@ use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::Counters;
 use crate::texts::Texts;
-use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
+use crate::wire::{Answer, BufferedSocket, Wire, find, put_number, take_number};
 
 const SERVERS: usize = 3;
-const STREAMS_WITHIN: Duration = Duration::from_secs(60);
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const STREAM_SETUP_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone, clap::Args)]
@@ -69,12 +69,12 @@ pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> 
         let addr = &servers.clients[number % SERVERS];
         // The stream does not depend on the server, so that every server also publishes to leaders on other servers.
         let stream = number / SERVERS % servers.streams;
-        let line = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
-        lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, texts.fork())));
+        let socket = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
+        lanes.push(Lane::new(socket, NatsWire::new(stream, in_flight, number, texts.fork())));
     }
     let counters = async || Counters {
         cpu: Some(servers.processes.iter().map(|process| cpu_of(process.pid())).sum()),
-        ..Counters::of_machine()
+        ..Counters::read_local()
     };
     ClosedLoop::new(in_flight, lanes).run(load, counters).await
 }
@@ -123,8 +123,8 @@ impl Servers {
             });
             let mut last = Value::Null;
             let what = format!("stream S{stream}");
-            let created = wait::until(&what, STREAMS_WITHIN, async || {
-                let answer = ask(&self.clients[0], &format!("$JS.API.STREAM.CREATE.S{stream}"), &config).await;
+            let created = wait::until(&what, STREAM_SETUP_TIMEOUT, async || {
+                let answer = api_request(&self.clients[0], &format!("$JS.API.STREAM.CREATE.S{stream}"), &config).await;
                 last = answer.unwrap_or_else(|error| json!({ "error": format!("{error:#}") }));
                 last["error"].is_null().then_some(())
             });
@@ -141,47 +141,47 @@ impl Servers {
 }
 
 /// Connects and subscribes to `inbox.*`. Returns once the server has handled both.
-async fn connect(addr: &str, inbox: &str) -> anyhow::Result<Line> {
-    let mut line = Line::connect(addr).await?;
+async fn connect(addr: &str, inbox: &str) -> anyhow::Result<BufferedSocket> {
+    let mut socket = BufferedSocket::connect(addr).await?;
     let hello = "CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true,\"protocol\":1}";
-    line.out.extend_from_slice(format!("{hello}\r\nSUB {inbox}.* 1\r\nPING\r\n").as_bytes());
-    line.flush().await?;
+    socket.out.extend_from_slice(format!("{hello}\r\nSUB {inbox}.* 1\r\nPING\r\n").as_bytes());
+    socket.flush().await?;
     loop {
-        while let Some(end) = find(line.unread(), b"\r\n") {
-            let text = String::from_utf8_lossy(&line.unread()[..end]).into_owned();
-            line.advance(end + 2);
+        while let Some(end) = find(socket.unread(), b"\r\n") {
+            let text = String::from_utf8_lossy(&socket.unread()[..end]).into_owned();
+            socket.advance(end + 2);
             ensure!(!text.starts_with("-ERR"), "{text}");
             if text == "PONG" {
-                return Ok(line);
+                return Ok(socket);
             }
         }
-        line.read().await?;
+        socket.read().await?;
     }
 }
 
 /// Sends one request to the JetStream API and returns the answer.
-async fn ask(addr: &str, subject: &str, body: &Value) -> anyhow::Result<Value> {
-    let asking = async {
-        let mut line = connect(addr, "_INBOX.api").await?;
+async fn api_request(addr: &str, subject: &str, body: &Value) -> anyhow::Result<Value> {
+    let exchange = async {
+        let mut socket = connect(addr, "_INBOX.api").await?;
         let body = body.to_string();
         let request = format!("PUB {subject} _INBOX.api.1 {}\r\n{body}\r\n", body.len());
-        line.out.extend_from_slice(request.as_bytes());
-        line.flush().await?;
+        socket.out.extend_from_slice(request.as_bytes());
+        socket.flush().await?;
         loop {
-            if let Some(unit) = unit(line.unread())? {
-                let whole = line.unread()[unit.head..unit.end].to_vec();
-                line.advance(unit.end);
-                match unit.kind {
-                    // JSON ignores the line end after the payload.
+            if let Some(frame) = parse_frame(socket.unread())? {
+                let whole = socket.unread()[frame.head..frame.end].to_vec();
+                socket.advance(frame.end);
+                match frame.kind {
+                    // The JSON parser ignores the line break after the payload.
                     Kind::Message { .. } => return Ok(serde_json::from_slice(&whole)?),
                     Kind::NoResponders => bail!("JetStream does not answer yet"),
                     _ => continue,
                 }
             }
-            line.read().await?;
+            socket.read().await?;
         }
     };
-    tokio::time::timeout(ANSWER_WITHIN, asking).await.context("no answer")?
+    tokio::time::timeout(RESPONSE_TIMEOUT, exchange).await.context("no answer")?
 }
 
 /// One publisher on one socket.
@@ -208,15 +208,15 @@ impl Wire for NatsWire {
         out.extend_from_slice(&self.head);
         put_number(n, out);
         out.extend_from_slice(&self.before_text);
-        out.extend_from_slice(self.texts.draw());
+        out.extend_from_slice(self.texts.next_text());
         out.extend_from_slice(b"\r\n");
     }
 
     fn take(&mut self, input: &[u8], out: &mut Vec<u8>) -> anyhow::Result<Option<(usize, Option<Answer>)>> {
-        let Some(unit) = unit(input)? else { return Ok(None) };
-        let answer = match unit.kind {
+        let Some(frame) = parse_frame(input)? else { return Ok(None) };
+        let answer = match frame.kind {
             Kind::Message { n } => {
-                let payload = &input[unit.head..unit.end - 2];
+                let payload = &input[frame.head..frame.end - 2];
                 // A `PubAck` is `{"stream":"S0","seq":7}`. An error has `"error":{...}` before or after the stream.
                 let acked = payload.starts_with(b"{\"stream\":") && find(payload, b"\"error\"").is_none();
                 Some(if acked { Answer::Acked { n } } else { Answer::Refused { n, after: RETRY_AFTER } })
@@ -228,7 +228,7 @@ impl Wire for NatsWire {
             }
             Kind::Other => None,
         };
-        Ok(Some((unit.end, answer)))
+        Ok(Some((frame.end, answer)))
     }
 }
 
@@ -242,14 +242,14 @@ enum Kind {
     Other,
 }
 
-struct Unit {
+struct NatsFrame {
     kind: Kind,
     head: usize,
     end: usize,
 }
 
 /// Returns the first protocol line in `input` with its payload, or `None` if it is not complete yet.
-fn unit(input: &[u8]) -> anyhow::Result<Option<Unit>> {
+fn parse_frame(input: &[u8]) -> anyhow::Result<Option<NatsFrame>> {
     let Some(line_end) = find(input, b"\r\n") else { return Ok(None) };
     let line = &input[..line_end];
     let head = line_end + 2;
@@ -260,11 +260,11 @@ fn unit(input: &[u8]) -> anyhow::Result<Option<Unit>> {
         let end = head + usize::try_from(length)? + 2;
         let n = subject.rsplit(|&byte| byte == b'.').next().and_then(take_number).context("no number")?.0;
         let kind = if line.starts_with(b"HMSG ") { Kind::NoResponders } else { Kind::Message { n } };
-        return Ok((input.len() >= end).then_some(Unit { kind, head, end }));
+        return Ok((input.len() >= end).then_some(NatsFrame { kind, head, end }));
     }
     ensure!(!line.starts_with(b"-ERR"), "{}", String::from_utf8_lossy(line));
     let kind = if line == b"PING" { Kind::Ping } else { Kind::Other };
-    Ok(Some(Unit { kind, head, end: head }))
+    Ok(Some(NatsFrame { kind, head, end: head }))
 }
 
 #[cfg(test)]

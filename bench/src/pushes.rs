@@ -15,7 +15,7 @@ use crate::Load;
 use crate::everdesk::{connect, create_visitors, next_message, put_frame};
 use crate::figures::round;
 use crate::target::{Target, TargetArgs};
-use crate::wire::{Line, find, take_number};
+use crate::wire::{BufferedSocket, find, take_number};
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct PushArgs {
@@ -33,7 +33,7 @@ impl PushArgs {
 /// Sessions that take turns. Each has a socket that sends and one that only listens.
 const SESSIONS: u32 = 200;
 /// The last messages must arrive within this time.
-const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// When each message is due.
 #[derive(Clone, Copy)]
@@ -42,7 +42,7 @@ struct Plan {
     per_second: u32,
     /// Messages of each session.
     count: u32,
-    /// The first one of each session that is measured.
+    /// The index of the first measured message in each session.
     measured_from: u32,
 }
 
@@ -76,9 +76,10 @@ pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::R
         let listener = connect(other, &visitor).await?;
         pairs.push((visitor.session.to_string(), sender, listener));
     }
-    let of_each = |time: Duration| (time.as_secs_f64() * f64::from(per_second) / f64::from(SESSIONS)).ceil() as u32;
-    let measured_from = of_each(load.warmup());
-    let count = measured_from + of_each(load.measured());
+    let messages_per_session =
+        |time: Duration| (time.as_secs_f64() * f64::from(per_second) / f64::from(SESSIONS)).ceil() as u32;
+    let measured_from = messages_per_session(load.warmup());
+    let count = measured_from + messages_per_session(load.measured());
     let plan = Plan { start: Instant::now(), per_second, count, measured_from };
     let took_us = Rc::new(RefCell::new(Histogram::<u64>::new_with_bounds(1, 60_000_000, 3)?));
     let mut tasks = JoinSet::new();
@@ -93,51 +94,59 @@ pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::R
         }
         Ok::<_, anyhow::Error>(())
     };
-    tokio::time::timeout(plan.due(0, count) + ARRIVED_WITHIN, all).await.context("some messages did not arrive")??;
+    tokio::time::timeout(plan.due(0, count) + DELIVERY_TIMEOUT, all)
+        .await
+        .context("some messages did not arrive")??;
     let after = target.counters().await;
     let took_us = took_us.borrow();
     let ms = |share: f64| round(took_us.value_at_quantile(share) as f64 / 1e3, 2);
     let cpu = after.cpu.zip(before.cpu).map(|(after, before)| after.saturating_sub(before));
-    let each = f64::from(count * SESSIONS);
+    let message_count = f64::from(count * SESSIONS);
     Ok(json!({
         "per_second": per_second,
         "measured": took_us.len(),
         "p50_ms": ms(0.5),
         "p99_ms": ms(0.99),
         "max_ms": ms(1.0),
-        "cpu_us_per_msg": cpu.map(|cpu| round(cpu.as_secs_f64() * 1e6 / each, 1)),
+        "cpu_us_per_msg": cpu.map(|cpu| round(cpu.as_secs_f64() * 1e6 / message_count, 1)),
         "steal_percent": after.steal_percent(&before, plan.start.elapsed()),
     }))
 }
 
-async fn send(plan: Plan, number: u32, session: String, mut line: Line, size: usize) -> anyhow::Result<()> {
+async fn send(plan: Plan, number: u32, session: String, mut socket: BufferedSocket, size: usize) -> anyhow::Result<()> {
     let filler = "m".repeat(size);
     for nth in 0..plan.count {
         tokio::time::sleep_until((plan.start + plan.due(number, nth)).into()).await;
         let n = nth + 1;
         let send =
             format!(r#"{{"id":{n},"send":{{"session":"{session}","text":"{nth} {filler}","cid":"c{n}","n":{n}}}}}"#);
-        put_frame(send.as_bytes(), &mut line.out);
-        line.flush().await?;
+        put_frame(send.as_bytes(), &mut socket.out);
+        socket.flush().await?;
         // The listener sees whether messages arrive, so the responses are read and discarded.
-        while line.read_now()? {
-            ensure!(find(line.unread(), b"\"error\"").is_none(), "{}", String::from_utf8_lossy(line.unread()));
-            let len = line.unread().len();
-            line.advance(len);
+        while socket.read_now()? {
+            ensure!(find(socket.unread(), b"\"error\"").is_none(), "{}", String::from_utf8_lossy(socket.unread()));
+            let len = socket.unread().len();
+            socket.advance(len);
         }
     }
-    // An open socket keeps the messages in flight from being dropped.
+    // Keep the socket open for a moment, so that the messages in flight are not dropped.
     tokio::time::sleep(Duration::from_secs(1)).await;
     Ok(())
 }
 
-async fn listen(plan: Plan, number: u32, mut line: Line, took_us: Rc<RefCell<Histogram<u64>>>) -> anyhow::Result<()> {
+async fn listen(
+    plan: Plan,
+    number: u32,
+    mut socket: BufferedSocket,
+    took_us: Rc<RefCell<Histogram<u64>>>,
+) -> anyhow::Result<()> {
     const TEXT: &[u8] = b"\"text\":\"";
     let mut expected = 0;
     while expected < plan.count {
-        let frame = next_message(&mut line).await?;
+        let frame = next_message(&mut socket).await?;
         let Some(at) = find(&frame, TEXT) else { continue };
-        let (nth, _) = take_number(&frame[at + TEXT.len()..]).context("a text that nobody sent")?;
+        let (nth, _) =
+            take_number(&frame[at + TEXT.len()..]).context("the message text does not start with a number")?;
         ensure!(nth == u64::from(expected), "message {nth} arrived where {expected} was expected");
         if expected >= plan.measured_from {
             let took = plan.start.elapsed().saturating_sub(plan.due(number, expected));

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_median_of_an_even_number_of_rounds_favours_nobody() {
+    fn median_of_an_even_number_of_rounds_is_unbiased() {
         let of = |ratios: &[f64]| Ratio::of(ratios.iter().copied());
         assert_eq!(of(&[2.0, 1.0]), Ratio { median: 1.5, min: 1.0, max: 2.0 });
         assert_eq!(of(&[9.0, 0.5, 1.25]), Ratio { median: 1.25, min: 0.5, max: 9.0 });

@@ -32,7 +32,7 @@ impl Resources {
     /// Samples every node, in the order of their numbers.
     /// # Errors
     /// A node has exited.
-    pub async fn of_nodes(cluster: &mut Cluster) -> anyhow::Result<Vec<Resources>> {
+    pub async fn sample_nodes(cluster: &mut Cluster) -> anyhow::Result<Vec<Resources>> {
         let mut nodes = Vec::new();
         for number in 1..=cluster.nodes().len() as u64 {
             let process = cluster.process(number).context("a node was not started")?;

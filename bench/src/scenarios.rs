@@ -21,7 +21,7 @@ use crate::{bots, channels};
 const REFERENCE_CORES: usize = 4;
 /// Open files that are kept for agents, uploads and downloads.
 const SPARE_FILES: u64 = 1_000;
-const CONNECTING_AT_ONCE: usize = 32;
+const CONNECT_CONCURRENCY: usize = 32;
 
 #[derive(Debug, clap::Args)]
 pub struct ScenariosArgs {
@@ -85,7 +85,7 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64
     };
     let connect = async |nth| Visitor::connect(&cluster.clients_from(nth), script.clone(), outcomes.clone()).await;
     let connecting = stream::iter(0..count).map(|nth| Box::pin(connect(nth)));
-    let visitors: Vec<Visitor> = connecting.buffer_unordered(CONNECTING_AT_ONCE).try_collect().await?;
+    let visitors: Vec<Visitor> = connecting.buffer_unordered(CONNECT_CONCURRENCY).try_collect().await?;
     eprintln!("{count} visitors and {} agents are connected", agents.len());
 
     let (from, mut chats) = (Instant::now() + think, JoinSet::new());
@@ -94,7 +94,7 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64
         chats.spawn_local(chat(visitor, think, from, until));
     }
     let cpu = cpu_percent(&cluster, from, until).await;
-    let nodes = Resources::of_nodes(&mut cluster).await?;
+    let nodes = Resources::sample_nodes(&mut cluster).await?;
     chats.join_all().await;
     let (answered, errors) = (outcomes.answered(), outcomes.errors.get());
     let result = json!({
@@ -119,11 +119,11 @@ fn scale(reference_users: usize) -> anyhow::Result<(usize, usize)> {
 async fn chat(mut visitor: Visitor, think: Duration, from: Instant, until: Instant) -> Visitor {
     let mut due = from - think.mul_f64(fastrand::f64());
     // First conversations differ in length, so that they do not all close together.
-    let mut asked = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
+    let mut question_count = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
     while due < until {
         visitor.ask_at(due, due >= from).await;
-        asked += 1;
-        if asked.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
+        question_count += 1;
+        if question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
             visitor.close().await;
         }
         due = Instant::now() + think_time(think);
@@ -134,7 +134,7 @@ async fn chat(mut visitor: Visitor, think: Duration, from: Instant, until: Insta
 /// Measures CPU use between two times, in percent of one core.
 async fn cpu_percent(cluster: &Cluster, from: Instant, until: Instant) -> Value {
     let read = || {
-        let machine = Counters::of_machine();
+        let machine = Counters::read_local();
         [cluster.pids().into_iter().map(cpu_of).sum(), machine.client_cpu, machine.steal]
     };
     sleep_until(from).await;

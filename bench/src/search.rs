@@ -83,12 +83,12 @@ pub fn run(args: &SearchArgs) -> anyhow::Result<()> {
 /// Writes the messages as a node does, in commits of `COMMIT_EVERY`.
 fn fill(index: &Index, generator: &mut TextGenerator, messages: u64) -> anyhow::Result<()> {
     let started = Instant::now();
-    let mut making = Duration::ZERO;
+    let mut generation_time = Duration::ZERO;
     let mut writer = index.writer()?;
     for number in 1..=messages {
-        let making_from = Instant::now();
+        let generation_start = Instant::now();
         let text = generator.message();
-        making += making_from.elapsed();
+        generation_time += generation_start.elapsed();
         let session =
             SessionId(u128::from(number / SESSION_MESSAGES).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c834));
         let seq = number % SESSION_MESSAGES + 1;
@@ -99,14 +99,14 @@ fn fill(index: &Index, generator: &mut TextGenerator, messages: u64) -> anyhow::
             writer.commit(Progress::Feed { after: number, again: 0 })?;
         }
     }
-    let filled = started.elapsed().saturating_sub(making);
+    let filled = started.elapsed().saturating_sub(generation_time);
     writer.finish()?;
     index.reload()?;
     let rate = messages as f64 / filled.as_secs_f64().max(f64::EPSILON);
     println!(
         "filled in {:.1} s ({rate:.0} messages/s), merged after {:.1} s",
         filled.as_secs_f64(),
-        started.elapsed().saturating_sub(making).as_secs_f64()
+        started.elapsed().saturating_sub(generation_time).as_secs_f64()
     );
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! Looks for leaks during mixed work: chats, a bot, a channel and a plug-in, while nodes are killed.
-//! Invariant: node 1 is the one that is judged, and it is never killed, because a restart would hide a leak.
+//! Invariant: only node 1 is checked for leaks, and it is never killed, because a restart would hide a leak.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,12 +23,12 @@ use crate::target::{Target, TargetArgs};
 
 const PLUGIN: &[u8] = include_bytes!("../../extensions/plugins/samples/card-filter.wasm");
 const CALLBACKS: Callbacks = Callbacks { account: "1", rate: 5, visitors: 50 };
-const THINK: Duration = Duration::from_secs(5);
+const THINK_TIME: Duration = Duration::from_secs(5);
 const SAMPLES: u32 = 120;
 /// How long a killed node stays down.
 const DOWNTIME: Duration = Duration::from_secs(3);
-const DELIVERED_WITHIN: Duration = Duration::from_secs(60);
-/// Tasks, threads and files vary by about this number with the requests of the moment.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Tasks, threads and files fluctuate by about this much, depending on the requests in progress.
 const COUNT_NOISE: u64 = 8;
 
 #[derive(Debug, clap::Args)]
@@ -74,7 +74,7 @@ pub async fn run(mut args: SoakArgs) -> anyhow::Result<()> {
     visitors.join_all().await;
     let replies = || platform.deliveries().iter().filter(|request| request.body["type"] == "text").count();
     let has_all = async || (replies() >= callbacks as usize).then_some(());
-    let delivered = wait::until("the platform has a reply for each callback", DELIVERED_WITHIN, has_all).await;
+    let delivered = wait::until("the platform has a reply for each callback", DELIVERY_TIMEOUT, has_all).await;
 
     let trends = BTreeMap::from([
         ("memory_mib", Trend::of(samples.iter().map(|node| node.memory_mib), 0)),
@@ -114,7 +114,7 @@ async fn visit(nodes: Vec<String>, script: Rc<Script>, outcomes: Rc<Outcomes>, u
             Err(error) => return outcomes.record_error(&error),
         };
         for _ in 0..QUESTIONS_PER_CONVERSATION {
-            visitor.ask_at(Instant::now() + think_time(THINK), true).await;
+            visitor.ask_at(Instant::now() + think_time(THINK_TIME), true).await;
             if Instant::now() >= until {
                 break;
             }
@@ -129,7 +129,7 @@ async fn post_callbacks(nodes: Vec<String>, until: Instant) -> anyhow::Result<u3
     while Instant::now() < until {
         let body = CALLBACKS.body("soak", count);
         let post = async || CALLBACKS.post(addrs.next()?, None, &body).await.ok();
-        wait::until("a node accepts a callback", DELIVERED_WITHIN, post).await?;
+        wait::until("a node accepts a callback", DELIVERY_TIMEOUT, post).await?;
         count += 1;
         sleep(Duration::from_secs(1) / CALLBACKS.rate).await;
     }
@@ -146,7 +146,7 @@ async fn sample_and_kill(
     for nth in 1..=SAMPLES {
         let at = Duration::from_secs(args.secs) * nth / SAMPLES;
         sleep_until(started + at).await;
-        let mut nodes = Resources::of_nodes(cluster).await?;
+        let mut nodes = Resources::sample_nodes(cluster).await?;
         let (secs, answered) = (started.elapsed().as_secs(), outcomes.answered());
         eprintln!("{}", json!({ "secs": secs, "answered": answered, "kills": kills, "nodes": nodes }));
         // Kills are in the middle of their intervals, so that the run ends with all nodes at work.

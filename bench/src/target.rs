@@ -36,7 +36,7 @@ impl TargetArgs {
 
 /// The nodes under load.
 pub enum Target {
-    Own(Box<Cluster>),
+    Local(Box<Cluster>),
     External(Vec<String>),
 }
 
@@ -51,7 +51,7 @@ pub struct Counters {
 
 impl Counters {
     /// The counters that can be read without querying the nodes.
-    pub fn of_machine() -> Counters {
+    pub fn read_local() -> Counters {
         Counters { cpu: None, fsyncs: None, client_cpu: cpu_of(std::process::id()), steal: steal_time() }
     }
 
@@ -70,7 +70,7 @@ impl Target {
             return Ok(Target::External(args.external.clone()));
         }
         let node_args: Vec<&str> = args.node_args.iter().map(String::as_str).collect();
-        Ok(Target::Own(Box::new(Cluster::start_with(args.nodes, &node_args).await?)))
+        Ok(Target::Local(Box::new(Cluster::start_with(args.nodes, &node_args).await?)))
     }
 
     /// Starts the nodes, for measurements that must control their processes.
@@ -78,14 +78,14 @@ impl Target {
     /// A node does not start, or `--external` was given.
     pub async fn own(args: &TargetArgs) -> anyhow::Result<Cluster> {
         match Target::open(args).await? {
-            Target::Own(cluster) => Ok(*cluster),
+            Target::Local(cluster) => Ok(*cluster),
             Target::External(_) => anyhow::bail!("this measurement needs processes of its own: leave out --external"),
         }
     }
 
     pub fn clients(&self) -> Vec<String> {
         match self {
-            Target::Own(cluster) => cluster.clients_from(0),
+            Target::Local(cluster) => cluster.clients_from(0),
             Target::External(clients) => clients.clone(),
         }
     }
@@ -93,14 +93,14 @@ impl Target {
     /// Where sockets connect, in the order of `clients`.
     pub fn socket_addresses(&self) -> Vec<String> {
         match self {
-            Target::Own(cluster) => cluster.members().map(crate::tls::socket_address).collect(),
+            Target::Local(cluster) => cluster.members().map(crate::tls::socket_address).collect(),
             Target::External(clients) => clients.clone(),
         }
     }
 
     pub async fn counters(&self) -> Counters {
-        let machine = Counters::of_machine();
-        let Target::Own(cluster) = self else { return machine };
+        let machine = Counters::read_local();
+        let Target::Local(cluster) = self else { return machine };
         let cpu = cluster.pids().into_iter().map(cpu_of).sum();
         let mut fsyncs = Some(0.0);
         for node in cluster.nodes() {

@@ -8,11 +8,11 @@ use fastrand::Rng;
 
 use crate::generator::TextGenerator;
 
-/// Bytes of different texts: far more than a block of rows or a dictionary holds, so that compression gains nothing
-/// from repeats.
+/// The size of the text pool. It is far more than a block of rows or a dictionary holds, so that compression gains
+/// nothing from repeats.
 const POOL_BYTES: usize = 8 << 20;
 
-/// What messages say.
+/// The content of the messages.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub enum TextKind {
     /// One letter, repeated. It costs almost nothing to compress.
@@ -49,13 +49,13 @@ impl Texts {
         self.size
     }
 
-    pub fn draw(&mut self) -> &[u8] {
+    pub fn next_text(&mut self) -> &[u8] {
         let nth = self.rng.usize(..self.pool.len() / self.size);
         &self.pool[nth * self.size..][..self.size]
     }
 }
 
-/// Words of exactly `size` bytes. Dots stand for a last character that does not fit.
+/// Generates a text of exactly `size` bytes. If the last character does not fit, the text is padded with dots.
 fn words(generator: &mut TextGenerator, size: usize) -> String {
     let mut text = String::new();
     while text.len() < size {
@@ -72,12 +72,12 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn words_have_the_size_and_differ_between_sockets() {
+    fn texts_have_the_requested_size_and_differ_between_sockets() {
         let mut texts = Texts::new(TextKind::Words, 200);
         let mut seen = HashSet::new();
         for mut socket in [texts.fork(), texts.fork()] {
             for _ in 0..100 {
-                let text = String::from_utf8(socket.draw().to_vec()).unwrap();
+                let text = String::from_utf8(socket.next_text().to_vec()).unwrap();
                 assert_eq!(serde_json::to_string(&text).unwrap().len(), 202, "{text}");
                 seen.insert(text);
             }

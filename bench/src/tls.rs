@@ -31,7 +31,7 @@ pub fn add_flags(flags: &mut Vec<String>) -> anyhow::Result<NamedTempFile> {
     Ok(file)
 }
 
-/// The address for a node's sockets: that of HTTPS if the node serves it.
+/// The address for a node's sockets: its HTTPS address if it has one, and otherwise its client address.
 pub fn socket_address(node: &Node) -> String {
     let log = std::fs::read_to_string(&node.log).unwrap_or_default();
     let https = log.lines().rev().find_map(|line| line.strip_prefix("HTTPS on "));

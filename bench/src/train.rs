@@ -15,7 +15,7 @@ const CONVERSATIONS: usize = 1_000;
 /// Messages in flight. Level 1 runs three times, because it sends the fewest messages a second.
 const LEVELS: [usize; 7] = [1, 1, 1, 8, 64, 512, 4_096];
 const PUSHES_PER_SECOND: u32 = 2_000;
-const ENDED_WITHIN: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Starts three nodes, gives them the load, and stops them.
 /// # Errors
@@ -41,7 +41,7 @@ pub async fn run() -> anyhow::Result<()> {
     pushes::measure(&target, PUSHES_PER_SECOND, &load).await?;
     for number in 1..=3 {
         let process = cluster.process(number).with_context(|| format!("node {number} has ended early"))?;
-        let status = process.terminate(ENDED_WITHIN).await?;
+        let status = process.terminate(EXIT_TIMEOUT).await?;
         ensure!(status.success(), "node {number} ended with {status}");
     }
     Ok(())

@@ -41,7 +41,7 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Stream for T {}
 
 /// A socket with its buffers.
-pub struct Line {
+pub struct BufferedSocket {
     stream: Box<dyn Stream>,
     pub out: Vec<u8>,
     input: Vec<u8>,
@@ -52,15 +52,15 @@ pub struct Line {
 
 const INPUT_LEN: usize = 32 << 10;
 
-impl Line {
+impl BufferedSocket {
     /// # Errors
     /// Nothing listens at the address.
-    pub async fn connect(addr: &str) -> anyhow::Result<Line> {
+    pub async fn connect(addr: &str) -> anyhow::Result<BufferedSocket> {
         let secure = addr.strip_prefix(tls::SCHEME);
         let tcp = TcpStream::connect(secure.unwrap_or(addr)).await?;
         tcp.set_nodelay(true)?;
         let stream: Box<dyn Stream> = if secure.is_some() { Box::new(tls::connect(tcp).await?) } else { Box::new(tcp) };
-        Ok(Line { stream, out: Vec::with_capacity(4096), input: Vec::new(), start: 0, end: 0 })
+        Ok(BufferedSocket { stream, out: Vec::with_capacity(4096), input: Vec::new(), start: 0, end: 0 })
     }
 
     /// Returns the bytes that were received and are not parsed yet.

@@ -20,7 +20,7 @@ use crate::talk::recording::name;
 use crate::wait;
 use crate::workload::{Visitor, Workload};
 
-const DELIVERED_WITHIN: Duration = Duration::from_secs(30);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many sessions are read at once.
 const READERS: usize = 16;
 
@@ -45,7 +45,7 @@ pub async fn check(cluster: &Cluster, load: &Workload) -> anyhow::Result<Tally> 
         finals.push((NodeId(node.number), histories(cluster, node.number, &load.visitors).await?));
     }
     let mut verdict = None;
-    let delivered = wait::until("every client has received all events", DELIVERED_WITHIN, async || {
+    let delivered = wait::until("every client has received all events", DELIVERY_TIMEOUT, async || {
         let judged = verdict.insert(judge(load.recorder.lines(), &finals));
         (judged.broken() != ["caught-up"]).then_some(())
     });

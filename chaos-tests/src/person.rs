@@ -17,7 +17,7 @@ use crate::cluster::{Cluster, SITE};
 use crate::wait;
 
 /// The default timeout for something that a test expects to arrive.
-pub const SOON: Duration = Duration::from_secs(20);
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Everything that a client has received.
 #[derive(Debug, Default)]
@@ -39,8 +39,8 @@ pub struct Received {
 impl Received {
     /// Returns the agent who holds the session, according to the received events.
     pub fn holder(&self, session: SessionId) -> Option<AgentId> {
-        let of_session = self.events.iter().filter(|event| event.session == session);
-        let holders = of_session.filter_map(|event| match event.kind {
+        let session_events = self.events.iter().filter(|event| event.session == session);
+        let holders = session_events.filter_map(|event| match event.kind {
             EventKind::Assigned { agent, .. } => Some(Some(agent)),
             EventKind::Closed { .. } | EventKind::Queued { .. } => Some(None),
             EventKind::Message { .. }
@@ -121,7 +121,7 @@ impl Person {
     /// # Errors
     /// The wait times out, a node violated the protocol, or the client stopped.
     pub async fn wait<T>(&self, what: &str, probe: impl Fn(&Received) -> Option<T>) -> anyhow::Result<T> {
-        self.wait_for(what, SOON, probe).await
+        self.wait_for(what, DEFAULT_TIMEOUT, probe).await
     }
 
     /// Like `wait`, with a custom timeout.

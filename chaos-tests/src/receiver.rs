@@ -56,13 +56,13 @@ struct Shared {
     connections: usize,
 }
 
-type Decide = dyn Fn(&Delivery, usize) -> Answer + Send + Sync;
+type ResponsePolicy = dyn Fn(&Delivery, usize) -> Answer + Send + Sync;
 
 /// The server. It stops when this is dropped.
 pub struct Receiver {
     pub address: SocketAddr,
     shared: Arc<Mutex<Shared>>,
-    decide: Arc<Mutex<Arc<Decide>>>,
+    decide: Arc<Mutex<Arc<ResponsePolicy>>>,
     _tasks: JoinSet<()>,
 }
 
@@ -74,7 +74,7 @@ impl Receiver {
         let listener = TcpListener::bind((host, 0)).await?;
         let address = listener.local_addr()?;
         let shared = Arc::new(Mutex::new(Shared::default()));
-        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Answer::Accept)));
+        let decide: Arc<Mutex<Arc<ResponsePolicy>>> = Arc::new(Mutex::new(Arc::new(|_, _| Answer::Accept)));
         let mut tasks = JoinSet::new();
         tasks.spawn(serve(listener, shared.clone(), decide.clone()));
         Ok(Receiver { address, shared, decide, _tasks: tasks })
@@ -99,7 +99,7 @@ impl Receiver {
     }
 }
 
-async fn serve(listener: TcpListener, shared: Arc<Mutex<Shared>>, decide: Arc<Mutex<Arc<Decide>>>) {
+async fn serve(listener: TcpListener, shared: Arc<Mutex<Shared>>, decide: Arc<Mutex<Arc<ResponsePolicy>>>) {
     let mut open = JoinSet::new();
     loop {
         let Ok((socket, _)) = listener.accept().await else { return };
@@ -113,7 +113,11 @@ async fn serve(listener: TcpListener, shared: Arc<Mutex<Shared>>, decide: Arc<Mu
     }
 }
 
-async fn connection(mut socket: TcpStream, shared: &Mutex<Shared>, decide: &Mutex<Arc<Decide>>) -> anyhow::Result<()> {
+async fn connection(
+    mut socket: TcpStream,
+    shared: &Mutex<Shared>,
+    decide: &Mutex<Arc<ResponsePolicy>>,
+) -> anyhow::Result<()> {
     let mut buffer = Vec::new();
     loop {
         let delivery = read(&mut socket, &mut buffer).await?;

@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use crate::cluster::Cluster;
 use crate::wait;
 
-const SAME_INDEX_WITHIN: Duration = Duration::from_secs(30);
+const SAME_INDEX_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Waits until all replicas of every data shard have reported the same hash at a common index.
 /// # Errors
@@ -19,7 +19,7 @@ pub async fn check_same_state(cluster: &Cluster) -> anyhow::Result<()> {
     // (shard, index) -> node -> hash
     let mut seen = BTreeMap::<(u64, u64), BTreeMap<u64, String>>::new();
     let mut last = String::new();
-    let matched = wait::until("all replicas at one index", SAME_INDEX_WITHIN, async || {
+    let matched = wait::until("all replicas at one index", SAME_INDEX_TIMEOUT, async || {
         let mut shards = 0;
         for node in cluster.members() {
             let status = match cluster.status(node.number).await {

@@ -18,7 +18,7 @@ use crate::talk::recording::name;
 use crate::wait;
 use crate::workload::{Acked, Visitor};
 
-const ANSWER_WITHIN: Duration = Duration::from_secs(30);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Checks that a restored cluster has the old cluster's events up to the head of each session. Returns the acked
 /// messages beyond those heads.
@@ -91,9 +91,9 @@ pub async fn check_conversations_continue(
     agents: &[AgentId],
     password: &str,
 ) -> anyhow::Result<()> {
-    let held: BTreeMap<SessionId, AgentId> =
+    let assigned: BTreeMap<SessionId, AgentId> =
         found.iter().filter_map(|(session, events)| Some((*session, agent_of(events)?))).collect();
-    ensure!(!held.is_empty(), "no conversation is assigned to an agent, so the check proves nothing");
+    ensure!(!assigned.is_empty(), "no conversation is assigned to an agent, so the check proves nothing");
     let nodes = cluster.clients_from(0);
     let mut agent_clients = BTreeMap::new();
     for (number, agent) in agents.iter().enumerate() {
@@ -101,10 +101,10 @@ pub async fn check_conversations_continue(
         ensure!(login.agent == *agent, "agent-{number} changed its ID from {agent} to {}", login.agent);
         agent_clients.insert(*agent, ChatClient::start(Config::new(nodes.clone(), login.token, Party::Agent(*agent))));
     }
-    for visitor in visitors.iter().filter(|visitor| held.contains_key(&visitor.session)).take(4) {
+    for visitor in visitors.iter().filter(|visitor| assigned.contains_key(&visitor.session)).take(4) {
         let session = visitor.session;
         let (agent_client, items) =
-            agent_clients.get_mut(&held[&session]).context("the conversation belongs to an unknown agent")?;
+            agent_clients.get_mut(&assigned[&session]).context("the conversation belongs to an unknown agent")?;
         let (client, visitor_items) =
             ChatClient::start(Config::new(nodes.clone(), visitor.token.clone(), visitor.party));
         drop(visitor_items);
@@ -125,7 +125,7 @@ pub async fn check_conversations_continue(
             agent_client.send(session, format!("yes, {session}")).await.context("the agent's answer")?;
             agent_client.close(session).await.context("the agent's close")
         };
-        tokio::time::timeout(ANSWER_WITHIN, exchange)
+        tokio::time::timeout(ANSWER_TIMEOUT, exchange)
             .await
             .with_context(|| format!("timed out continuing {session}"))??;
     }

@@ -54,7 +54,7 @@ pub enum Tls {
     Implicit(Arc<ServerConfig>),
 }
 
-type Decide = dyn Fn(&Incoming, usize) -> Verdict + Send + Sync;
+type ResponsePolicy = dyn Fn(&Incoming, usize) -> Verdict + Send + Sync;
 
 /// State that all connections share.
 #[derive(Clone)]
@@ -62,7 +62,7 @@ struct Shared {
     received: Arc<Mutex<Vec<Incoming>>>,
     /// Commands that were sent without TLS.
     plaintext: Arc<Mutex<Vec<String>>>,
-    decide: Arc<Mutex<Arc<Decide>>>,
+    decide: Arc<Mutex<Arc<ResponsePolicy>>>,
     /// The first four letters of a command to reject, and the reply to it.
     rejection: Arc<Mutex<Option<(&'static str, &'static str)>>>,
     tls: Tls,
@@ -89,7 +89,7 @@ impl SmtpServer {
     pub async fn start_with(tls: Tls) -> anyhow::Result<SmtpServer> {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let address = listener.local_addr()?;
-        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Verdict::Accept)));
+        let decide: Arc<Mutex<Arc<ResponsePolicy>>> = Arc::new(Mutex::new(Arc::new(|_, _| Verdict::Accept)));
         let shared =
             Shared { received: Arc::default(), plaintext: Arc::default(), decide, rejection: Arc::default(), tls };
         let mut tasks = JoinSet::new();

@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::HeaderValue;
 use tokio_tungstenite::tungstenite::protocol::Message;
 
-const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of reading from the socket.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,7 +62,7 @@ impl Socket {
             let (stream, _) = tokio_tungstenite::client_async(request, stream).await?;
             Ok(Socket { stream })
         };
-        tokio::time::timeout(CONNECT_WITHIN, connecting).await.context("the WebSocket upgrade timed out")?
+        tokio::time::timeout(CONNECT_TIMEOUT, connecting).await.context("the WebSocket upgrade timed out")?
     }
 
     /// Connects and sends `hello`, with at most one session to resume.
@@ -74,7 +74,7 @@ impl Socket {
         let resume: Vec<Value> = resume.into_iter().collect();
         let device = format!("bare-{}", std::process::id());
         socket.send(&json!({"id": 1, "hello": {"token": token, "device": device, "resume": resume}})).await?;
-        match socket.next(CONNECT_WITHIN).await? {
+        match socket.next(CONNECT_TIMEOUT).await? {
             Incoming::Frame(frame) if !frame["welcome"].is_null() => Ok(socket),
             other => bail!("expected a welcome, got {other:?}"),
         }

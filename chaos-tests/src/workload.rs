@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 
 use crate::cluster::{Cluster, SITE};
 use crate::history::{self, Actor, Body, ClientId, DeviceId, OpId, Recorder, Reply, Request, Seq};
-use crate::talk::number_of;
+use crate::talk::node_number;
 use crate::talk::recording::{ClientRecorder, name, record_result};
 use crate::wait;
 
@@ -26,7 +26,7 @@ pub const PASSWORD: &str = "a password of the tests";
 /// The maximum number of unacknowledged sends per visitor.
 const IN_FLIGHT_MAX: usize = 4;
 /// After the workload stops, all sends must be acked within this time.
-const LAST_ACKS_WITHIN: Duration = Duration::from_secs(60);
+const LAST_ACKS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The settings of the workload.
 #[derive(Debug, Clone)]
@@ -193,7 +193,7 @@ impl Workload {
         let mut client_recorder = ClientRecorder::new(self.recorder.clone(), id);
         self.readers.spawn(async move {
             while let Some(item) = items.recv().await {
-                client_recorder.record(&item, number_of);
+                client_recorder.record(&item, node_number);
                 if let (Item::Event(event), Some(answers)) = (item, &answers) {
                     // If the queue is full, the agent just replies to fewer messages.
                     let _ = answers.try_send(event);
@@ -234,7 +234,7 @@ impl Workload {
             while self.hops.join_next().await.is_some() {}
             Ok(())
         };
-        tokio::time::timeout(LAST_ACKS_WITHIN, finished).await.context("timed out waiting for the last acks")?
+        tokio::time::timeout(LAST_ACKS_TIMEOUT, finished).await.context("timed out waiting for the last acks")?
     }
 
     /// Returns the 99th percentile and the maximum of the time from send to ack.
@@ -261,7 +261,7 @@ struct Person {
 }
 
 /// A message that is waiting for its ack.
-struct Sending {
+struct PendingSend {
     by: Person,
     op: OpId,
     session: SessionId,
@@ -272,14 +272,14 @@ struct Sending {
 
 impl Person {
     /// Sends the client's `n`-th message to this session. Messages arrive in the order of these calls.
-    async fn send(&self, session: SessionId, n: u64, text: String) -> Sending {
+    async fn send(&self, session: SessionId, n: u64, text: String) -> PendingSend {
         let device = DeviceId::from(format!("device-{}", self.id).as_str());
         let op = self
             .recorder
             .invoke(self.id, Request::Send { session: name(session), device, n, text: text.as_str().into() });
         let since = Instant::now();
         let pending = self.client.enqueue(session, text.clone()).await;
-        Sending { by: self.clone(), op, session, text, since, pending }
+        PendingSend { by: self.clone(), op, session, text, since, pending }
     }
 
     /// Closes the conversation that contains the event `seen`.
@@ -291,9 +291,9 @@ impl Person {
     }
 }
 
-impl Sending {
+impl PendingSend {
     async fn acked(self) -> Result<(), ClientError> {
-        let Sending { by, op, session, text, since, pending } = self;
+        let PendingSend { by, op, session, text, since, pending } = self;
         let acked = match pending {
             Ok(pending) => pending.acked().await,
             Err(error) => Err(error),

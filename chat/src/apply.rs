@@ -22,7 +22,7 @@ use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
 use crate::state::keys;
 use crate::state::rows::{
-    self, AgentTimeRow, ChainRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, TimerRow, VersionRow, WebhookRow,
+    self, AgentTimeRow, AuditChainRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, TimerRow, VersionRow, WebhookRow,
 };
 use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
@@ -60,7 +60,7 @@ pub struct Shard {
     pub(crate) items: Table<ItemKey, Option<ItemRow>>,
     pub(crate) resource_usage: Table<(SiteId, ItemKind), ResourceUsageRow>,
     /// The heads of the audit chains, and their newest entries.
-    pub(crate) chains: Table<SiteId, ChainRow>,
+    pub(crate) chains: Table<SiteId, AuditChainRow>,
     pub(crate) audits: Entries,
     /// The files that are attached to messages.
     pub(crate) attachments: Attachments,
@@ -92,8 +92,8 @@ pub(crate) struct Work {
     /// The report counts of the current command.
     pub tallies: Tallies,
     pub slas: Slas,
-    /// The first hour that had no rollups before the current command.
-    pub fresh_hour: u32,
+    /// The hour after that of the previous command. No rollups exist yet from this hour on.
+    pub first_new_hour: u32,
     effects: Vec<Effect>,
 }
 
@@ -109,7 +109,7 @@ impl Work {
         }
     }
 
-    fn note_refusal(&mut self, reply: &Reply) {
+    fn journal_refusal(&mut self, reply: &Reply) {
         if let Reply::Rejected(refusal) = reply {
             let (code, detail) = refusal.code();
             self.journal.note(Note::Refused, &[u64::from(code), detail]);
@@ -127,7 +127,7 @@ impl Work {
         all.div_ceil(u64::from(self.shards.max(1)))
     }
 
-    /// Most commands have one effect, so memory is reserved for one only.
+    /// Adds an effect. Most commands have only one, so the first allocation has room for exactly one.
     pub(crate) fn effect(&mut self, effect: Effect) {
         if self.effects.is_empty() {
             self.effects.reserve_exact(1);
@@ -178,7 +178,7 @@ impl Shard {
                 feed: Feed::load(rows, header.feed)?,
                 tallies: Tallies::default(),
                 slas: sla::load(rows)?,
-                fresh_hour: 0,
+                first_new_hour: 0,
                 effects: Vec::new(),
             },
             writing: false,
@@ -209,20 +209,13 @@ impl Shard {
         self.begin(now_ms);
         let reply = self.dispatch(rows, command)?;
         self.roll_up(rows)?;
-        self.work.note_refusal(&reply);
+        self.work.journal_refusal(&reply);
         self.work.journal.end();
         Ok(reply)
     }
 
     fn dispatch(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
         Ok(match command {
-            Command::Send { session, from, device, n, cid, text, reply_to, attachments } => {
-                let content = SendContent::Message { text, reply_to, attachments, opening: Opening::default() };
-                self.send(rows, session, Sender { from, site: None, device, n, cid }, content)?
-            }
-            Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots } => {
-                self.send_opening(rows, session, (device, n, cid), (text, reply_to, attachments), bots.into())?
-            }
             Command::Experiment { session, step } => self.experiment_step(rows, session, *step)?,
             Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer)?,
             Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
@@ -232,22 +225,28 @@ impl Shard {
             Command::Channel { session, site, account, change } => {
                 self.change_channel(rows, (session, site), account, *change)?
             }
-            Command::Act { .. }
+            Command::Send { .. }
+            | Command::SendOpening { .. }
+            | Command::Act { .. }
             | Command::NoteWithFiles { .. }
-            | Command::Bar { .. }
-            | Command::BarPlainText { .. }
-            | Command::SendEncrypted { .. } => self.send_other(rows, command)?,
+            | Command::RejectSend { .. }
+            | Command::RejectPlainText { .. }
+            | Command::SendEncrypted { .. } => self.dispatch_send(rows, command)?,
             Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read)?,
             Command::OpenSession { session, site, visitor, token } => {
                 self.open_session(rows, session, site, visitor, token)?
             }
             Command::Close { session, by } => self.close(rows, session, by, String::new())?,
             Command::Reassign { session, agent } => self.reassign(rows, session, agent)?,
-            Command::CloseSeen { session, by, seen, reason } => self.close_seen(rows, session, by, seen, reason)?,
-            Command::ReassignSeen { session, agent, seen } => self.reassign_seen(rows, session, agent, seen)?,
+            Command::CloseIfUnchanged { session, by, seen, reason } => {
+                self.close_if_unchanged(rows, session, by, seen, reason)?
+            }
+            Command::ReassignIfUnchanged { session, agent, seen } => {
+                self.reassign_if_unchanged(rows, session, agent, seen)?
+            }
             Command::AgentLogin { agent, site, name, token } => self.agent_login(rows, agent, site, name, token)?,
             Command::AgentPresence { agent, online } => self.agent_presence(rows, agent, online)?,
-            Command::Inbox { from, seq, message } => self.receive(rows, from, seq, message)?,
+            Command::DeliverMail { from, seq, message } => self.receive(rows, from, seq, message)?,
             Command::OutboxAcked { to, upto } => self.outbox_acked(to, upto),
             Command::SetShardVersion { version } => self.set_version(rows, version)?,
             Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules)?,
@@ -260,12 +259,12 @@ impl Shard {
             Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| *schedule)),
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
-            Command::About { session, about } => self.about(rows, session, about)?,
-            Command::Release { session, by, seen, team } => self.release_seen(rows, session, by, seen, team)?,
-            Command::Hand { site, agent, session, conversation, part, to } => {
-                self.desk_hand(rows, site, agent, session, (conversation, part), to)?
+            Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,
+            Command::Release { session, by, seen, team } => self.release_if_unchanged(rows, session, by, seen, team)?,
+            Command::Transfer { site, agent, session, conversation, part, to } => {
+                self.desk_transfer(rows, site, agent, session, (conversation, part), to)?
             }
-            Command::Hours { site, closed } => self.desk_hours(rows, site, closed)?,
+            Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed)?,
             Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text)?,
             Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms)?,
             Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms)?,
@@ -276,7 +275,7 @@ impl Shard {
                 self.attachment_done(rows, session, by, attachment, (source, sha256))?
             }
             Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
-            Command::Dismiss { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
+            Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
             Command::Identify { session, site, visitor, token, proof, until_ms } => {
                 self.identify(rows, session, (site, visitor, token), proof, until_ms)?
             }
@@ -287,7 +286,7 @@ impl Shard {
             Command::Erase { session, upto, forget } => self.erase(rows, session, upto, forget)?,
             Command::Archive { session, change } => self.archive(rows, session, *change)?,
             Command::Email { change } => self.email_change(rows, change)?,
-            Command::ChangeSite { site, rules, before } => self.desk_change_site(rows, site, *rules, before)?,
+            Command::PutSiteIfUnchanged { site, rules, before } => self.desk_change_site(rows, site, *rules, before)?,
             Command::EndVisitorLogins { session } => self.end_visitor_logins(rows, session)?,
             Command::Agent { agent, change } => self.agent_change(rows, agent, *change)?,
             #[cfg(feature = "next")]
@@ -295,9 +294,16 @@ impl Shard {
         })
     }
 
-    /// Applies the less common kinds of send.
-    fn send_other(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+    /// Applies every kind of send.
+    fn dispatch_send(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
         match command {
+            Command::Send { session, from, device, n, cid, text, reply_to, attachments } => {
+                let content = SendContent::Message { text, reply_to, attachments, opening: Opening::default() };
+                self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
+            }
+            Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots } => {
+                self.send_opening(rows, session, (device, n, cid), (text, reply_to, attachments), bots.into())
+            }
             Command::Act { session, site, from, device, n, cid, act } => {
                 self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))
             }
@@ -305,11 +311,11 @@ impl Shard {
                 let content = SendContent::Private { act: Act::Note { text, mentions }, attachments };
                 self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)
             }
-            Command::Bar { session, from, device, n, cid } => {
+            Command::RejectSend { session, from, device, n, cid } => {
                 let content = SendContent::Barred(Rejection::Blocked);
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
             }
-            Command::BarPlainText { session, from, device, n, cid } => {
+            Command::RejectPlainText { session, from, device, n, cid } => {
                 let content = SendContent::Barred(Rejection::PlainText);
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
             }
@@ -323,7 +329,7 @@ impl Shard {
 
     /// Starts a command. The clock never moves backward, even if a new leader's clock is behind.
     fn begin(&mut self, now_ms: u64) {
-        self.work.fresh_hour = hour_of(self.work.clock_ms).saturating_add(1);
+        self.work.first_new_hour = hour_of(self.work.clock_ms).saturating_add(1);
         self.work.clock_ms = self.work.clock_ms.max(now_ms);
         self.work.tick += 1;
         self.work.journal.begin(self.work.clock_ms);
@@ -372,10 +378,10 @@ impl Shard {
             self.work.journal.note_session(Note::Due, due.session, &[due.due_ms, u64::from(due.site.0)]);
             match timer {
                 TimerRow::Wake { conversation, part } => self.wake_due(rows, due.session, conversation, part)?,
-                TimerRow::Unsent { session } => {
+                TimerRow::UploadExpired { session } => {
                     unsent += 1;
                     let tables = (&mut self.timers, &mut self.objects);
-                    self.attachments.unsent_due(rows, &mut self.work, tables, due, session)?;
+                    self.attachments.expire_unsent_upload(rows, &mut self.work, tables, due, session)?;
                 }
                 TimerRow::Sweep => {
                     unsent += UNSENT_PER_COMMAND_MAX / SWEEPS_PER_COMMAND_MAX;
@@ -385,7 +391,7 @@ impl Shard {
                 TimerRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
                 TimerRow::Channel { .. } => {}
                 TimerRow::AgentTime => self.agent_time_due(rows, due)?,
-                TimerRow::Missed { .. } | TimerRow::Again | TimerRow::Absent { .. } => {
+                TimerRow::OfferExpired { .. } | TimerRow::RetryOffer | TimerRow::OfflineTimeout { .. } => {
                     self.desk_due(rows, due, timer)?
                 }
             }
@@ -411,24 +417,26 @@ impl Shard {
         *seen = seq.max(*seen);
         self.work.journal.note(Note::Inbox, &[u64::from(from.0), seq]);
         match mail {
-            Mail::Want { site, session, conversation, ask } => {
-                self.desk_want(rows, site, session, conversation, &ask)?;
+            Mail::RequestAssignment { site, session, conversation, ask } => {
+                self.desk_request_assignment(rows, site, session, conversation, &ask)?;
             }
-            Mail::Done { site, session, conversation, agent } => {
-                self.desk_done(rows, site, session, conversation, agent)?;
+            Mail::ConversationClosed { site, session, conversation, agent } => {
+                self.desk_conversation_closed(rows, site, session, conversation, agent)?;
             }
             Mail::Reassigned { site, session, conversation, part, agent } => {
                 self.desk_reassigned(rows, site, session, (conversation, part), agent)?;
             }
             Mail::AgentState { site, agent, state } => self.desk_agent_state(rows, site, agent, state)?,
-            Mail::Onward { site, urgency, lane } => self.desk_onward(rows, site, urgency, lane)?,
+            Mail::ContinueMatching { site, urgency, lane } => self.desk_continue_matching(rows, site, urgency, lane)?,
             Mail::Offered { agent, session, offer, until_ms } => {
                 self.agent_offered(rows, agent, session, offer, until_ms)?;
             }
-            Mail::Withdrawn { agent, session, offer, missed } => {
+            Mail::OfferWithdrawn { agent, session, offer, missed } => {
                 self.agent_withdrawn(rows, agent, session, offer, missed)?;
             }
-            Mail::Returned { site, session, turn } => self.desk_returned(rows, site, session, turn)?,
+            Mail::AssignmentRejected { site, session, turn } => {
+                self.desk_assignment_rejected(rows, site, session, turn)?
+            }
             Mail::Requeued { site, session, conversation, part, ask } => {
                 self.desk_requeued(rows, site, session, (conversation, part), &ask)?;
             }
@@ -438,14 +446,14 @@ impl Shard {
             }
             Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
-            Mail::Absent { agent } => self.agent_absent(rows, agent)?,
+            Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;
             }
-            Mail::Barred { session, conversation, agent } => {
-                self.release_barred(rows, session, conversation, agent)?;
+            Mail::AgentBarred { session, conversation, agent } => {
+                self.release_after_access_loss(rows, session, conversation, agent)?;
             }
-            Mail::Handed { session, conversation, part, from, agent, turn } => {
+            Mail::Transferred { session, conversation, part, from, agent, turn } => {
                 self.assign(rows, session, (conversation, part), Some(from), (agent, turn, None))?;
             }
             Mail::Assign { session, conversation, part, agent, turn, team } => {
@@ -470,5 +478,9 @@ impl Shard {
 
 /// Stops a replica whose build does not support the active version, because it must not skip data that it cannot read.
 fn check_version(version: u16) -> Result<(), ApplyError> {
-    if version <= Versions::MINE.max { Ok(()) } else { Err(ApplyError::Version { version, speaks: Versions::MINE }) }
+    if version <= Versions::SUPPORTED.max {
+        Ok(())
+    } else {
+        Err(ApplyError::Version { version, supports: Versions::SUPPORTED })
+    }
 }

@@ -1,4 +1,4 @@
-//! Test support for this crate and others: an in-memory row store, and a decoder forevery row type.
+//! Test support for this crate and others: an in-memory row store, and a decoder for every row type.
 //! Invariant: the in-memory rows behave like those of the real store. See also `proto::testing::fuzzing`.
 
 use crate::reports::departures::DepartureRow;
@@ -36,7 +36,7 @@ impl Rows for RowMap {
     }
 }
 
-/// Writes a checkpoint into rows.
+/// Applies a checkpoint's changes to the rows.
 pub fn write(rows: &mut RowMap, changes: Changes) {
     for (key, value) in changes {
         match value {
@@ -52,10 +52,10 @@ pub fn write(rows: &mut RowMap, changes: Changes) {
 pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
     proto::same_by_tag!(bytes =>
         HeaderRow, FeedBlockRow, SessionRow, BlockRow, DeviceRow, PageRow, SentRow, AgentRow, DeskRow, QueuedRow, RequestRow, VersionRow, TimerRow, TeamRow, SeatRow, LaneRow,
-        WebhookRow, ItemRow, ResourceUsageRow, AuditRow, ChainRow, ArchivedRow, ObjectRow,
-        AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
+        WebhookRow, ItemRow, ResourceUsageRow, AuditRow, AuditChainRow, ArchivedRow, ObjectRow,
+        AttachmentRow, ChunkRow, DailyUsageRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
-        RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuartersRow,
+        RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuarterHoursRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
         crate::session::encrypted::EncryptedSessionRow,
     )

@@ -5,9 +5,9 @@
 /// The text of a message, in bytes of UTF-8.
 pub const TEXT_BYTES_MAX: usize = 16 << 10;
 /// How long an author may edit a message, in milliseconds.
-pub const EDIT_WITHIN_MS: u64 = 900_000;
+pub const EDIT_WINDOW_MS: u64 = 900_000;
 /// How long an author may recall a message, in milliseconds.
-pub const RECALL_WITHIN_MS: u64 = 120_000;
+pub const RECALL_WINDOW_MS: u64 = 120_000;
 /// Agents mentioned in one note.
 pub const MENTIONS_MAX: usize = proto::client::limits::MENTIONS_MAX;
 /// Undismissed mentions per agent. The oldest is dropped first.
@@ -56,7 +56,7 @@ pub const ARCHIVE_RANGES_MAX: usize = 128;
 pub const SNOOZE_MS_MAX: u64 = 366 * 86_400_000;
 /// Triggers per site.
 pub const TRIGGERS_MAX: usize = 100;
-/// Triggers that have prompted one visitor, including triggers that were removed later.
+/// Fired triggers that are remembered per visitor, including triggers that were removed later.
 pub const PROMPTS_MAX: usize = 256;
 /// The names of a trigger and of its author, in bytes of UTF-8.
 pub const PROMPT_NAME_BYTES_MAX: usize = 64;
@@ -69,7 +69,7 @@ pub const INVITE_MS_MAX: u64 = 3_600_000;
 /// Invitations per visitor per day.
 pub const INVITES_PER_DAY_MAX: usize = 5;
 /// How long a visitor cannot be invited again after declining, in milliseconds.
-pub const DECLINED_MS: u64 = 3_600_000;
+pub const INVITE_COOLDOWN_MS: u64 = 3_600_000;
 /// Attachments per message.
 pub const ATTACHMENTS_PER_MESSAGE_MAX: usize = proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
 /// The size of one attachment, in bytes.
@@ -97,7 +97,7 @@ pub const DEVICE_BYTES_MAX: usize = 64;
 /// The description of the browser or app of an agent's login, in bytes.
 pub const DEVICE_NAME_BYTES_MAX: usize = 160;
 /// The time of a login's last use is updated at most this often, in milliseconds.
-pub const LOGIN_SEEN_EVERY_MS: u64 = 3_600_000;
+pub const LOGIN_TOUCH_INTERVAL_MS: u64 = 3_600_000;
 /// Tokens per session and per agent. The oldest is dropped first.
 pub const TOKENS_MAX: usize = 16;
 /// Used identity proofs that a session remembers. The oldest is dropped first.
@@ -140,7 +140,7 @@ pub const ACCEPT_MS_MAX: u32 = 3_600_000;
 /// rules can override this.
 pub const REQUEUE_MS: u64 = 180_000;
 /// The maximum delay before a conversation is offered again after all eligible agents declined it, in milliseconds.
-pub const ASIDE_MS_MAX: u64 = 5_000;
+pub const REOFFER_DELAY_MS_MAX: u64 = 5_000;
 /// Skills and channels per seat, and required skills per conversation.
 pub const SKILLS_MAX: usize = 32;
 /// Opening hours and special days per site.
@@ -163,7 +163,7 @@ pub const TIMERS_PER_COMMAND_MAX: usize = 256;
 pub const QUEUE_ROWS_PER_READ: usize = 256;
 
 /// Entries that a shard's feed retains, so that lagging readers can catch up.
-pub const FEED_KEPT: u64 = 1_000_000;
+pub const FEED_ENTRIES_RETAINED: u64 = 1_000_000;
 /// Feed entries per row.
 pub const FEED_BLOCK: u64 = 256;
 /// Feed entries scanned per read.
@@ -183,7 +183,7 @@ pub const WINDOW_EVENTS: usize = 64;
 pub const WINDOW_BYTES: usize = 16 << 10;
 
 /// Numbered sends whose replies share one page row.
-pub const PAGE_SENDS: u64 = 32;
+pub const SENDS_PER_PAGE: u64 = 32;
 /// Devices per session that stay in memory after they were written.
 pub const DEVICES_CACHED_MAX: usize = 64;
 /// Replies to unnumbered sends per device that stay in memory after they were written.
@@ -193,21 +193,21 @@ pub const PAGES_CACHED_MAX: usize = 1;
 /// Mails per target shard that stay in memory after they were written.
 pub const MAILS_CACHED_MAX: usize = 4_096;
 /// How many events are scanned for changes to a conversation since the caller last saw it. Older events count as seen.
-pub const SEEN_LOOK_MAX: u64 = 1_000;
+pub const PRECONDITION_SCAN_MAX: u64 = 1_000;
 
 /// Sessions per shard that may lag behind for one webhook. At the limit, no new events are delivered until some
 /// sessions have caught up.
-pub const WEBHOOK_LAGS_MAX: usize = 256;
+pub const WEBHOOK_BACKLOGS_MAX: usize = 256;
 /// Dead letters per webhook per shard. The oldest is dropped first.
-pub const WEBHOOK_DEAD_MAX: usize = 256;
+pub const WEBHOOK_DEAD_LETTERS_MAX: usize = 256;
 /// The reason for a failed delivery, in bytes of UTF-8.
-pub const WEBHOOK_WHY_BYTES_MAX: usize = 128;
+pub const WEBHOOK_ERROR_BYTES_MAX: usize = 128;
 
 /// Entries that an audit chain retains. The oldest is deleted first.
-pub const AUDIT_KEPT: u64 = 1_000_000;
+pub const AUDIT_ENTRIES_RETAINED: u64 = 1_000_000;
 /// How many of an audit chain's newest acts are remembered to detect retries.
-pub const AUDIT_SEEN_MAX: usize = 256;
-/// The newest entries of a chain that are searched for the first entry of a queued result.
+pub const AUDIT_DEDUP_MAX: usize = 256;
+/// How many of an audit chain's newest entries are searched to match a queued result with the start of its action.
 pub const AUDIT_SEARCHED_MAX: usize = 20_000;
 /// Each text of an audit entry except the target, in bytes of UTF-8.
 pub const AUDIT_TEXT_BYTES_MAX: usize = 256;
@@ -232,7 +232,7 @@ pub const RESOURCE_PICTURES_BYTES_MAX: u64 = 48 << 20;
 pub const RESOURCE_NAME_BYTES_MAX: usize = 128;
 
 /// How long rollups are kept, in hours: 400 days.
-pub const ROLLUP_HOURS_KEPT: u32 = 400 * 24;
+pub const ROLLUP_RETENTION_HOURS: u32 = 400 * 24;
 /// Labels per site that get their own rollup in one hour on one shard. Further labels share one rollup.
 pub const ROLLUP_LABELS_MAX: u64 = 256;
 /// Old rollups deleted per command. The next command deletes the rest.
@@ -246,17 +246,17 @@ pub const AGENT_TIME_MS_MAX: u64 = 7 * 86_400_000;
 /// Pending and dead emails per shard. Beyond this limit, new emails are not sent and are counted as missed.
 pub const EMAILS_MAX: usize = 10_000;
 /// Pending and dead emails per site in one shard.
-pub const EMAILS_OF_SITE_MAX: usize = 8_000;
-/// Events that one email step may report.
-pub const EMAIL_FOUND_MAX: usize = 1_000;
+pub const EMAILS_PER_SITE_MAX: usize = 8_000;
+/// Events that one step of the email feed scan may report as needing an email.
+pub const EMAIL_CANDIDATES_MAX: usize = 1_000;
 /// Transcripts that a visitor may request in an hour.
-pub const EMAIL_ASKS_PER_HOUR_MAX: usize = 3;
+pub const TRANSCRIPTS_PER_HOUR_MAX: usize = 3;
 /// Transcripts of one session that all requesters combined may request in an hour.
-pub const EMAIL_ASKS_UNLIMITED_MAX: usize = 20;
+pub const TRANSCRIPTS_UNLIMITED_MAX: usize = 20;
 /// An email address, in bytes. Source: RFC 5321, section 4.5.3.1.3, without the angle brackets.
 pub const EMAIL_ADDRESS_BYTES_MAX: usize = 254;
 /// The reason for a failed delivery, in bytes of UTF-8.
-pub const EMAIL_WHY_BYTES_MAX: usize = 256;
+pub const EMAIL_ERROR_BYTES_MAX: usize = 256;
 /// The secret that proves that a click on a link came from an email, in bytes.
 pub const EMAIL_SECRET_BYTES: usize = 16;
 

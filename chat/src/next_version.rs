@@ -35,7 +35,7 @@ impl Shard {
         if self.work.version < VERSION {
             return Err(ApplyError::Version {
                 version: self.work.version,
-                speaks: Versions { min: VERSION, max: VERSION },
+                supports: Versions { min: VERSION, max: VERSION },
             });
         }
         let tick = self.work.tick;

@@ -85,7 +85,7 @@ pub enum Rejection {
     /// The agent's seat is at capacity.
     SeatFull,
     /// The agent is not online.
-    NotThere,
+    AgentNotOnline,
     /// The message does not exist, or the operation does not apply to it.
     TargetInvalid,
     /// The time limit for this operation has passed.
@@ -101,18 +101,18 @@ pub enum Rejection {
     /// There is no such attachment, it is not finished, or this sender may not use it in this message.
     AttachmentInvalid,
     /// The session has reached its daily upload limit.
-    DayFull,
+    DailyUploadLimit,
     /// The site has reached its attachment limit.
-    SiteFull,
+    SiteStorageFull,
     /// The visitor already has an open conversation.
-    Talking,
+    AlreadyInConversation,
     /// The visitor already has an open invitation.
-    Invited,
+    AlreadyInvited,
     /// The visitor was prompted or invited too often, or has just declined an invitation.
     TooOften,
     /// The text must be end-to-end encrypted.
     PlainText,
-    /// The conversation is not encrypted, and this send cannot make it so.
+    /// The conversation is not encrypted, and this send cannot start encryption.
     NotEncrypted,
 }
 
@@ -137,7 +137,7 @@ impl Rejection {
             Rejection::OfferGone => (14, 0, Refused::OfferGone),
             Rejection::RulesInvalid(_) => (15, 0, Refused::RulesInvalid),
             Rejection::SeatFull => (16, 0, Refused::SeatFull),
-            Rejection::NotThere => (17, 0, Refused::NotThere),
+            Rejection::AgentNotOnline => (17, 0, Refused::AgentNotOnline),
             Rejection::TargetInvalid => (18, 0, Refused::TargetInvalid),
             Rejection::TooLate => (19, 0, Refused::TooLate),
             Rejection::ActInvalid => (20, 0, Refused::ActInvalid),
@@ -145,10 +145,10 @@ impl Rejection {
             // The caller must not learn whether a stolen proof was valid.
             Rejection::ProofUsed => (22, 0, Refused::BadToken),
             Rejection::AttachmentInvalid => (31, 0, Refused::AttachmentInvalid),
-            Rejection::DayFull => (32, 0, Refused::DayFull),
-            Rejection::SiteFull => (33, 0, Refused::SiteFull),
-            Rejection::Talking => (51, 0, Refused::Talking),
-            Rejection::Invited => (52, 0, Refused::Invited),
+            Rejection::DailyUploadLimit => (32, 0, Refused::DailyUploadLimit),
+            Rejection::SiteStorageFull => (33, 0, Refused::SiteStorageFull),
+            Rejection::AlreadyInConversation => (51, 0, Refused::AlreadyInConversation),
+            Rejection::AlreadyInvited => (52, 0, Refused::AlreadyInvited),
             Rejection::TooOften => (53, 0, Refused::TooOften),
             Rejection::PlainText => (54, 0, Refused::PlainText),
             Rejection::NotEncrypted => (55, 0, Refused::NotEncrypted),
@@ -199,8 +199,8 @@ pub enum ApplyError {
     /// Only reads return this. Load the object and retry the read.
     #[error("the events are archived in {}", .0.name)]
     Archived(Box<ArchivedObject>),
-    #[error("the cluster is at version {version}, but this build supports {speaks}")]
-    Version { version: u16, speaks: Versions },
+    #[error("the cluster is at version {version}, but this build supports {supports}")]
+    Version { version: u16, supports: Versions },
     #[error("a command for shard {target} reached {here}")]
     Misrouted { here: ShardId, target: ShardId },
 }

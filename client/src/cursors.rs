@@ -76,7 +76,8 @@ impl Cursors {
         self.tracks.get(&session).map(|track| track.seq)
     }
 
-    /// Like `head`, but only while we follow the session. Otherwise the seq may not match what the person sees.
+    /// Like `head`, but only while we are subscribed to the session. Otherwise the seq may not match what the person
+    /// sees.
     pub fn live_head(&self, session: SessionId) -> Option<u64> {
         self.tracks.get(&session).filter(|track| !track.ended).map(|track| track.seq)
     }
@@ -94,7 +95,7 @@ impl Cursors {
     }
 
     /// Watched sessions that `resumed` does not contain.
-    pub fn watched_beside(&self, resumed: &[SessionSeq]) -> Vec<SessionId> {
+    pub fn watched_except(&self, resumed: &[SessionSeq]) -> Vec<SessionId> {
         let is_resumed = |session: &SessionId| resumed.iter().any(|entry| entry.session == *session);
         self.watched.iter().copied().filter(|session| !is_resumed(session)).collect()
     }
@@ -136,8 +137,8 @@ impl Cursors {
 
     pub fn on_ack(&mut self, session: SessionId, seq: u64, ts: u64) -> SeqCheck {
         let is_live = self.tracks.get(&session).is_some_and(|track| !track.ended);
-        let follows = is_live || self.watched.contains(&session);
-        if matches!(self.me, Party::Agent(_)) && !follows {
+        let is_subscribed = is_live || self.watched.contains(&session);
+        if matches!(self.me, Party::Agent(_)) && !is_subscribed {
             // The message was sent between two subscriptions, so the ack only confirms it.
             // The next subscription delivers the message as an event.
             return SeqCheck::Known;
@@ -167,7 +168,7 @@ impl Cursors {
     /// Returns how many were not resumed, and any violation.
     pub fn on_welcome(&mut self, resumed: &[SessionSeq], sessions: &[SessionHead]) -> (usize, Option<Violation>) {
         let mut missing = 0;
-        let mut broken = None;
+        let mut violation = None;
         for entry in resumed {
             let Some(head) = sessions.iter().find(|head| head.session == entry.session) else {
                 missing += 1;
@@ -177,11 +178,11 @@ impl Cursors {
                 continue;
             };
             if head.head < entry.seq {
-                broken = Some(Violation::HeadBehind { session: entry.session, head: head.head, cursor: entry.seq });
+                violation = Some(Violation::HeadBehind { session: entry.session, head: head.head, cursor: entry.seq });
             }
         }
         self.tracks.values_mut().for_each(|track| track.reported_head = None);
-        (missing, broken)
+        (missing, violation)
     }
 
     /// Compares a pong with our state. Returns true when a session is still behind the newest seq of an earlier pong.
@@ -259,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn head_unreached_after_two_pongs_is_a_stall() {
+    fn cursor_behind_the_head_after_two_pongs_is_a_stall() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
         cursors.start_at(S, 3);
         let heads = [SessionHead { session: S, head: 5 }];

@@ -1,5 +1,5 @@
-//! The main loop of a client: connects, says hello, sends what is due, handles what arrives, and tries the next node
-//! after a failure.
+//! The main loop of a client: connects, sends the hello, sends queued frames, handles incoming frames, and tries the
+//! next node after a failure.
 //! Invariant: everything unanswered when a connection breaks is sent again on the next one.
 
 use std::borrow::Cow;
@@ -26,7 +26,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of unanswered messages and requests across all sessions. At the limit, new commands stay queued.
 const WAITING_LEN_MAX: usize = 4096;
-const SILENT_PINGS_MAX: u32 = 3;
+const MISSED_PINGS_MAX: u32 = 3;
 
 pub(super) enum Command {
     Send {
@@ -113,7 +113,7 @@ impl Driver {
             sockets: 0,
             visit: None,
             follows_inbox: false,
-            ping_every: proto::client::limits::PING_EVERY,
+            ping_every: proto::client::limits::PING_INTERVAL,
             waiting_since: None,
             awaits_pong: false,
             config,
@@ -186,7 +186,7 @@ impl Driver {
         self.id_next += 1;
     }
 
-    /// Sends a request for which no caller waits. If it is refused, nothing happens.
+    /// Sends a request that no caller waits for. A refusal is ignored.
     fn resubscribe(&mut self, verb: Verb<'static>) {
         self.request(verb, oneshot::channel().0);
     }
@@ -201,7 +201,7 @@ impl Driver {
         if missing == 0 && !resumed.is_empty() {
             Stats::add(&self.stats.resumed_ok);
         }
-        for session in self.cursors.watched_beside(resumed) {
+        for session in self.cursors.watched_except(resumed) {
             let watch = Watch { session, on: true, seq: self.cursors.head(session) };
             self.resubscribe(Verb::Watch(watch));
         }
@@ -289,7 +289,7 @@ impl Driver {
         if now < *ping_at {
             return None;
         }
-        if now >= received_at + self.ping_every * SILENT_PINGS_MAX {
+        if now >= received_at + self.ping_every * MISSED_PINGS_MAX {
             return Some(Disconnect::Broken("the node stopped sending".to_owned()));
         }
         // Pushes from the node do not prove that it receives our frames.
@@ -308,8 +308,8 @@ impl Driver {
             Command::Send { session, content, reply } => {
                 let cid = format!("{}-{}", self.cid_prefix, self.cid_next);
                 if let Some(fault) = validation_error(session, &cid, &content) {
-                    // Refuse it here: a node would not use up its number (`n`), and the numbers of later messages must
-                    // not shift.
+                    // Refuse it before it gets a number (`n`). A node would not consume that number, which would leave
+                    // a gap before later messages.
                     // The caller may have stopped waiting, and then nobody needs the answer.
                     let _ = reply.send(Err(ClientError::Refused(fault)));
                     return None;
@@ -322,16 +322,16 @@ impl Driver {
                     Verb::Visit(visit) => self.visit = Some(visit.clone()),
                     Verb::Inbox(watch) => self.follows_inbox = watch.on,
                     Verb::Watch(watch) => watch.seq = watch.seq.or_else(|| self.cursors.head(watch.session)),
-                    // `seen` stays the same across retries, so that a conversation is not taken from somebody who got
-                    // it later.
+                    // `seen` stays the same across retries, so that a retry does not take the conversation from an
+                    // agent who got it in the meantime.
                     Verb::Transfer(transfer) => {
                         transfer.seen = transfer.seen.or_else(|| self.cursors.live_head(transfer.session));
                     }
                     _ => {}
                 }
                 if let Verb::Close(close) = &mut verb {
-                    // `seen` stays the same across retries. The request must not close a conversation that begins
-                    // later, but it must close the one that our own pending message begins.
+                    // `seen` stays the same across retries. The request must not close a conversation that opens later,
+                    // except the one that our own pending message opens.
                     let own = u64::from(self.outbox.has_any(close.session));
                     close.seen = close.seen.or_else(|| Some(self.cursors.head(close.session)? + own));
                 }
@@ -433,7 +433,7 @@ impl Driver {
         let Ack { session, seq, ts, dup, text, .. } = ack;
         let ack = Ack { session, cid: Cow::Owned(cid), seq, ts, dup, text };
         let event = own_event::from_ack(&ack, self.config.me, content);
-        // Deliver the event before the ack, because the caller may look for it then.
+        // Deliver the event before the ack, because the caller may expect the event as soon as it has the ack.
         // A caller that stopped waiting misses only the ack.
         self.deliver_event(verdict, event).await;
         let _ = reply.send(Ok(ack));

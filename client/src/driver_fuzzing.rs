@@ -9,7 +9,7 @@ use proto::client::ServerFrame;
 const FRAMES_MAX: usize = 64;
 
 /// Passes frames, one per line, to a client that waits for an ack and an answer.
-pub fn hear(frames: &str) {
+pub fn feed_frames(frames: &str) {
     let (_sender, commands) = mpsc::channel(1);
     let (items, _receiver) = mpsc::channel(16 * FRAMES_MAX);
     let session = SessionId(1);
@@ -28,7 +28,7 @@ pub fn hear(frames: &str) {
             let resume = driver.cursors.resume_list();
             driver.on_welcome(welcome, &resume, "n").now_or_never().expect("the item channel is not full");
             // The main loop does the same arithmetic, which must not overflow.
-            let _ = (Instant::now() + driver.ping_every, driver.ping_every * SILENT_PINGS_MAX);
+            let _ = (Instant::now() + driver.ping_every, driver.ping_every * MISSED_PINGS_MAX);
             continue;
         }
         match driver.on_frame(frame.as_bytes()).now_or_never().expect("the item channel is not full") {
@@ -51,10 +51,12 @@ mod tests {
     #[test]
     fn huge_retry_delay_is_clamped() {
         let max = u64::MAX;
-        hear(&format!(r#"{{"drain":{{"retry_ms":{max}}}}}"#));
-        hear(&format!(r#"{{"id":1,"welcome":{{"node":"n1","ping_s":{max},"sessions":[]}}}}"#));
+        feed_frames(&format!(r#"{{"drain":{{"retry_ms":{max}}}}}"#));
+        feed_frames(&format!(r#"{{"id":1,"welcome":{{"node":"n1","ping_s":{max},"sessions":[]}}}}"#));
         for id in 1..4 {
-            hear(&format!(r#"{{"id":{id},"error":{{"code":"overloaded","message":"full","retry_after_ms":{max}}}}}"#));
+            feed_frames(&format!(
+                r#"{{"id":{id},"error":{{"code":"overloaded","message":"full","retry_after_ms":{max}}}}}"#
+            ));
         }
         assert_eq!(clamp_retry_after(max), crate::WAIT_MAX);
         assert_eq!(clamp_retry_after(50), Duration::from_millis(50));

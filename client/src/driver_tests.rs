@@ -221,7 +221,7 @@ async fn a_gap_after_a_resume_is_reported() {
 
 /// Like a released node, the fake cluster selects the JSON subprotocol and drops a socket that sends a binary frame.
 #[tokio::test]
-async fn an_old_node_answers_in_json() {
+async fn protobuf_client_falls_back_to_json_on_an_old_node() {
     let (events, _, stored) = send_messages(Log::default(), |config| config.via = Via::Protobuf, 5).await;
     assert_eq!((events.len(), stored), (5, 5));
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use proto::client::limits::ANSWER_WITHIN;
+use proto::client::limits::RESPONSE_TIMEOUT;
 use proto::client::{
     About, Ack, Act, Close, Content, Cursor, CursorState, Dismiss, ErrorInfo, Event, History, HistoryFrom, HistoryPage,
-    Inbox, InboxWatch, Mention, Offer, Offered, Party, Place, Presence, Queue, QueueAsk, Seat, SeatSaid, SeatState,
-    Take, Transfer, TransferTo, Trigger, Triggers, Typing, TypingNotice, Verb, Visit, Watch,
+    Inbox, InboxWatch, Mention, Offer, Offered, Party, Place, Presence, Queue, QueueQuery, Seat, SeatState,
+    SetSeatState, Take, Transfer, TransferTo, Trigger, Triggers, Typing, TypingNotice, Verb, Visit, Watch,
 };
 use proto::ids::{AttachmentId, SessionId};
 use tokio::sync::{mpsc, oneshot};
@@ -37,7 +37,7 @@ pub enum Via {
     Protobuf,
 }
 
-/// How to connect, and as whom.
+/// The connection settings and the identity of a client.
 #[derive(Clone)]
 pub struct Config {
     /// `host:port` of the nodes. The first is tried first; after a failure the next one is used.
@@ -57,7 +57,7 @@ pub struct Config {
     pub numbered: bool,
     /// Sends every message twice and checks that both get the same seq. For tests.
     pub send_twice: bool,
-    /// Also delivers each received frame unchanged, before the item made from it.
+    /// Also delivers each received frame unchanged, before the item that is parsed from it.
     pub raw: bool,
     /// If the node sends nothing for this long while an answer is due, the next node is tried. Default 3 s.
     pub answer_within: Duration,
@@ -89,13 +89,13 @@ impl Config {
             numbered: true,
             send_twice: false,
             raw: false,
-            answer_within: ANSWER_WITHIN,
+            answer_within: RESPONSE_TIMEOUT,
             items_len_max: 1024,
         }
     }
 }
 
-/// What the client delivers to its user.
+/// An event or notification that the client delivers to the application.
 #[derive(Debug, Clone)]
 pub enum Item {
     /// The next event of a session. Our own messages are included, once they are acked.
@@ -364,14 +364,14 @@ impl ChatClient {
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn seat(&self, state: SeatState) -> Result<(), ClientError> {
-        self.request(Verb::Seat(SeatSaid { state })).await.map(drop)
+        self.request(Verb::Seat(SetSeatState { state })).await.map(drop)
     }
 
     /// Lists the waiting conversations, at most `limit` (1 to 200).
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn queue(&self, limit: Option<u64>) -> Result<Queue, ClientError> {
-        match self.request(Verb::Queue(QueueAsk { limit })).await? {
+        match self.request(Verb::Queue(QueueQuery { limit })).await? {
             Response::Queue(queue) => Ok(queue),
             _ => Ok(Queue { waiting: Vec::new(), total: 0 }),
         }
@@ -407,7 +407,7 @@ impl ChatClient {
 
     /// Asks for a person instead of the bot that has the visitor's conversation.
     /// # Errors
-    /// The node refuses, or the client has stopped.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn handoff(&self, session: SessionId) -> Result<(), ClientError> {
         self.request(Verb::Handoff(proto::client::Handoff { session })).await.map(drop)
     }

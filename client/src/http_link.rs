@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use proto::client::Encoded;
-use proto::client::limits::{PING_EVERY, SILENT_PINGS_MAX};
+use proto::client::limits::{MISSED_PINGS_MAX, PING_INTERVAL};
 use reqwest::{Client, Response};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -50,10 +50,10 @@ impl HttpLink {
     /// # Errors
     /// The reason as text for the log.
     pub async fn open(addr: &str, via: Via) -> Result<HttpLink, String> {
-        // An error means that another part of the program has already installed one.
+        // An error means that another part of the program has already installed a crypto provider.
         let _ = rustls::crypto::ring::default_provider().install_default();
         // A node that sends nothing for this long has failed, even if the connection still seems to be open.
-        let client = Client::builder().no_proxy().read_timeout(PING_EVERY * (SILENT_PINGS_MAX + 1)).build();
+        let client = Client::builder().no_proxy().read_timeout(PING_INTERVAL * (MISSED_PINGS_MAX + 1)).build();
         let client = client.map_err(text)?;
         let (frames_in, frames) = mpsc::channel(FRAMES_MAX);
         let mut reader = JoinSet::new();

@@ -146,7 +146,7 @@ impl Outbox {
         self.lanes.values().filter_map(|lane| lane.not_before).min()
     }
 
-    /// Handles an ack. `Ok(None)`: it answers a further attempt to send a message that was already acked.
+    /// Handles an ack. Returns `Ok(None)` if the message was already acked through another attempt.
     pub fn on_ack(&mut self, frame: u64, ack: &Ack<'_>) -> Result<Option<Acked>, Violation> {
         let session = ack.session;
         let Some(attempt) = self.attempts.remove(&frame) else { return Ok(None) };
@@ -240,11 +240,11 @@ impl Outbox {
 }
 
 impl Lane {
-    /// Marks the messages from `at` on as not sent, so that their order stays the same although one was refused.
+    /// Marks the messages from `at` on as not sent, so that they are resent in order after a refusal.
     fn rewind(&mut self, at: usize, error: &ErrorInfo<'_>, now: Instant) {
         let is_gap = error.code == ErrorCode::CidGap;
         // After a `cid_gap`, start with the first message.
-        // The node may expect a lower number than that one has, because a final refusal left a number unused.
+        // If a final refusal left a number unused, the node expects a lower one, so renumber the queue.
         let from = if is_gap { 0 } else { at };
         self.sent = self.sent.min(from);
         for entry in self.queue.iter_mut().skip(from) {

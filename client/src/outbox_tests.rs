@@ -58,7 +58,7 @@ fn overloaded_send_is_retried_alone_before_the_rest() {
 }
 
 #[test]
-fn a_final_refusal_uses_its_number_up() {
+fn permanent_rejection_consumes_its_number() {
     let (mut outbox, mut replies) = outbox_with(3);
     let now = Instant::now();
     sent(&mut outbox, 0, now);

@@ -6,7 +6,7 @@ use proto::client::{Ack, Act, Content, Event, EventKind, Party};
 pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) -> Event<'static> {
     let cid = Some(ack.cid.clone());
     let kind = match sent {
-        // The names and addresses of attached files are only in the history.
+        // The names and URLs of attached files are available only from the history.
         Content::Text { text, reply_to, .. } => {
             let text = ack.text.clone().map_or(text, Into::into);
             EventKind::Message { from, text, attachments: Vec::new(), reply_to, cid }
@@ -55,7 +55,7 @@ mod tests {
     use proto::ids::SessionId;
 
     #[test]
-    fn a_filtered_text_replaces_ours_in_the_event_and_the_ack() {
+    fn filtered_text_replaces_the_sent_text_in_event_and_ack() {
         for sent in [Content::text("4242"), Content::Act(Act::Edit { seq: 1, text: "4242".into() })] {
             for text in [None, Some("****".to_owned())] {
                 let ack = Ack { session: SessionId(1), cid: "c".into(), seq: 2, ts: 3, dup: true, text };

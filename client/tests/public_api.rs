@@ -374,6 +374,15 @@ fn every_public_type_and_function_is_listed() {
     assert!(missing.is_empty(), "add these names to this test: {missing:?}");
 }
 
+#[test]
+fn renamed_protocol_items_keep_their_released_names() {
+    use proto::client::limits::{
+        ANSWER_WITHIN, FAULTS_IN_A_ROW_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX, UNTAKEN_MAX,
+    };
+    compiles(|| (ANSWER_WITHIN, FAULTS_IN_A_ROW_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX, UNTAKEN_MAX));
+    compiles(any::<(proto::client::QueueAsk, proto::client::SeatSaid)>);
+}
+
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
 }

@@ -45,13 +45,13 @@ fn read(dir: &Path, file: &'static str) -> Result<Option<Vec<u8>>, FileError> {
     }
 }
 
-/// Removes and checks the checksum, and returns the row.
+/// Verifies the checksum, and returns the row without it.
 pub(crate) fn checked(file: &'static str, mut bytes: Vec<u8>) -> Result<Vec<u8>, FileError> {
-    let cut = bytes.len().checked_sub(CHECK_LEN).ok_or_else(|| FileError::damaged(file, "too short"))?;
-    if check(&bytes[..cut]) != bytes[cut..] {
+    let row_len = bytes.len().checked_sub(CHECK_LEN).ok_or_else(|| FileError::damaged(file, "too short"))?;
+    if check(&bytes[..row_len]) != bytes[row_len..] {
         return Err(FileError::damaged(file, "checksum mismatch"));
     }
-    bytes.truncate(cut);
+    bytes.truncate(row_len);
     Ok(bytes)
 }
 

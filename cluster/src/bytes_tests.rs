@@ -5,9 +5,9 @@ mod golden;
 
 use crate::meta::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
-    NodeRowV1, OnceRow, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow,
-    SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdempotencyRow, IdentityKeysRow, LineageRow, LoginRules,
+    ModuleChunkRow, NodeRow, NodeRowV1, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow,
+    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 use crate::node::Identity;
 use crate::raft::types::{Data, Entry, TypeConfig, from_log, log_id, membership, to_log, vote};
@@ -22,7 +22,7 @@ use proptest::prelude::*;
 use proto::codec::{CodecError, Frozen, decode, encode};
 use proto::ids::{NodeId, ReplicaId, ShardId, SiteId};
 use proto::log::command::{
-    AgentRole, Batch, Command, IdentityMode, NodeAddress, NodeState, OnceAnswer, Role, SecretBytes,
+    AgentRole, Batch, Command, IdempotentResponse, IdentityMode, NodeAddress, NodeState, Role, SecretBytes,
 };
 use proto::model::email::EmailRules;
 use proto::model::webhook::WebhookRules;
@@ -34,21 +34,21 @@ fn address() -> NodeAddress {
     NodeAddress { peer: "n3:7001".into(), client: "n3:7000".into(), admin: "n3:7002".into() }
 }
 
-fn assert_round_trip<T: Frozen + PartialEq + Debug>(value: &T, cut: usize) {
+fn assert_round_trip<T: Frozen + PartialEq + Debug>(value: &T, offset: usize) {
     let bytes = encode(value);
     assert_eq!(decode::<T>(&bytes).as_ref(), Ok(value));
-    assert!(decode::<T>(&bytes[..cut % bytes.len()]).is_err());
+    assert!(decode::<T>(&bytes[..offset % bytes.len()]).is_err());
     assert_eq!(decode::<T>(&[&bytes[..], &[0]].concat()), Err(CodecError::LeftOver(1)));
     let mut flipped = bytes;
-    let at = cut % flipped.len();
-    flipped[at] ^= 1 << (cut % 8);
+    let at = offset % flipped.len();
+    flipped[at] ^= 1 << (offset % 8);
     // Another value or an error are both fine; a panic fails the test.
     let _ = decode::<T>(&flipped);
 }
 
 fn assert_golden<T: Frozen + PartialEq + Debug>(name: &str, values: Vec<(&'static str, T)>) {
     for (_, value) in &values {
-        (0..200).for_each(|cut| assert_round_trip(value, cut));
+        (0..200).for_each(|offset| assert_round_trip(value, offset));
     }
     let samples: Vec<_> = values.iter().map(|(name, value)| (*name, encode(value))).collect();
     golden::check(&format!("{:03}-{name}.txt", T::TAG), &samples);
@@ -120,7 +120,7 @@ fn meta_rows_match_their_golden_bytes() {
     let authority = AuthorityRow { certificate: vec![0x30, 1], key: SecretBytes(vec![0x30, 2]) };
     assert_golden("authority-row", vec![("authority", authority)]);
     assert_golden("versions-row", vec![("versions", VersionsRow { versions: Versions { min: 1, max: 300 } })]);
-    assert_golden("trust-row", vec![("trust", TrustRow { trusts: 300, certified: 1 })]);
+    assert_golden("trust-row", vec![("trust", TrustRow { trusted_authority: 300, issuing_authority: 1 })]);
     let lineage = LineageRow { name: u128::MAX, before: vec![u128::MAX, 7], at_ms: 1_763_700_000_000, restored: true };
     assert_golden("lineage-row", vec![("restored", lineage)]);
     assert_golden("erasure-row", vec![("erased", ErasureRow { at_ms: 1_763_700_000_000 })]);
@@ -183,10 +183,13 @@ fn admin_api_rows_match_their_golden_bytes() {
     let expires = ApiTokenRow { role: Role::Admin, expires_ms: Some(1_763_700_000_001), ..token.clone() };
     assert_golden("api-token-row", vec![("for ever", token), ("expires", expires)]);
     assert_golden("setting-row", vec![("setting", SettingRow { value: "9".into() })]);
-    let held = OnceRow { request: [0xcd; 32], holder: 1 << 100, at_ms: 1_763_700_000_000, answer: None };
-    let secret = OnceRow { answer: Some(OnceAnswer { status: 200, body: None }), ..held.clone() };
-    let answered = OnceRow { answer: Some(OnceAnswer { status: 422, body: Some("{}".into()) }), ..held.clone() };
-    assert_golden("once-row", vec![("held", held), ("secret", secret), ("told", answered)]);
+    let in_progress = IdempotencyRow { request: [0xcd; 32], holder: 1 << 100, at_ms: 1_763_700_000_000, answer: None };
+    let secret = IdempotencyRow { answer: Some(IdempotentResponse { status: 200, body: None }), ..in_progress.clone() };
+    let answered = IdempotencyRow {
+        answer: Some(IdempotentResponse { status: 422, body: Some("{}".into()) }),
+        ..in_progress.clone()
+    };
+    assert_golden("once-row", vec![("held", in_progress), ("secret", secret), ("told", answered)]);
 }
 
 #[test]
@@ -266,8 +269,8 @@ fn link_messages_match_their_golden_bytes() {
         ("shard reply", MessageKind::ShardReply),
         ("pushes", MessageKind::Pushes),
         ("meta call", MessageKind::MetaCall),
-        ("leads", MessageKind::Leads),
-        ("cut", MessageKind::Cut),
+        ("leads", MessageKind::LeaderAnnouncement),
+        ("cut", MessageKind::BackupCall),
         ("node call", MessageKind::NodeCall),
     ];
     let message = |kind| {
@@ -289,7 +292,7 @@ proptest! {
     fn rows_round_trip(
         (cluster, shards, version, flag) in any::<(u128, u32, u16, bool)>(), admin_token: [u8; 32],
         (next_node, next_replica, next_site, next_agent) in any::<(u32, u32, u32, u64)>(),
-        (name, password) in (".{0,40}", ".{0,40}"), peers in vec((any::<u32>(), ".{0,9}"), 0..5), cut: usize,
+        (name, password) in (".{0,40}", ".{0,40}"), peers in vec((any::<u32>(), ".{0,9}"), 0..5), offset: usize,
     ) {
         let node = NodeId(next_node);
         let address = |peer: String| NodeAddress { peer, client: name.clone(), admin: password.clone() };
@@ -297,28 +300,30 @@ proptest! {
         assert_round_trip(&ClusterRow {
             cluster, shards, admin_token, admin_password, next_node, next_replica, next_site, next_agent,
             next_webhook: next_agent, version,
-        }, cut);
-        assert_round_trip(&NodeRowV1 { address: address(name.clone()) }, cut);
+        }, offset);
+        assert_round_trip(&NodeRowV1 { address: address(name.clone()) }, offset);
         let row = NodeRow::new(address(name.clone()));
-        assert_round_trip(&NodeRow { state: NodeState::Draining, dead: flag, zone: name.clone(), ..row }, cut);
+        assert_round_trip(&NodeRow { state: NodeState::Draining, dead: flag, zone: name.clone(), ..row }, offset);
         let row = ReplicaRowV1 { shard: ShardId(shards), node, founder: flag, retired: !flag };
-        assert_round_trip(&row, cut);
-        assert_round_trip(&ReplicaRow { leaving: flag, ..row.into() }, cut);
-        assert_round_trip(&TokenRow { expires_ms: next_agent, spent: flag.then_some((cluster, node)) }, cut);
-        assert_round_trip(&SiteRow { name: name.clone() }, cut);
+        assert_round_trip(&row, offset);
+        assert_round_trip(&ReplicaRow { leaving: flag, ..row.into() }, offset);
+        assert_round_trip(&TokenRow { expires_ms: next_agent, spent: flag.then_some((cluster, node)) }, offset);
+        assert_round_trip(&SiteRow { name: name.clone() }, offset);
         let before = vec![cluster; usize::from(flag)];
-        assert_round_trip(&LineageRow { name: cluster, before, at_ms: next_agent, restored: flag }, cut);
+        assert_round_trip(&LineageRow { name: cluster, before, at_ms: next_agent, restored: flag }, offset);
         let role = if flag { AgentRole::Viewer } else { AgentRole::Owner };
-        assert_round_trip(&AgentRow { site: SiteId(next_site), name: name.clone(), password: password.clone(), role }, cut);
+        let agent = AgentRow { site: SiteId(next_site), name: name.clone(), password: password.clone(), role };
+        assert_round_trip(&agent, offset);
         let peers = peers.into_iter().map(|(id, peer)| (NodeId(id), address(peer))).collect();
         let meta_replica = flag.then_some(ReplicaId(next_replica));
-        assert_round_trip(&Identity { cluster, node, shards, meta_replica, founder: flag, incarnation: next_agent, peers }, cut);
+        let identity = Identity { cluster, node, shards, meta_replica, founder: flag, incarnation: next_agent, peers };
+        assert_round_trip(&identity, offset);
     }
 
     #[test]
-    fn truncated_or_corrupt_append_does_not_panic(cut: usize, bit: usize, garbage in vec(any::<u8>(), 0..200)) {
+    fn truncated_or_corrupt_append_does_not_panic(offset: usize, bit: usize, garbage in vec(any::<u8>(), 0..200)) {
         let whole = append_bytes();
-        prop_assert!(get_append(Bytes::copy_from_slice(&whole[..cut % whole.len()])).is_err());
+        prop_assert!(get_append(Bytes::copy_from_slice(&whole[..offset % whole.len()])).is_err());
         let mut flipped = whole.clone();
         flipped[bit % whole.len()] ^= 1 << (bit % 8);
         let _ = get_append(flipped.into());

@@ -10,7 +10,7 @@ use crate::tls::Credentials;
 use crate::transport::frame::{self, Message, MessageKind};
 use bytes::{Bytes, BytesMut};
 use proto::codec::{CodecError, decode};
-use proto::peer::backup::CutCall;
+use proto::peer::backup::BackupCall;
 use proto::peer::*;
 use proto::testing::fuzzing::same;
 use storage::LogEntry;
@@ -21,14 +21,14 @@ use storage::LogEntry;
 pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
     proto::same_by_tag!(bytes =>
         ClusterRow, NodeRowV1, ReplicaRowV1, TokenRow, SiteRow, AgentRow, NodeRow, ReplicaRow, AuthorityRow, TrustRow, VersionsRow,
-        LineageRow, ApiTokenRow, SettingRow, OnceRow, WebhookRow, WebhookSecretRow, ApiKeyRow, SiteConfigRow, IdentityKeysRow, SiteEmailRow, AccountRow, SiteRulesRow, FounderRow, ErasureRow, AgentProfileRow, Identity, Credentials,
+        LineageRow, ApiTokenRow, SettingRow, IdempotencyRow, WebhookRow, WebhookSecretRow, ApiKeyRow, SiteConfigRow, IdentityKeysRow, SiteEmailRow, AccountRow, SiteRulesRow, FounderRow, ErasureRow, AgentProfileRow, Identity, Credentials,
         crate::meta::PluginRow, crate::meta::ModuleChunkRow, crate::meta::RevisionRow,
         ConnectorRow, ConnectorSecretRow, AcmeRow, QueuedAuditRow, proto::model::sign_in::SignInRow, proto::model::sign_in::SignInSecretRow,
         proto::model::end_to_end::KeyringRow,
     )
 }
 
-/// Reads a checked file of the data directory, once as it is and once with a correct checksum added.
+/// Reads a checksummed file of the data directory, once as it is and once with a correct checksum added.
 pub fn file(bytes: &[u8]) {
     let whole = [bytes, &atomic_file::check(bytes)].concat();
     for bytes in [bytes.to_vec(), whole] {
@@ -39,8 +39,8 @@ pub fn file(bytes: &[u8]) {
     }
 }
 
-/// Reads what a link receives, cut into pieces as on a network. Returns the number of messages that a node would
-/// accept.
+/// Decodes the bytes that a link receives, split into chunks as on a network. Returns the number of messages that a
+/// node would accept.
 pub fn link(bytes: &[u8], piece: usize) -> usize {
     let mut buffer = BytesMut::new();
     let mut found = 0;
@@ -68,16 +68,16 @@ fn body(message: &Message) -> bool {
         MessageKind::Transfer => {
             same::<TransferCall>(bytes).is_ok_and(|call| wire::transfer_call(&wire::transfer_request(&call)) == call)
         }
-        MessageKind::Lost => same::<LostCall>(bytes).is_ok(),
+        MessageKind::Lost => same::<LeaderLostCall>(bytes).is_ok(),
         MessageKind::Snapshot => same::<SnapshotCall>(bytes).is_ok(),
         MessageKind::ShardCall => same::<ShardCall>(bytes).is_ok(),
         MessageKind::ShardReply => same::<ShardReply>(bytes).is_ok(),
         MessageKind::Pushes => same::<Pushes>(bytes).is_ok(),
         MessageKind::MetaCall => same::<MetaCall>(bytes).is_ok(),
-        MessageKind::Cut => same::<CutCall>(bytes).is_ok(),
+        MessageKind::BackupCall => same::<BackupCall>(bytes).is_ok(),
         // Only the caller knows which kind of answer it waits for; `proto` reads each of them.
         MessageKind::Answer => proto::testing::fuzzing::value(bytes).is_ok(),
-        MessageKind::NodeCall | MessageKind::Leads => true,
+        MessageKind::NodeCall | MessageKind::LeaderAnnouncement => true,
         #[cfg(feature = "next")]
         MessageKind::Tallied => true,
     }
@@ -91,11 +91,8 @@ pub fn append(bytes: &[u8]) -> bool {
     let mut written = Vec::new();
     wire::put_append(&request, &mut written);
     let mut again = Vec::new();
-    wire::put_append(
-        &wire::get_append(written.clone().into()).expect("an append is read as it was written"),
-        &mut again,
-    );
-    assert!(written == again, "an append is read as it was written");
+    wire::put_append(&wire::get_append(written.clone().into()).expect("an append survives a round trip"), &mut again);
+    assert!(written == again, "an append survives a round trip");
     true
 }
 
@@ -106,23 +103,23 @@ pub fn entry(bytes: &[u8]) {
     let entry = LogEntry { index: 1, term: 1, body: Bytes::copy_from_slice(bytes) };
     if let Ok(entry) = from_log(entry) {
         let written = to_log(&entry).body;
-        let again = from_log(LogEntry { index: 1, term: 1, body: written.clone() })
-            .expect("an entry is read as it was written");
-        assert!(to_log(&again).body == written, "an entry is read as it was written");
+        let again =
+            from_log(LogEntry { index: 1, term: 1, body: written.clone() }).expect("an entry survives a round trip");
+        assert!(to_log(&again).body == written, "an entry survives a round trip");
     }
     if let Ok(row) = decode::<MembershipRow>(bytes)
         && let Ok(found) = membership(&row)
     {
         assert!(
             membership(&membership_row(&found)).is_ok_and(|again| again == found),
-            "a membership is read as it was written"
+            "a membership survives a round trip"
         );
     }
     if let Ok(row) = decode::<AppliedRow>(bytes)
         && let Ok((applied, stored)) = applied_state(&row)
     {
         let again = applied_state(&applied_row(applied.as_ref(), &stored));
-        assert!(again == Ok((applied, stored)), "an applied row is read as it was written");
+        assert!(again == Ok((applied, stored)), "an applied row survives a round trip");
     }
 }
 

@@ -1,9 +1,9 @@
 //! Simulates a disk without threads, for the simulation tests. Compiled only with the feature `sim`.
-//! Invariant: all randomness here comes from the seed, through the system's random numbers.
+//! Invariant: all randomness here comes from the simulation's seed, through `getrandom`.
 
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{DrivenWriter, LogWriter, MemEngine, OnFatal, Watermarks, WriterOptions};
+use storage::{LogWriter, MemEngine, OnFatal, SteppedWriter, Watermarks, WriterOptions};
 use tokio::sync::Notify;
 
 use crate::node::Storage;
@@ -11,7 +11,7 @@ use crate::node::Storage;
 /// Longest time that one disk operation takes. Most take at most a tenth of it.
 const DISK_STEP_MAX: Duration = Duration::from_millis(4);
 /// How far the watermark file may lag behind, in time.
-const WATERMARKS_PACE: Duration = Duration::from_millis(5);
+const WATERMARK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How long the next disk operation takes.
 pub fn disk_pause() -> Duration {
@@ -38,7 +38,7 @@ pub fn open_storage(engine: Arc<MemEngine>, on_fatal: OnFatal) -> Storage {
     Storage { engine, writer }
 }
 
-async fn write(mut writer: DrivenWriter, queued: Arc<Notify>) {
+async fn write(mut writer: SteppedWriter, queued: Arc<Notify>) {
     let mut persisted_at = tokio::time::Instant::now();
     loop {
         while writer.gather() {
@@ -47,12 +47,12 @@ async fn write(mut writer: DrivenWriter, queued: Arc<Notify>) {
             // The data is on the disk but not acknowledged yet, so a crash here leaves the outcome unknown.
             tokio::time::sleep(disk_pause() / 2).await;
             writer.answer();
-            if persisted_at.elapsed() >= WATERMARKS_PACE {
+            if persisted_at.elapsed() >= WATERMARK_INTERVAL {
                 writer.persist_watermarks();
                 persisted_at = tokio::time::Instant::now();
             }
         }
-        if tokio::time::timeout(WATERMARKS_PACE, queued.notified()).await.is_err() {
+        if tokio::time::timeout(WATERMARK_INTERVAL, queued.notified()).await.is_err() {
             writer.persist_watermarks();
             queued.notified().await;
         }

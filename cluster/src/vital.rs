@@ -12,7 +12,10 @@ tokio::task_local! {
 }
 
 /// Runs `work`, and calls `on_panic` if it panics or one of the vital tasks that it starts does.
-pub(crate) fn watched<F: Future>(on_panic: Option<OnPanic>, work: F) -> impl Future<Output = F::Output> + use<F> {
+pub(crate) fn with_panic_handler<F: Future>(
+    on_panic: Option<OnPanic>,
+    work: F,
+) -> impl Future<Output = F::Output> + use<F> {
     // Boxed, because the async block would hold a large future twice.
     let work = Box::pin(work);
     ON_PANIC.scope(on_panic.clone(), async move {
@@ -23,7 +26,7 @@ pub(crate) fn watched<F: Future>(on_panic: Option<OnPanic>, work: F) -> impl Fut
 
 /// Gives a future that is about to be spawned the handler of the current task.
 pub(crate) fn vital<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
-    watched(ON_PANIC.try_with(Clone::clone).ok().flatten(), work)
+    with_panic_handler(ON_PANIC.try_with(Clone::clone).ok().flatten(), work)
 }
 
 struct Guard(Option<OnPanic>);

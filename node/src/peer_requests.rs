@@ -2,10 +2,10 @@
 //! Invariant: a response has a limited size, and an unknown request gets an error.
 
 use cluster::node::{ClusterNode, TransferError};
-use node_actors::hooks::{Local, ReplicaReportRequest};
+use node_actors::hooks::{LocalNode, ReplicaReportRequest};
 use node_admin::alerts::AlertReportRequest;
 use node_admin::api::drills::{self, Fault};
-use node_admin::api::figures::FiguresRequest;
+use node_admin::api::figures::MetricsRequest;
 use node_admin::api::history::LeaderHistoryRequest;
 use node_admin::api::load::LoadRequest;
 use node_admin::api::log::{LogFilterRequest, SetLogFilterRequest};
@@ -36,7 +36,7 @@ use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
-use node_sockets::notices::{self, AtWorkRequest, NoticeRecipientsRequest};
+use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
 use node_sockets::reads::customers::{self, CustomerRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest};
@@ -48,7 +48,7 @@ use serde_json::Value;
 use std::sync::Arc;
 
 /// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
-pub async fn answer(local: &Local, allow_drills: bool, request: &[u8]) -> Vec<u8> {
+pub async fn answer(local: &LocalNode, allow_drills: bool, request: &[u8]) -> Vec<u8> {
     serde_json::to_vec(&handle(local, allow_drills, request).await).expect("a response is plain data")
 }
 
@@ -59,7 +59,7 @@ macro_rules! handlers {
         $local:ident, $node:ident, $hub:ident, $activity:ident, $allow_drills:ident;
         $($request:ident => |$argument:pat_param| $response:expr,)*
     ) => {
-        async fn handle($local: &Local, $allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
+        async fn handle($local: &LocalNode, $allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
             let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
             let ($node, $hub, $activity) = (&$local.node.upgrade().ok_or_else(stopping)?, &$local.hub, &$local.activity);
             match name {
@@ -92,10 +92,10 @@ handlers! {
     HttpsRequest => |_| Ok(node_listeners::https::status()),
     EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
     UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
-    FiguresRequest => |_| Ok(activity.figures.all()),
+    MetricsRequest => |_| Ok(activity.figures.all()),
     LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
     AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
-    LeaderHistoryRequest => |_| Ok(activity.leaders.remembered()),
+    LeaderHistoryRequest => |_| Ok(activity.leaders.snapshot()),
     TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),
     TraceRequest => |request| Ok(message_trace::steps(hub, node.me, request.session, request.seq)),
     SocketsRequest => |request| Ok(sockets::page(hub, request.after, request.limit)),
@@ -110,7 +110,7 @@ handlers! {
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
     LastAppearanceRequest => |request| read(node, move |node| last_known::on_this_node(node, request.site)).await,
     DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
-    PictureRequest => |request| node_api::gateway::kept_picture(node, request.site, request.agent).await,
+    PictureRequest => |request| node_api::gateway::stored_picture(node, request.site, request.agent).await,
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
@@ -128,12 +128,12 @@ handlers! {
     PresenceRequest => |request| Ok(node_services::email::on_this_node(hub, request.session)),
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
     ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
-    NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::agents_here(node))).await,
+    NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::local_recipients(node))).await,
     EnableNoticesRequest => |request| {
         hub.notices.want([request.agent]);
         Ok(())
     },
-    AtWorkRequest => |request| Ok(notices::local_activity(hub, request.agent)),
+    AgentActivityRequest => |request| Ok(notices::local_activity(hub, request.agent)),
 }
 
 fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Result<Value, Problem> {
@@ -163,7 +163,7 @@ fn replica_report(node: &ClusterNode, shard: ShardId) -> Option<(Option<u64>, u6
 
 fn transfer_problem(error: TransferError) -> Problem {
     match error {
-        TransferError::NotTaken | TransferError::NotLeader => Problem::unavailable(error.to_string()),
+        TransferError::NotTakenOver | TransferError::NotLeader => Problem::unavailable(error.to_string()),
         _ => Problem::refused(error.to_string()),
     }
 }
@@ -173,7 +173,7 @@ fn set_log_filter(filter: Option<&str>) -> Result<String, Problem> {
     Ok(node_base::telemetry::filter().unwrap_or_default())
 }
 
-async fn inspect_session(local: &Local, node: &ClusterNode, session: SessionId) -> Result<SessionView, Problem> {
+async fn inspect_session(local: &LocalNode, node: &ClusterNode, session: SessionId) -> Result<SessionView, Problem> {
     node_sockets::calls::sessions::inspect(node, session, &local.subscribers, || local.sessions.is_active(session))
         .await
 }
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_form_of_request_has_its_released_bytes() {
+    fn request_encodings_match_the_released_bytes() {
         for released in [
             r#""held""#,
             r#"{"lead":{"shard":"g1","to":"n2"}}"#,

@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn sloppy_text_is_refused() {
+    fn non_canonical_ids_are_rejected() {
         for text in ["7", "n", "n07", "n+7", "n 7", "n4294967296", "N7"] {
             assert!(text.parse::<NodeId>().is_err(), "{text}");
         }

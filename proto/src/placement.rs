@@ -1,5 +1,5 @@
 //! Computes the shard of a session, an agent or a site's desk, by a hash of its id.
-//! Invariant: the hash is frozen with the stored data.
+//! Invariant: the hash never changes, because it determines where data is stored.
 
 use crate::ids::{AgentId, SessionId, ShardId, SiteId};
 
@@ -13,7 +13,7 @@ pub enum Target {
 }
 
 impl Target {
-    /// The data shard of this actor: a fixed hash over the number of shards, which never changes. Shards count from 1.
+    /// The data shard of this actor: a hash of its id modulo the fixed number of shards. Shards count from 1.
     pub fn shard(self, shards: u32) -> ShardId {
         let key = match self {
             Target::Session(id) => id.0 as u64 ^ (id.0 >> 64) as u64,
@@ -21,7 +21,7 @@ impl Target {
             Target::Desk(id) => u64::from(id.0) ^ 0xde5c_0000_0000_0000,
         };
         // This is the finalizer of splitmix64. It spreads the ids of agents and sites, which are consecutive numbers.
-        // Frozen with the stored data.
+        // It must never change.
         let mut hash = key.wrapping_add(0x9e37_79b9_7f4a_7c15);
         hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

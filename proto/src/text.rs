@@ -1,4 +1,4 @@
-//! A string for the fields that every message has, which each replica decodes and keeps.
+//! A compact string for message fields, which every replica has to decode and store.
 //! Invariant: its bytes are those of a `String`, so either can read what the other has written.
 
 use bincode::de::Decoder;
@@ -100,36 +100,36 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     #[derive(Debug, Encode, Decode)]
-    struct OfText(Text, u8);
+    struct WithText(Text, u8);
     #[derive(Debug, Encode, Decode)]
-    struct OfString(String, u8);
-    crate::frozen!(OfText = 251, OfString = 251);
+    struct WithString(String, u8);
+    crate::frozen!(WithText = 251, WithString = 251);
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(32), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn text_is_encoded_and_decoded_like_a_string(text in ".{0,8}|.{0,300}") {
-            let bytes = encode(&OfString(text.clone(), 7));
-            prop_assert_eq!(&encode(&OfText(text.as_str().into(), 7)), &bytes);
-            let OfText(read, after) = decode(&bytes).unwrap();
+            let bytes = encode(&WithString(text.clone(), 7));
+            prop_assert_eq!(&encode(&WithText(text.as_str().into(), 7)), &bytes);
+            let WithText(read, after) = decode(&bytes).unwrap();
             prop_assert_eq!((read.as_str(), after), (text.as_str(), 7));
         }
 
         #[test]
         fn damaged_bytes_decode_as_they_do_for_a_string(text in ".{0,8}|.{0,300}", at: usize, byte: u8) {
-            let mut bytes = encode(&OfString(text, 7));
+            let mut bytes = encode(&WithString(text, 7));
             let at = at % bytes.len();
-            prop_assert!(decode::<OfText>(&bytes[..at]).is_err());
+            prop_assert!(decode::<WithText>(&bytes[..at]).is_err());
             bytes[at] = byte;
-            let expected = decode::<OfString>(&bytes).ok().map(|read| read.0);
-            prop_assert_eq!(decode::<OfText>(&bytes).ok().map(|read| read.0.to_string()), expected);
+            let expected = decode::<WithString>(&bytes).ok().map(|read| read.0);
+            prop_assert_eq!(decode::<WithText>(&bytes).ok().map(|read| read.0.to_string()), expected);
         }
     }
 
     #[test]
     fn a_length_beyond_the_input_is_refused() {
         let bytes = [251, 253, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, b'x', 7];
-        assert!(decode::<OfText>(&bytes).is_err());
+        assert!(decode::<WithText>(&bytes).is_err());
     }
 }

@@ -21,9 +21,9 @@ pub struct Versions {
 
 impl Versions {
     /// The versions of this build.
-    pub const MINE: Versions = Versions { min: VERSION_MIN, max: VERSION_MAX };
+    pub const SUPPORTED: Versions = Versions { min: VERSION_MIN, max: VERSION_MAX };
 
-    pub fn speaks(self, version: u16) -> bool {
+    pub fn supports(self, version: u16) -> bool {
         (self.min..=self.max).contains(&version)
     }
 }
@@ -38,6 +38,6 @@ impl fmt::Display for Versions {
 pub fn version_text(version: u16) -> String {
     format!(
         "the cluster is at version {version}, but this build supports {}: use a build that supports version {version}",
-        Versions::MINE
+        Versions::SUPPORTED
     )
 }

@@ -1,6 +1,6 @@
 //! Decides when large values go to blob files, which compactions do not rewrite, and when those files are collected
 //! (ADR 0049).
-//! Invariant: RocksDB reads blob files whatever its options are, so any release opens them.
+//! Invariant: RocksDB can read blob files regardless of its options, so any release can open them.
 
 /// Smaller values stay in the tables. With 1 KiB, compactions read seven times as much during a peak.
 pub(crate) const BLOB_BYTES_MIN: u64 = 256;
@@ -31,7 +31,7 @@ impl BlobPolicy {
     pub(crate) fn choose(is_peak: bool, files: BlobFiles) -> BlobPolicy {
         let is_wasteful = files.garbage_bytes as f64 > files.bytes as f64 * GARBAGE_SHARE_MAX;
         let collects = files.count > 0 && (is_wasteful || !is_peak);
-        // Powers of two make changes rare, because each change writes a file.
+        // Round to a power of two so that the policy rarely changes, because each change writes a file.
         let parts = files.count.div_ceil(COLLECTED_FILES_MAX).next_power_of_two();
         BlobPolicy { writes_blobs: is_peak, gc_age_cutoff: if collects { 1.0 / parts as f64 } else { 0.0 } }
     }

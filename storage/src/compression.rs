@@ -13,9 +13,9 @@ const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
 /// Above this write rate, in bytes of state per second, compactions use fast compression. It corresponds to about
 /// 30,000 messages per second.
-const FAST_ABOVE: u64 = 8 << 20;
+const FAST_ABOVE_BYTES_PER_S: u64 = 8 << 20;
 /// Below this rate they use strong compression again. The gap avoids frequent switches, each of which writes a file.
-const STRONG_BELOW: u64 = FAST_ABOVE / 2;
+const STRONG_BELOW_BYTES_PER_S: u64 = FAST_ABOVE_BYTES_PER_S / 2;
 
 /// Settings of zstd. See docs/MEASUREMENTS.md.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,8 +77,8 @@ impl WriteLoad {
         let per_second = self.written.swap(0, Ordering::Relaxed) as f64 / elapsed.as_secs_f64().max(0.001);
         let wanted = match per_second as u64 {
             _ if is_behind => Compression::FAST,
-            FAST_ABOVE.. => Compression::FAST,
-            ..STRONG_BELOW => Compression::STRONG,
+            FAST_ABOVE_BYTES_PER_S.. => Compression::FAST,
+            ..STRONG_BELOW_BYTES_PER_S => Compression::STRONG,
             _ => return None,
         };
         (std::mem::replace(&mut *self.chosen.lock(), wanted) != wanted).then_some(wanted)
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_near_the_limit_does_not_switch_back_and_forth() {
+    fn compression_does_not_flap_near_the_load_threshold() {
         let load = WriteLoad::new();
         let choices = [1, 7, 9, 7, 9, 5, 3, 5, 3].map(|mib_per_second: usize| {
             load.count((2 * mib_per_second) << 20);

@@ -15,7 +15,7 @@ pub enum Family {
     Log,
     /// Rows of the state machines.
     State,
-    /// Votes, purge points, birth rows and state pointers. These rows are few and small.
+    /// Votes, purge points, incarnation rows and state pointers. These rows are few and small.
     Meta,
 }
 
@@ -110,7 +110,8 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn release_memory(&self) -> Result<(), StorageError>;
 
-    /// Makes small `Synced` writes faster, until the engine begins a new file for them. Call it every few seconds.
+    /// Makes small `Synced` writes faster, by preallocating the current write-ahead log file. Call it every few
+    /// seconds.
     /// # Errors
     /// `NoSpace`, `Io`.
     fn extend_wal(&self) -> Result<(), StorageError>;

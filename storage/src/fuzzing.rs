@@ -25,8 +25,8 @@ pub fn rows(bytes: &[u8]) {
     if let Ok(point) = decode_purge_point(bytes) {
         assert_eq!(decode_purge_point(&encode_purge_point(point)), Ok(point));
     }
-    if let Ok(incarnation) = decode_birth(bytes) {
-        assert_eq!(decode_birth(&encode_birth(incarnation)), Ok(incarnation));
+    if let Ok(incarnation) = decode_incarnation(bytes) {
+        assert_eq!(decode_incarnation(&encode_incarnation(incarnation)), Ok(incarnation));
     }
     if let Ok(generation) = decode_state_pointer(bytes) {
         assert_eq!(decode_state_pointer(&encode_state_pointer(generation)), Ok(generation));
@@ -76,7 +76,7 @@ pub fn with_chunk_sum(mut chunk: Vec<u8>) -> Vec<u8> {
 /// Returns the family and key of one row of a replica. A `number` of 0 to 4 selects a row of the meta family, 5 a log
 /// entry, and 6 the state header.
 pub fn row_key(replica: ReplicaId, number: u8, index: u64) -> (Family, Vec<u8>) {
-    let tags = [Tag::Birth, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer];
+    let tags = [Tag::Incarnation, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer];
     match (tags.into_iter().nth(usize::from(number)), number) {
         (Some(tag), _) => (Family::Meta, meta_key(replica, tag).to_vec()),
         (None, 5) => (Family::Log, log_key(replica, index).to_vec()),

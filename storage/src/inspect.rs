@@ -17,7 +17,8 @@ use crate::raft_log::{Chain, Inner};
 use crate::raft_log_open::{LoadResult, check};
 use crate::rocks::RocksEngine;
 use crate::row_format::{
-    HASH_SEED, LOG_ROW_HEAD_LEN, decode_birth, decode_committed, decode_purge_point, decode_state_pointer, decode_vote,
+    HASH_SEED, LOG_ROW_HEAD_LEN, decode_committed, decode_incarnation, decode_purge_point, decode_state_pointer,
+    decode_vote,
 };
 use crate::tail::LogEntry;
 use crate::watermark_file::{Records, SlotFile};
@@ -61,7 +62,7 @@ impl StoppedNode {
         let mut found: BTreeSet<ReplicaId> = self.marks.keys().copied().collect();
         self.view.scan(Family::Meta, &[], &[u8::MAX; 6], &mut |key, _| {
             if let (Some(id), Some(tag)) = (key.first_chunk::<4>(), key.get(4))
-                && *tag == Tag::Birth as u8
+                && *tag == Tag::Incarnation as u8
             {
                 found.insert(ReplicaId(u32::from_be_bytes(*id)));
             }
@@ -91,8 +92,8 @@ impl StoppedNode {
         let committed = committed.map(|row| decode_committed(&row).map(Bytes::copy_from_slice)).transpose()?;
         let generation = meta(Tag::StatePointer)?.map_or(Ok(0), |row| decode_state_pointer(&row))?;
         let header = self.view.get(Family::State, &state_prefix(replica, generation))?;
-        let birth = meta(Tag::Birth)?.map(|row| decode_birth(&row)).transpose()?;
-        let damage = self.walk(replica, &mut inner, birth, entry)?.err();
+        let stored_incarnation = meta(Tag::Incarnation)?.map(|row| decode_incarnation(&row)).transpose()?;
+        let damage = self.walk(replica, &mut inner, stored_incarnation, entry)?.err();
         let pair = |point: crate::row_format::Point| (point.index, point.term);
         let (purged, last) = (inner.purged.map(pair), inner.last.map(pair));
         Ok(SalvagedReplica { replica, purged, last, committed, header, damage, generation })
@@ -102,7 +103,7 @@ impl StoppedNode {
         &self,
         replica: ReplicaId,
         inner: &mut Inner,
-        birth: Option<u64>,
+        stored_incarnation: Option<u64>,
         entry: &mut dyn FnMut(u64, u64, &[u8]),
     ) -> Result<LoadResult<()>, StorageError> {
         let record = self.marks.get(&replica).copied();
@@ -135,7 +136,7 @@ impl StoppedNode {
         if let Some(why) = broken {
             return Ok(Err(why));
         }
-        Ok(match (birth, record) {
+        Ok(match (stored_incarnation, record) {
             (Some(incarnation), Some(record)) => check(inner, incarnation, record, at_mark),
             (None, Some(_)) => Err("there is a watermark but no row".to_owned()),
             (_, None) => Err("there are rows but no watermark".to_owned()),

@@ -17,7 +17,7 @@ pub(crate) const STATE_PREFIX_LEN: usize = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Tag {
-    Birth = 1,
+    Incarnation = 1,
     Vote = 2,
     Committed = 3,
     PurgePoint = 4,
@@ -98,7 +98,7 @@ mod tests {
         assert_eq!(log_key(replica, 0x0a0b), [1, 2, 3, 4, 0, 0, 0, 0, 0, 0, 0x0a, 0x0b]);
         assert_eq!(log_end(ReplicaId(1)), [0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255, 0]);
         assert_eq!(state_prefix(replica, 7), [1, 2, 3, 4, 0, 0, 0, 7]);
-        let tags = [Tag::Birth, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer, Tag::Retired];
+        let tags = [Tag::Incarnation, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer, Tag::Retired];
         assert_eq!(tags.map(|tag| meta_key(replica, tag)[4]), [1, 2, 3, 4, 5, 6]);
         assert_eq!(meta_key(replica, Tag::Vote)[..4], [1, 2, 3, 4]);
     }

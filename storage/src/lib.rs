@@ -54,5 +54,5 @@ pub use snapshot::{CHUNK_BYTES_MAX, StateSnapshot, decode_chunk};
 pub use state_table::{Installer, ROW_KEY_BYTES_MAX, ROW_VALUE_BYTES_MAX, StateTable};
 pub use tail::LogEntry;
 pub use watermark::Watermarks;
-pub use worker::DrivenWriter;
+pub use worker::SteppedWriter;
 pub use writer::{Done, EXIT_DISK, LogWriter, OnFatal, WriterOptions, exit_on_fatal};

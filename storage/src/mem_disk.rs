@@ -33,9 +33,9 @@ impl Disk {
     }
 
     /// Called before each write. The error indicates whether the power fails in the middle of this write.
-    pub(crate) fn check_write(&mut self, durability: Durability) -> Result<(), NoPower> {
+    pub(crate) fn check_write(&mut self, durability: Durability) -> Result<(), PowerLoss> {
         let is_torn = durability == Durability::Synced && self.tears;
-        self.check_power().map_err(|cause| NoPower { cause, is_torn: is_torn && std::mem::take(&mut self.tears) })
+        self.check_power().map_err(|cause| PowerLoss { cause, is_torn: is_torn && std::mem::take(&mut self.tears) })
     }
 
     pub(crate) fn check_power(&self) -> Result<(), StorageError> {
@@ -46,7 +46,7 @@ impl Disk {
     }
 }
 
-pub(crate) struct NoPower {
+pub(crate) struct PowerLoss {
     pub(crate) cause: StorageError,
     /// A part of the write may have reached the disk.
     pub(crate) is_torn: bool,

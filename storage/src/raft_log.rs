@@ -81,7 +81,7 @@ pub(crate) struct Inner {
     /// Number of writes sent so far.
     pub jobs: u64,
     /// Number of truncations and purges so far. A disk read that overlaps with one of them is restarted.
-    pub cuts: u64,
+    pub truncations: u64,
 }
 
 impl RaftLog {
@@ -134,7 +134,7 @@ impl RaftLog {
     pub fn destroy(engine: &dyn Engine, replica: ReplicaId) -> Result<(), StorageError> {
         let mut batch = Batch::new();
         batch.delete_range(Family::Log, &log_key(replica, 0), &log_end(replica));
-        for tag in [Tag::Birth, Tag::Vote, Tag::Committed, Tag::PurgePoint] {
+        for tag in [Tag::Incarnation, Tag::Vote, Tag::Committed, Tag::PurgePoint] {
             batch.delete(Family::Meta, &meta_key(replica, tag));
         }
         batch.put(Family::Meta, &meta_key(replica, Tag::Retired), &[]);
@@ -170,16 +170,16 @@ impl RaftLog {
     pub fn read(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
         let mut found = Vec::new();
         let mut budget = Budget::new(bytes_max);
-        let (mut next, mut cuts) = (range.start, None);
+        let (mut next, mut truncations) = (range.start, None);
         loop {
             let (rows, verify_from) = {
                 let inner = self.inner.lock();
-                if cuts.is_some_and(|cuts| cuts != inner.cuts) {
+                if truncations.is_some_and(|truncations| truncations != inner.truncations) {
                     // Rows were deleted during the read, so the entries found so far may be from different versions of
                     // the log.
                     (found, budget, next) = (Vec::new(), Budget::new(bytes_max), range.start);
                 }
-                cuts = Some(inner.cuts);
+                truncations = Some(inner.truncations);
                 let wanted = inner.clamp(next..range.end);
                 let tail_first = inner.tail.first().unwrap_or(wanted.end);
                 if wanted.is_empty() || wanted.start >= tail_first {
@@ -192,7 +192,7 @@ impl RaftLog {
             match self.read_disk(rows.clone(), verify_from, &mut found, &mut budget) {
                 Ok(true) => next = rows.end,
                 // The rows no longer match. That is an error only if no truncation happened during the read.
-                Ok(false) | Err(_) if cuts != Some(self.inner.lock().cuts) => {}
+                Ok(false) | Err(_) if truncations != Some(self.inner.lock().truncations) => {}
                 Ok(false) => return Ok(found),
                 Err(error) => return Err(error),
             }
@@ -215,8 +215,8 @@ impl RaftLog {
         inner.tail.shrink_to_fit();
     }
 
-    /// Stores the vote. `done` is called when neither a crash nor a lost write-ahead log can make this node vote again
-    /// without being detected.
+    /// Stores the vote. `done` is called once the vote and its watermark are on the disk, so that a later loss of the
+    /// vote is always detected.
     pub fn save_vote(&self, vote: Bytes, done: Done) {
         self.submit(done, |inner| {
             inner.vote = Some(vote.clone());
@@ -264,17 +264,17 @@ impl RaftLog {
                 _ => inner.purged,
             };
             let start = kept.map_or(inner.first, |kept| kept.index + 1).max(inner.first);
-            inner.tail.cut_after(kept.map(|kept| kept.index));
+            inner.tail.truncate_after_index(kept.map(|kept| kept.index));
             inner.last = kept;
-            inner.cuts += 1;
-            Ok(Change::Cut { rows: start..last.index + 1, kept })
+            inner.truncations += 1;
+            Ok(Change::Truncate { rows: start..last.index + 1, kept })
         });
     }
 
     /// Removes all entries up to and including `upto`, an `(index, term)`. It may be after the last entry, when a
     /// snapshot replaced the entries. The log continues at the next index. Does nothing when these entries were purged
-    /// before. `done` gets `Invalid` when the entry at that index has another term. Purge only what the FLUSHED state
-    /// includes. May read one row from the disk.
+    /// before. `done` gets `Invalid` when the entry at that index has another term. Purge only entries that the flushed
+    /// state includes. May read one row from the disk.
     pub fn purge(&self, upto: (u64, u64), done: Done) {
         self.submit(done, |inner| {
             let (index, term) = upto;
@@ -307,7 +307,7 @@ impl RaftLog {
             inner.purged = Some(point);
             inner.first = index + 1;
             inner.tail.drop_through(index);
-            inner.cuts += 1;
+            inner.truncations += 1;
             if beyond {
                 inner.last = Some(point);
             }

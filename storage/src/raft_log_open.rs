@@ -14,7 +14,8 @@ use crate::error::StorageError;
 use crate::keys::{Tag, log_end, log_index, log_key, meta_key};
 use crate::raft_log::{Chain, Inner};
 use crate::row_format::{
-    HASH_SEED, LOG_ROW_HEAD_LEN, Point, decode_birth, decode_committed, decode_purge_point, decode_vote, encode_birth,
+    HASH_SEED, LOG_ROW_HEAD_LEN, Point, decode_committed, decode_incarnation, decode_purge_point, decode_vote,
+    encode_incarnation,
 };
 use crate::tail::LogEntry;
 use crate::watermark::{Record, Watermarks};
@@ -50,7 +51,7 @@ fn try_load(
     if meta(Tag::Retired)?.is_some() && !Mutant::ReplicaIdReused.is_on() {
         return Ok(Err(RETIRED_TEXT.to_owned()));
     }
-    let birth = meta(Tag::Birth)?.map(|row| decode_birth(&row)).transpose()?;
+    let stored_incarnation = meta(Tag::Incarnation)?.map(|row| decode_incarnation(&row)).transpose()?;
     let mut inner = Inner::default();
     if let Some(row) = meta(Tag::PurgePoint)? {
         inner.purged = Some(decode_purge_point(&row)?);
@@ -66,12 +67,12 @@ fn try_load(
     let marked = record.and_then(|record| record.last);
     let at_mark = read_rows(engine, replica, &mut inner, marked, tail_bytes_max)?;
     let has_rows = inner.last.is_some() || inner.vote.is_some();
-    Ok(match (birth, record) {
+    Ok(match (stored_incarnation, record) {
         (Some(incarnation), Some(record)) => check(&inner, incarnation, record, at_mark).map(|()| inner),
         (None, Some(_)) => Err("there is a watermark but no row".to_owned()),
         (_, None) if has_rows => Err("there are rows but no watermark".to_owned()),
-        (birth, None) => {
-            initialize_replica(engine, watermarks, replica, birth)?;
+        (stored_incarnation, None) => {
+            initialize_replica(engine, watermarks, replica, stored_incarnation)?;
             Ok(inner)
         }
     })
@@ -81,12 +82,12 @@ fn initialize_replica(
     engine: &dyn Engine,
     watermarks: &Watermarks,
     replica: ReplicaId,
-    birth: Option<u64>,
+    stored_incarnation: Option<u64>,
 ) -> Result<(), StorageError> {
     // The keys of `RandomState` are random, which is all that an incarnation needs.
-    let incarnation = birth.unwrap_or_else(|| RandomState::new().build_hasher().finish());
+    let incarnation = stored_incarnation.unwrap_or_else(|| RandomState::new().build_hasher().finish());
     let mut batch = Batch::new();
-    batch.put(Family::Meta, &meta_key(replica, Tag::Birth), &encode_birth(incarnation));
+    batch.put(Family::Meta, &meta_key(replica, Tag::Incarnation), &encode_incarnation(incarnation));
     engine.write(batch, Durability::Synced)?;
     watermarks.admit(replica, incarnation)
 }

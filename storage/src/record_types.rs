@@ -2,7 +2,7 @@
 //! Invariant: only a record type that this node never writes is changed, and RocksDB still verifies that record's
 //! checksum.
 //!
-//! RocksDB's reader does not advance past a record with the type of a recycled log in a log that is not recycled
+//! In a log that is not recycled, RocksDB's reader gets stuck at a record whose type is one for recycled logs
 //! (`Reader::ReadPhysicalRecord` in `db/log_reader.cc`). One flipped bit gives a record such a type.
 
 use std::fs::File;

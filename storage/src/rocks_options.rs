@@ -1,5 +1,5 @@
 //! The options of a node's RocksDB, and the limits at which writes are slowed.
-//! Invariant: write pressure is full before RocksDB slows writes for lack of compactions.
+//! Invariant: write pressure reaches its maximum before RocksDB slows writes because compactions are behind.
 //!
 //! Settings that are easy to break by mistake:
 //! - No FIFO compaction: it deletes the oldest file, which may hold rows of an idle shard that are still needed.
@@ -23,7 +23,7 @@ const MIB: usize = 1 << 20;
 /// below, so it should merge a lot of new data. Together with uncompressed flushes, this gave a fifth more throughput
 /// over 30 s at 4,096 messages in flight (one run each).
 const L0_COMPACTION_TRIGGER: i32 = 8;
-/// Write pressure begins above this many flushed files, and is full at the slowdown.
+/// Write pressure begins above this many flushed files, and reaches its maximum at `L0_SLOWDOWN_TRIGGER`.
 const L0_PRESSURE_TRIGGER: i32 = 16;
 /// The number of flushed files at which RocksDB throttles all writes, including the Raft log's (its default is 20).
 /// Below it, a burst of writes can defer compactions.

@@ -9,7 +9,7 @@
 //! | vote | counter u64, checksum u64 (xxh3 over counter and vote), vote |
 //! | committed | bytes of the caller |
 //! | purge point | index u64, term u64, chain hash u64 |
-//! | birth | incarnation u64 |
+//! | incarnation | incarnation u64 |
 //! | state pointer | generation u32 |
 
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64, xxh3_64_with_seed};
@@ -117,13 +117,13 @@ pub(crate) fn decode_purge_point(row: &[u8]) -> Result<Point, StorageError> {
     Ok(point)
 }
 
-pub(crate) fn encode_birth(incarnation: u64) -> Vec<u8> {
+pub(crate) fn encode_incarnation(incarnation: u64) -> Vec<u8> {
     let mut row = vec![VERSION];
     row.extend_from_slice(&incarnation.to_le_bytes());
     row
 }
 
-pub(crate) fn decode_birth(row: &[u8]) -> Result<u64, StorageError> {
+pub(crate) fn decode_incarnation(row: &[u8]) -> Result<u64, StorageError> {
     let mut reader = Reader::open(row, "birth row")?;
     let incarnation = reader.u64()?;
     reader.end()?;
@@ -203,7 +203,7 @@ mod tests {
     fn rows_have_their_golden_bytes() {
         assert_eq!(log_row_head(N, 9), [1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0, 0, 0, 0, 0, 0]);
         assert_eq!(encode_committed(b"c"), b"\x01c");
-        assert_eq!(encode_birth(N), [1, 1, 2, 3, 4, 5, 6, 7, 8]);
+        assert_eq!(encode_incarnation(N), [1, 1, 2, 3, 4, 5, 6, 7, 8]);
         assert_eq!(encode_state_pointer(0x0403_0201), [1, 1, 2, 3, 4]);
         let point = encode_purge_point(Point { index: N, term: 2, hash: 3 });
         assert_eq!(point, [1, 1, 2, 3, 4, 5, 6, 7, 8, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0]);
@@ -251,7 +251,7 @@ mod tests {
             prop_assert_eq!(decode_committed(&committed), Ok(&body[..]));
             let point = Point { index: a, term: b, hash: c };
             prop_assert_eq!(decode_purge_point(&encode_purge_point(point)), Ok(point));
-            prop_assert_eq!(decode_birth(&encode_birth(a)), Ok(a));
+            prop_assert_eq!(decode_incarnation(&encode_incarnation(a)), Ok(a));
             prop_assert_eq!(decode_state_pointer(&encode_state_pointer(d)), Ok(d));
         }
 
@@ -264,7 +264,7 @@ mod tests {
             let _ = decode_vote(&garbage);
             let _ = decode_committed(&garbage);
             let _ = decode_purge_point(&garbage);
-            let _ = decode_birth(&garbage);
+            let _ = decode_incarnation(&garbage);
             let _ = decode_state_pointer(&garbage);
         }
     }

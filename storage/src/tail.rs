@@ -63,7 +63,7 @@ impl Tail {
     }
 
     /// Removes the entries above `last_kept`, or all entries if it is `None`.
-    pub(crate) fn cut_after(&mut self, last_kept: Option<u64>) {
+    pub(crate) fn truncate_after_index(&mut self, last_kept: Option<u64>) {
         while let Some(row) = self.rows.back()
             && last_kept.is_none_or(|kept| row.entry.index > kept)
         {
@@ -167,10 +167,10 @@ mod tests {
         let mut tail = tail(5..10);
         tail.evict(0, 6);
         assert_eq!(tail.first(), Some(7));
-        tail.cut_after(Some(8));
+        tail.truncate_after_index(Some(8));
         tail.drop_through(7);
         assert_eq!(read(&tail, 8..20, usize::MAX), [8]);
-        tail.cut_after(None);
+        tail.truncate_after_index(None);
         assert_eq!((tail.first(), tail.bytes), (None, 0));
     }
 }

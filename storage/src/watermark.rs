@@ -8,8 +8,8 @@
 //!
 //! The following cases show which losses are detected, and why no sequence of writes and crashes causes a false alarm:
 //! - **Append.** The mark rises to the last entry after the database sync. After a crash in between, the mark is too
-//!   low: no alarm. Marks are written at most once per [`crate::WriterOptions::watermark_pace`]. So a loss of only the
-//!   entries since the last such write is not detected; a larger loss is.
+//!   low: no alarm. Marks are written at most once per [`crate::WriterOptions::watermark_interval`]. So a loss of only
+//!   the entries since the last such write is not detected; a larger loss is.
 //! - **Truncate after k.** Once the rows are deleted, a mark above k would be a false alarm. So the mark is lowered to
 //!   k, on the disk, *before* the database sync. The lower mark is true whether or not the rows are deleted, because
 //!   entry k was durable. A mark at or below k stays: the entries up to k do not change.
@@ -25,9 +25,9 @@
 //!   (together with a snapshot that was installed before it) is detected.
 //! - **Vote.** Every vote row has a counter. `Done` of a vote waits until the mark with that counter is synced, so the
 //!   loss of an answered vote is always detected. After a crash in between, the mark has a lower counter: no alarm.
-//! - **Birth.** A replica's birth row is synced before its first mark. A birth row alone, without mark, vote or
-//!   entries, means a crash in between, and the birth is completed. Anything else without a mark causes an alarm. So
-//!   does a mark without a birth row or with another incarnation, because files of two replicas or backups were mixed.
+//! - **Creation.** A replica's incarnation row is synced before its first mark. That row alone, without mark, vote or
+//!   entries, means a crash in between, and the creation is completed. Anything else without a mark causes an alarm. So
+//!   does a mark whose incarnation row is missing or different, because files of two replicas or backups were mixed.
 //! - **Watermark file deleted, or damaged in both slots.** Every replica with rows causes an alarm. One without rows
 //!   looks new here, so the node checks its identity first, and does not start.
 //! - **Whole data directory deleted.** This cannot be detected here, but the node has then lost its identity too.
@@ -52,7 +52,7 @@ pub(crate) enum Mark {
     /// The log now ends here.
     Last(Point),
     /// The log was truncated; nothing above the point is left. `None`: nothing at all is left.
-    Cut(Option<Point>),
+    Truncated(Option<Point>),
     /// The log reaches at least to this purge point.
     AtLeast(Point),
     /// This many votes have been saved.
@@ -155,12 +155,12 @@ impl Watermarks {
     }
 
     /// Lowers the marks of replicas whose logs are about to be truncated. They are on the disk when the call returns.
-    pub(crate) fn lower(&self, cuts: &[(ReplicaId, Option<Point>)]) -> Result<(), StorageError> {
+    pub(crate) fn lower(&self, truncations: &[(ReplicaId, Option<Point>)]) -> Result<(), StorageError> {
         let lowered = self.change(|records| {
             let mut lowered = false;
-            for (replica, point) in cuts {
+            for (replica, point) in truncations {
                 if let Some(record) = records.get_mut(replica) {
-                    lowered |= cut(record, *point);
+                    lowered |= lower_mark(record, *point);
                 }
             }
             lowered
@@ -169,7 +169,8 @@ impl Watermarks {
         if lowered { self.persist() } else { Ok(()) }
     }
 
-    /// Updates the marks after a synced batch, in the order of its writes. The file is updated within `watermark_pace`.
+    /// Updates the marks after a synced batch, in the order of its writes. The file is updated within
+    /// `watermark_interval`.
     pub(crate) fn post(&self, marks: &[(ReplicaId, Mark)]) {
         self.change(|records| {
             for (replica, mark) in marks {
@@ -245,8 +246,8 @@ impl Watermarks {
 fn apply(record: &mut Record, mark: Mark) {
     match mark {
         Mark::Last(point) => record.last = Some(point),
-        Mark::Cut(point) => {
-            cut(record, point);
+        Mark::Truncated(point) => {
+            lower_mark(record, point);
         }
         Mark::AtLeast(point) => {
             if record.last.is_none_or(|last| last.index < point.index) {
@@ -257,7 +258,7 @@ fn apply(record: &mut Record, mark: Mark) {
     }
 }
 
-fn cut(record: &mut Record, point: Option<Point>) -> bool {
+fn lower_mark(record: &mut Record, point: Option<Point>) -> bool {
     let above = match (record.last, point) {
         (Some(last), Some(point)) => last.index > point.index,
         (Some(_), None) => true,
@@ -284,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_rise_in_memory_and_reach_the_disk_when_persisted() {
+    fn watermarks_advance_in_memory_until_persisted() {
         let engine = MemEngine::new();
         let marks = Watermarks::in_memory(&engine);
         marks.admit(REPLICA, 9).unwrap();
@@ -306,7 +307,7 @@ mod tests {
         marks.persist().unwrap();
         let syncs = engine.syncs();
         marks.lower(&[(REPLICA, Some(point(5)))]).unwrap();
-        assert_eq!(engine.syncs(), syncs, "the mark was not above the cut");
+        assert_eq!(engine.syncs(), syncs, "the mark was not above the truncation point");
         marks.lower(&[(REPLICA, Some(point(3)))]).unwrap();
         assert_eq!(stored(&engine).unwrap().last, Some(point(3)));
     }
@@ -318,14 +319,14 @@ mod tests {
         marks.admit(REPLICA, 9).unwrap();
         marks.post(&[
             (REPLICA, Mark::Last(point(9))),
-            (REPLICA, Mark::Cut(Some(point(6)))),
+            (REPLICA, Mark::Truncated(Some(point(6)))),
             (REPLICA, Mark::Last(point(7))),
         ]);
         marks.post(&[(REPLICA, Mark::AtLeast(point(4)))]);
         assert_eq!(marks.record(REPLICA).unwrap().last, Some(point(7)));
         marks.post(&[(REPLICA, Mark::AtLeast(point(20)))]);
         assert_eq!(marks.record(REPLICA).unwrap().last, Some(point(20)));
-        marks.post(&[(REPLICA, Mark::Cut(None))]);
+        marks.post(&[(REPLICA, Mark::Truncated(None))]);
         assert_eq!(marks.record(REPLICA).unwrap().last, None);
     }
 

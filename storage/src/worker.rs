@@ -30,7 +30,7 @@ pub(crate) struct Worker {
     fsyncs: Arc<AtomicU64>,
     pub(crate) slow: Arc<SlowDisk>,
     pub(crate) sync_times: Arc<SyncTimes>,
-    meters: Meters,
+    writer_metrics: WriterMetrics,
     batch: Batch,
     jobs: Vec<Job>,
     cuts: Vec<(ReplicaId, Option<Point>)>,
@@ -49,14 +49,14 @@ struct LateVote {
 
 /// Runs a log writer step by step, for simulations. One round is `gather`, `store` and `answer`, with any time in
 /// between. Dropping it in the middle of a round simulates a crash at that point.
-pub struct DrivenWriter {
+pub struct SteppedWriter {
     worker: Worker,
     result: Result<(), StorageError>,
 }
 
-impl DrivenWriter {
-    pub(crate) fn new(worker: Worker) -> DrivenWriter {
-        DrivenWriter { worker, result: Ok(()) }
+impl SteppedWriter {
+    pub(crate) fn new(worker: Worker) -> SteppedWriter {
+        SteppedWriter { worker, result: Ok(()) }
     }
 
     /// Takes the waiting writes. Returns false when there are none.
@@ -91,7 +91,7 @@ impl DrivenWriter {
     }
 }
 
-struct Meters {
+struct WriterMetrics {
     fsync_seconds: metrics::Histogram,
     fsyncs: metrics::Counter,
     batch_appends: metrics::Histogram,
@@ -106,7 +106,7 @@ impl Worker {
         poison: Arc<FirstError>,
         fsyncs: Arc<AtomicU64>,
     ) -> Worker {
-        let meters = Meters {
+        let writer_metrics = WriterMetrics {
             fsync_seconds: metrics::histogram!("chat_stage_fsync_seconds"),
             fsyncs: metrics::counter!("chat_storage_fsyncs_total"),
             batch_appends: metrics::histogram!("chat_storage_sync_appends"),
@@ -121,7 +121,7 @@ impl Worker {
             fsyncs,
             slow: Arc::default(),
             sync_times: Arc::default(),
-            meters,
+            writer_metrics,
             batch,
             jobs,
             cuts,
@@ -164,11 +164,11 @@ impl Worker {
     }
 
     fn answer(&mut self, result: &Result<(), StorageError>) {
-        FailPoint::BeforeStoredTold.pass();
+        FailPoint::BeforeStoredNotified.pass();
         for job in self.jobs.drain(..) {
             job.answer(result.clone());
         }
-        FailPoint::AfterStoredTold.pass();
+        FailPoint::AfterStoredNotified.pass();
     }
 
     /// Takes waiting writes, up to the limits of a round. Returns true when the owner asked to stop.
@@ -210,9 +210,9 @@ impl Worker {
         let took = start.elapsed();
         self.sync_times.end(took);
         self.fsyncs.fetch_add(1, Ordering::Relaxed);
-        self.meters.fsyncs.increment(1);
-        self.meters.fsync_seconds.record(took);
-        self.meters.batch_appends.record(self.jobs.len() as f64);
+        self.writer_metrics.fsyncs.increment(1);
+        self.writer_metrics.fsync_seconds.record(took);
+        self.writer_metrics.batch_appends.record(self.jobs.len() as f64);
         for job in &self.jobs {
             job.written.store(job.number, Ordering::Release);
         }
@@ -261,10 +261,10 @@ impl Worker {
                     self.marks.push((replica, Mark::Votes(*counter)));
                     self.has_vote = true;
                 }
-                Change::Cut { rows, kept } => {
+                Change::Truncate { rows, kept } => {
                     self.batch.delete_range(Family::Log, &log_key(replica, rows.start), &log_key(replica, rows.end));
                     self.cuts.push((replica, *kept));
-                    self.marks.push((replica, Mark::Cut(*kept)));
+                    self.marks.push((replica, Mark::Truncated(*kept)));
                 }
                 Change::Purge { rows, point } => {
                     self.batch.delete_range(Family::Log, &log_key(replica, rows.start), &log_key(replica, rows.end));

@@ -19,7 +19,7 @@ use crate::row_format::Point;
 use crate::sync_times::SyncTimes;
 use crate::tail::LogEntry;
 use crate::watermark::Watermarks;
-use crate::worker::{DrivenWriter, Worker};
+use crate::worker::{SteppedWriter, Worker};
 
 /// Called once, when a write is durable or has failed. It runs on the log writer's thread, so it must be quick and must
 /// not block or panic. For a call that is refused at once (`Invalid`, `Stopped`), it runs on the caller's thread before
@@ -41,12 +41,12 @@ pub struct WriterOptions {
     /// After this many bytes of bodies, a round accepts no more writes. Default 4 MiB.
     pub batch_bytes_max: usize,
     /// Shortest time between two regular writes of the watermark file, for which no caller waits. Default 5 ms.
-    pub watermark_pace: Duration,
+    pub watermark_interval: Duration,
 }
 
 impl Default for WriterOptions {
     fn default() -> WriterOptions {
-        WriterOptions { queue_len_max: 4096, batch_bytes_max: 4 << 20, watermark_pace: Duration::from_millis(5) }
+        WriterOptions { queue_len_max: 4096, batch_bytes_max: 4 << 20, watermark_interval: Duration::from_millis(5) }
     }
 }
 
@@ -62,7 +62,7 @@ pub(crate) enum Change {
         vote: Bytes,
     },
     /// Deletes the indexes of `rows` at the end of the log. `kept` is the last entry that remains.
-    Cut {
+    Truncate {
         rows: Range<u64>,
         kept: Option<Point>,
     },
@@ -91,7 +91,7 @@ impl Job {
     pub(crate) fn bytes(&self) -> usize {
         match &self.change {
             Change::Append { entries, .. } => entries.iter().map(|(entry, _)| entry.body.len()).sum(),
-            Change::Vote { .. } | Change::Cut { .. } | Change::Purge { .. } => 0,
+            Change::Vote { .. } | Change::Truncate { .. } | Change::Purge { .. } => 0,
         }
     }
 
@@ -124,7 +124,7 @@ pub struct LogWriter {
     slow: Arc<SlowDisk>,
     sync_times: Arc<SyncTimes>,
     threads: Mutex<Option<Threads>>,
-    /// The thread that writes; `None` for a [`DrivenWriter`].
+    /// The thread that writes; `None` for a [`SteppedWriter`].
     thread: Option<Thread>,
     /// Called after a write is queued, instead of waking that thread.
     on_queued: OnceLock<Arc<dyn Fn() + Send + Sync>>,
@@ -173,7 +173,7 @@ impl LogWriter {
         let (queue, receiver) = crossbeam_channel::bounded(options.queue_len_max.max(1));
         let poison = Arc::new(FirstError { cause: OnceLock::new(), on_fatal });
         let fsyncs = Arc::new(AtomicU64::new(0));
-        let pace = options.watermark_pace;
+        let pace = options.watermark_interval;
         let slow = Arc::new(SlowDisk::default());
         let mut worker = Worker::new(engine, watermarks.clone(), options, receiver, poison.clone(), fsyncs.clone());
         worker.slow = slow.clone();
@@ -204,7 +204,7 @@ impl LogWriter {
         options: WriterOptions,
         on_fatal: OnFatal,
         on_queued: Arc<dyn Fn() + Send + Sync>,
-    ) -> (Arc<LogWriter>, DrivenWriter) {
+    ) -> (Arc<LogWriter>, SteppedWriter) {
         let (queue, receiver) = crossbeam_channel::bounded(options.queue_len_max.max(1));
         let poison = Arc::new(FirstError { cause: OnceLock::new(), on_fatal });
         let fsyncs = Arc::new(AtomicU64::new(0));
@@ -214,7 +214,7 @@ impl LogWriter {
         let (thread, on_queued) = (None, OnceLock::from(on_queued));
         let writer =
             Arc::new(LogWriter { queue, watermarks, poison, fsyncs, slow, sync_times, threads, thread, on_queued });
-        (writer, DrivenWriter::new(worker))
+        (writer, SteppedWriter::new(worker))
     }
 
     /// Makes later appends call `on_queued` instead of waking the writer. The owner calls [`LogWriter::wake`] after it

@@ -17,9 +17,9 @@ use super::SITE;
 
 /// Questions that wait for an answer at the same time.
 const IN_FLIGHT: usize = 4;
-/// The visitors who take turns for each question in flight, so that all shards get questions.
+/// The number of visitors that each concurrent task cycles through, so that all shards get questions.
 const VISITORS: usize = 24;
-const ANSWER_WITHIN: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const GOAL_SECONDS: &str = "0.02";
 
 struct Visitor {
@@ -62,7 +62,7 @@ pub async fn measure(cluster: &Cluster, title: &str, questions: &[String], repea
     let mut lanes = JoinSet::new();
     for lane in 0..IN_FLIGHT {
         let questions = questions.iter().skip(lane).step_by(IN_FLIGHT).cloned().collect();
-        lanes.spawn_local(ask_in_turns(cluster.clients_from(lane), questions));
+        lanes.spawn_local(ask_round_robin(cluster.clients_from(lane), questions));
     }
     let mut times = Vec::new();
     while let Some(lane) = lanes.join_next().await {
@@ -91,19 +91,19 @@ pub async fn measure(cluster: &Cluster, title: &str, questions: &[String], repea
     Ok(())
 }
 
-async fn ask_in_turns(addrs: Vec<String>, questions: Vec<String>) -> anyhow::Result<Vec<Duration>> {
+async fn ask_round_robin(addrs: Vec<String>, questions: Vec<String>) -> anyhow::Result<Vec<Duration>> {
     let (mut visitors, mut times) = (Vec::new(), Vec::new());
     for addr in addrs.iter().cycle().take(VISITORS) {
         visitors.push(Visitor::create(addr).await?);
     }
     for (turn, question) in questions.into_iter().enumerate() {
-        let asked = tokio::time::timeout(ANSWER_WITHIN, visitors[turn % VISITORS].ask(question));
-        times.push(asked.await.context("the bot does not answer")??);
+        let answer = tokio::time::timeout(RESPONSE_TIMEOUT, visitors[turn % VISITORS].ask(question));
+        times.push(answer.await.context("the bot does not answer")??);
     }
     Ok(times)
 }
 
-/// The series of bots, summed over all nodes.
+/// The bot metrics, summed over all nodes.
 /// The buckets of the answer time are also summed over the steps, and named like `le=0.02`.
 #[derive(Default)]
 struct Metrics(BTreeMap<String, f64>);

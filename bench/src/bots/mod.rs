@@ -21,9 +21,9 @@ use crate::texts::TextKind;
 
 pub const SITE: &str = "faq";
 const PASSWORD: &str = "a password for the benchmark";
-const TRAINED_WITHIN: Duration = Duration::from_secs(900);
+const TRAINING_TIMEOUT: Duration = Duration::from_secs(900);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Messages in flight beside the encoder.
+/// The numbers of messages in flight that are measured while the encoder runs.
 const LEVELS: [usize; 2] = [1, 64];
 /// The file whose change makes a node load its encoder.
 const MANIFEST: &str = "encoder.json";
@@ -52,8 +52,8 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     if let Some(dir) = &args.encoder {
         ensure!(dir.join(MANIFEST).is_file(), "{} has no {MANIFEST}: see docs/operate/encoder.md", dir.display());
     }
-    let target = Target::Own(Box::new(Target::own(&args.target).await?));
-    let Target::Own(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };
+    let target = Target::Local(Box::new(Target::own(&args.target).await?));
+    let Target::Local(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };
     let entries = usize::from(args.entries);
     let token = add_bot(cluster, entries).await?;
     let mix = questions::mix(entries, args.questions as usize);
@@ -75,11 +75,11 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
         protobuf: false,
         json: false,
     };
-    beside_encoder(&target, cluster, &token, encoder, &load).await
+    measure_with_encoder(&target, cluster, &token, encoder, &load).await
 }
 
 /// Measures each level without the encoder, and again while every node encodes the knowledge base.
-async fn beside_encoder(
+async fn measure_with_encoder(
     target: &Target,
     cluster: &Cluster,
     token: &str,
@@ -97,7 +97,7 @@ async fn beside_encoder(
     wait_for_models(cluster, token, &encoding).await?;
     for without in without {
         let with = measure_level(target, load, without.in_flight).await?;
-        let is_valid = models_are(cluster, token, &encoding).await?;
+        let is_valid = models_match(cluster, token, &encoding).await?;
         ensure!(is_valid, "the encoder finished during the measurement: use more --entries or fewer --secs");
         println!("without encoding: {without}\nduring encoding:  {with}");
         println!(
@@ -147,15 +147,15 @@ pub async fn add_site(cluster: &Cluster, site: &str) -> anyhow::Result<String> {
 
 async fn wait_for_models(cluster: &Cluster, token: &str, wanted: &Value) -> anyhow::Result<()> {
     let started = Instant::now();
-    while !models_are(cluster, token, wanted).await? {
-        ensure!(started.elapsed() < TRAINED_WITHIN, "the models are not {wanted} after {TRAINED_WITHIN:?}");
+    while !models_match(cluster, token, wanted).await? {
+        ensure!(started.elapsed() < TRAINING_TIMEOUT, "the models are not {wanted} after {TRAINING_TIMEOUT:?}");
         wait::pause(POLL_INTERVAL).await;
     }
     Ok(())
 }
 
 /// Whether the bot's model has the fields of `wanted` on every node.
-async fn models_are(cluster: &Cluster, token: &str, wanted: &Value) -> anyhow::Result<bool> {
+async fn models_match(cluster: &Cluster, token: &str, wanted: &Value) -> anyhow::Result<bool> {
     for node in cluster.nodes() {
         let bots = request(&node.client, token, "GET", "/v1/bots", &Value::Null).await?;
         let model = &bots["bots"][0]["model"];

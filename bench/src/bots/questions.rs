@@ -30,7 +30,7 @@ fn phrasings(entry: usize) -> [String; 3] {
     ]
 }
 
-/// A file to import. Up to 10,000 entries are all different.
+/// Generates a knowledge base file to import. The first 10,000 entries are all different.
 pub fn knowledge_base(entries: usize) -> Value {
     let entry = |number| {
         let answer =
@@ -70,7 +70,7 @@ pub fn mix(entries: usize, count: usize) -> Vec<String> {
 }
 
 /// For each question, whether an earlier one differs only in case and final punctuation.
-/// No cache of such texts can have more hits.
+/// This gives the upper bound for the hits of the answer cache.
 pub fn repeats(questions: &[String]) -> Vec<bool> {
     let mut seen = std::collections::HashSet::new();
     questions.iter().map(|text| !seen.insert(text.trim_end_matches(['?', '.']).to_lowercase())).collect()
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn only_unique_questions_are_new_in_a_base_of_one_entry() {
+    fn only_unique_questions_are_new_with_a_single_entry() {
         let new = repeats(&mix(1, 10_000)).into_iter().filter(|is_repeat| !is_repeat).count();
         assert!((1_400..1_600).contains(&new), "{new}");
     }

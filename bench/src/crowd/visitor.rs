@@ -23,8 +23,8 @@ pub const BOT_ENTRIES: usize = 1_000;
 const QUESTIONS: usize = 100_000;
 /// With images, one in this many questions has one.
 const IMAGE_EVERY: u32 = 20;
-const ANSWER_WITHIN: Duration = Duration::from_secs(30);
-const CONNECTED_WITHIN: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// What visitors ask, and at which site.
 pub struct Script {
@@ -79,14 +79,14 @@ impl Visitor {
     pub async fn connect(nodes: &[String], script: Rc<Script>, outcomes: Rc<Outcomes>) -> anyhow::Result<Visitor> {
         let mut addrs = nodes.iter().cycle();
         let create = async || http::create_visitor(addrs.next()?, script.site).await.ok();
-        let created = wait::until("a node accepts a visitor", CONNECTED_WITHIN, create).await?;
+        let created = wait::until("a node accepts a visitor", CONNECT_TIMEOUT, create).await?;
         let (session, token) = (created.session, created.token);
         let config = Config::new(nodes.to_vec(), token.clone(), Party::Visitor(created.visitor));
         let (chat, items) =
             ChatClient::start(Config { resume: vec![ResumePoint { session, seq: 0, last_n: 0 }], ..config });
         let mut visitor = Visitor { addr: nodes[0].clone(), token, session, chat, items, script, outcomes };
         let connected = visitor.read_until(|item| matches!(item, Item::Connected { .. }));
-        timeout(CONNECTED_WITHIN, connected).await.context("a visitor's connection timed out")??;
+        timeout(CONNECT_TIMEOUT, connected).await.context("a visitor's connection timed out")??;
         Ok(visitor)
     }
 
@@ -102,7 +102,7 @@ impl Visitor {
             Err(_) => {}
         }
         tokio::time::sleep_until(due).await;
-        match timeout_at(due + ANSWER_WITHIN, self.ask()).await.context("a question timed out").flatten() {
+        match timeout_at(due + RESPONSE_TIMEOUT, self.ask()).await.context("a question timed out").flatten() {
             Ok(kind) if is_measured => self.outcomes.record(kind, due.elapsed()),
             Ok(_) => {}
             Err(error) => self.outcomes.record_error(&error),
@@ -110,7 +110,7 @@ impl Visitor {
     }
 
     pub async fn close(&self) {
-        let closed = async { anyhow::Ok(timeout(ANSWER_WITHIN, self.chat.close(self.session)).await??) };
+        let closed = async { anyhow::Ok(timeout(RESPONSE_TIMEOUT, self.chat.close(self.session)).await??) };
         if let Err(error) = closed.await {
             self.outcomes.record_error(&error.context("closing a conversation failed"));
         }

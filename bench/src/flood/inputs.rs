@@ -1,6 +1,6 @@
 //! The hostile inputs, and the clients that send them.
 
-use super::ANSWER_WITHIN;
+use super::RESPONSE_TIMEOUT;
 use bytes::Bytes;
 use chaos_tests::cluster::SITE;
 use chaos_tests::http::Connection;
@@ -42,8 +42,12 @@ pub const INPUTS: [(&str, MakeInput); 12] = [
         Ok(Input::Requests((0..50).map(|n| vec![by.json("POST /v1/agents", &by.agent, &body(n))]).collect()))
     }),
     ("300 messages to an endless plug-in", |by| {
-        let upload =
-            by.request("PUT /v1/plugins/loop/module", &by.agent, "application/wasm", &wat::parse_str(ENDLESS)?);
+        let upload = by.request(
+            "PUT /v1/plugins/loop/module",
+            &by.agent,
+            "application/wasm",
+            &wat::parse_str(INFINITE_LOOP_PLUGIN)?,
+        );
         let settings = by.json("PUT /v1/plugins/loop", &by.agent, &json!({ "filter": true, "events": ["note"] }));
         let route = format!("POST /v1/conversations/{}/events", by.session);
         let note = by.json(&route, &by.agent, &json!({ "note": { "text": "hello" } }));
@@ -52,7 +56,7 @@ pub const INPUTS: [(&str, MakeInput); 12] = [
     }),
 ];
 
-const ENDLESS: &str = r#"(module (memory (export "memory") 1)
+const INFINITE_LOOP_PLUGIN: &str = r#"(module (memory (export "memory") 1)
     (func (export "alloc") (param i32) (result i32) i32.const 0)
     (func (export "handle") (param i32 i32) (result i64) (loop br 0) i64.const 0))"#;
 
@@ -82,7 +86,7 @@ impl Attacker {
         self.request("POST /v1/attachments?name=file", &self.visitor, "application/octet-stream", file)
     }
 
-    /// An email to an invented reply address.
+    /// An email to a reply address that does not exist.
     fn email(&self, rest: &str) -> Bytes {
         let email = format!("From: eve@example.com\r\nTo: reply+{0}.{0}@example.com\r\n{rest}", "a".repeat(26));
         self.request("POST /v1/mail/inbound/mime", &self.agent, "message/rfc822", email.as_bytes())
@@ -125,7 +129,7 @@ async fn send_messages(addr: &str, token: &str, session: &str, count: u64) -> an
     let text = "a".repeat(16 << 10);
     for id in 2..count + 2 {
         let frame = json!({ "id": id, "send": { "session": session, "cid": id.to_string(), "text": text } });
-        let Ok(answer) = socket.ask(&frame, ANSWER_WITHIN, &mut Vec::new()).await else {
+        let Ok(answer) = socket.ask(&frame, RESPONSE_TIMEOUT, &mut Vec::new()).await else {
             answers.push("closed".to_owned());
             break;
         };

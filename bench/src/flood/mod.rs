@@ -1,6 +1,6 @@
 //! Sends hostile input to one site of a node with 1 GiB of memory, and measures the latency of another site's visitor
 //! meanwhile.
-//! The node enforces its default rate limits. It needs root, for the memory limit.
+//! The node enforces its default rate limits. The benchmark needs root to set the memory limit.
 
 mod inputs;
 mod memory_limit;
@@ -20,10 +20,10 @@ use serde_json::json;
 /// How long each latency is measured, and the pause between two messages.
 const MEASURED: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(2);
-const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const ROUNDS: usize = 3;
 
-/// Sends the inputs whose name contains `only` to one node, each beside a quiet period, and prints the round with the
+/// Sends the inputs whose name contains `only` to one node, each after a quiet period, and prints the round with the
 /// median ratio.
 /// # Errors
 /// The node ends, or does not acknowledge a message of the other site.
@@ -51,10 +51,10 @@ pub async fn run(only: &str) -> anyhow::Result<()> {
         }
         rounds.sort_by(|one, other| one.ratio().total_cmp(&other.ratio()));
         let [least, ratio, most] = [0, ROUNDS / 2, ROUNDS - 1].map(|at| rounds[at].ratio());
-        let Round { answers, quiet_ms, meanwhile_ms } = &rounds[ROUNDS / 2];
+        let Round { answers, quiet_ms, under_flood_ms } = &rounds[ROUNDS / 2];
         let peak_mib = cluster.process(1).context("the node has ended")?.rss_peak_bytes() >> 20;
         println!(
-            "| {name} | {answers:?} | {quiet_ms:.1} | {meanwhile_ms:.1} | {ratio:.1} | {least:.1} to {most:.1} | {peak_mib} |"
+            "| {name} | {answers:?} | {quiet_ms:.1} | {under_flood_ms:.1} | {ratio:.1} | {least:.1} to {most:.1} | {peak_mib} |"
         );
     }
     Ok(())
@@ -64,19 +64,19 @@ struct Round {
     /// How often each status or error code was returned.
     answers: BTreeMap<String, usize>,
     quiet_ms: f64,
-    meanwhile_ms: f64,
+    under_flood_ms: f64,
 }
 
 impl Round {
     fn ratio(&self) -> f64 {
-        self.meanwhile_ms / self.quiet_ms
+        self.under_flood_ms / self.quiet_ms
     }
 }
 
 async fn measure(addr: &str, input: Input) -> anyhow::Result<Round> {
     let quiet_ms = p99_ms(addr).await?;
     let (to, (done, result)) = (addr.to_owned(), tokio::sync::oneshot::channel::<anyhow::Result<Answers>>());
-    // A real attacker does not share the node's cores, so this one gets only the time that is left over.
+    // A real attacker does not share the node's cores, so this thread runs at the lowest priority.
     std::thread::spawn(move || {
         let send = || {
             rustix::process::nice(19)?;
@@ -84,12 +84,12 @@ async fn measure(addr: &str, input: Input) -> anyhow::Result<Round> {
         };
         drop(done.send(send()));
     });
-    let meanwhile_ms = p99_ms(addr).await?;
+    let under_flood_ms = p99_ms(addr).await?;
     let mut answers = BTreeMap::new();
     for answer in result.await?? {
         *answers.entry(answer).or_default() += 1;
     }
-    Ok(Round { answers, quiet_ms, meanwhile_ms })
+    Ok(Round { answers, quiet_ms, under_flood_ms })
 }
 
 /// The 99th percentile of the time to an ack at the other site.
@@ -102,7 +102,7 @@ async fn p99_ms(addr: &str) -> anyhow::Result<f64> {
         for number in 2..52 {
             let send = json!({ "session": visitor.session.to_string(), "cid": number.to_string(), "text": "hello" });
             let sent = Instant::now();
-            let answer = socket.ask(&json!({ "id": number, "send": send }), ANSWER_WITHIN, &mut Vec::new()).await?;
+            let answer = socket.ask(&json!({ "id": number, "send": send }), RESPONSE_TIMEOUT, &mut Vec::new()).await?;
             ensure!(!answer["ack"].is_null(), "{answer}");
             times.push(sent.elapsed());
             wait::pause(PAUSE).await;

@@ -50,16 +50,16 @@ async fn over_http(addr: &str, token: &str, path: &str, coding: &str) -> anyhow:
 }
 
 async fn over_socket(addr: &str, visitor: &VisitorCreated, format: Format, coding: &str) -> anyhow::Result<usize> {
-    let mut line = connect_with(addr, visitor, format, &format!("?compress={coding}")).await?;
+    let mut socket = connect_with(addr, visitor, format, &format!("?compress={coding}")).await?;
     let history = History { session: visitor.session, from: HistoryFrom::Latest, limit: Some(200) };
-    put_request(&ClientFrame { id: 1, verb: Verb::History(history) }, format, &mut line.out);
-    line.flush().await?;
+    put_request(&ClientFrame { id: 1, verb: Verb::History(history) }, format, &mut socket.out);
+    socket.flush().await?;
     loop {
-        let message = next_message(&mut line).await?;
+        let message = next_message(&mut socket).await?;
         match format.parse_reply(&message) {
             Ok(push) if push.id.is_none() => continue,
             Ok(frame) => ensure!(matches!(frame.body, proto::client::Reply::History(_)), "{}", frame.to_json()),
-            // Only a compressed page is not a frame.
+            // A compressed page cannot be parsed as a frame. Any other parse failure is an error.
             Err(reason) => ensure!(coding != "identity", reason),
         }
         return Ok(message.len());

@@ -1,4 +1,4 @@
-//! Measures the size and the codec time of the three frames that a message costs: send, ack and event.
+//! Measures the size and the codec time of the three frames that each message needs: send, ack and event.
 
 use std::hint::black_box;
 use std::time::Instant;
@@ -28,7 +28,7 @@ pub(super) fn report(conversations: &[Conversation]) {
 fn exchange(event: &Event<'static>) -> Option<Exchange> {
     let Event { session, seq, ts, .. } = *event;
     let EventKind::Message { text, cid: Some(cid), .. } = &event.kind else { return None };
-    // Each side sends every second message.
+    // The two sides alternate, so each side's counter is half the seq.
     let id = seq.div_ceil(2);
     let send = Send { session, cid: cid.clone(), content: Content::text(&**text), n: Some(id) };
     let ack = Ack { session, cid: cid.clone(), seq, ts, dup: false, text: None };

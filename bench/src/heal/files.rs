@@ -16,10 +16,10 @@ use proto::ids::AttachmentId;
 use crate::everdesk::create_visitors;
 
 const FILE_MB: u64 = 10;
-/// One message's files, which is well within a session's daily limit.
+/// As many files as one message can have, which is well within a session's daily limit.
 const FILES_PER_VISITOR: u64 = ATTACHMENTS_PER_MESSAGE_MAX as u64;
-const VISITORS_AT_ONCE: usize = 4;
-const TRANSFER_WITHIN: Duration = Duration::from_secs(120);
+const VISITOR_CONCURRENCY: usize = 4;
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The files that were uploaded and sent.
@@ -36,7 +36,7 @@ impl Files {
         let (started, count) = (Instant::now(), total_mb.div_ceil(FILE_MB));
         let firsts = (0..count).step_by(FILES_PER_VISITOR as usize);
         let uploads = firsts.map(|first| Sender::upload(addr, first..count.min(first + FILES_PER_VISITOR)));
-        let senders = stream::iter(uploads).buffer_unordered(VISITORS_AT_ONCE).try_collect().await?;
+        let senders = stream::iter(uploads).buffer_unordered(VISITOR_CONCURRENCY).try_collect().await?;
         eprintln!("Uploaded {count} files of {FILE_MB} MB in {:.0?}.", started.elapsed());
         Ok(Files(senders))
     }
@@ -44,7 +44,7 @@ impl Files {
     /// Downloads every file and compares its bytes. Returns the number of files.
     pub async fn verify(&self, addr: &str) -> anyhow::Result<usize> {
         let checks = stream::iter(&self.0).map(|sender| sender.verify(addr));
-        checks.buffer_unordered(VISITORS_AT_ONCE).try_collect::<()>().await?;
+        checks.buffer_unordered(VISITOR_CONCURRENCY).try_collect::<()>().await?;
         Ok(self.0.iter().map(|sender| sender.files.len()).sum())
     }
 }
@@ -62,7 +62,7 @@ impl Sender {
         let config = Config::new(vec![addr.to_owned()], visitor.token.clone(), Party::Visitor(visitor.visitor));
         let (chat, _) = ChatClient::start(config);
         let sent = chat.send_files(visitor.session, "", files.iter().map(|(_, id)| *id).collect());
-        tokio::time::timeout(TRANSFER_WITHIN, sent).await.context("sending files timed out")??;
+        tokio::time::timeout(TRANSFER_TIMEOUT, sent).await.context("sending files timed out")??;
         Ok(sender)
     }
 
@@ -82,7 +82,7 @@ impl Sender {
         loop {
             let answer = Connection::open(addr).await?.request(method, path, &headers, body).await;
             let is_temporary = answer.as_ref().map_or(true, |answer| answer.status == 503);
-            if !is_temporary || started.elapsed() > TRANSFER_WITHIN {
+            if !is_temporary || started.elapsed() > TRANSFER_TIMEOUT {
                 let answer = answer.with_context(|| format!("{method} {path}"))?;
                 ensure!(answer.status == 200, "{method} {path} returned {}: {}", answer.status, answer.text());
                 return Ok(answer.body);

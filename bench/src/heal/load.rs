@@ -25,7 +25,7 @@ use crate::texts::{TextKind, Texts};
 const VISITORS: usize = 60;
 const TEXT_BYTES: usize = 200;
 /// A send has failed if it is refused, or not acknowledged within this time.
-const ACK_WITHIN: Duration = Duration::from_secs(10);
+const ACK_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub struct Load {
     visitors: Vec<Visitor>,
@@ -114,11 +114,11 @@ async fn send(
     for (nth, (session, client)) in clients.iter().cycle().cloned().enumerate().take_while(|_| !stop.get()) {
         let due = started + Duration::from_secs(nth as u64) / rate;
         sleep_until(due.into()).await;
-        let text = String::from_utf8_lossy(texts.draw()).into_owned();
+        let text = String::from_utf8_lossy(texts.next_text()).into_owned();
         sends.borrow_mut().push(Message { session, text: text.clone(), due, took: None, seq: None });
         let sends = sends.clone();
         in_flight.spawn_local(async move {
-            let ack = timeout_at((due + ACK_WITHIN).into(), client.send(session, text)).await;
+            let ack = timeout_at((due + ACK_TIMEOUT).into(), client.send(session, text)).await;
             let send = &mut sends.borrow_mut()[nth];
             (send.took, send.seq) = (Some(due.elapsed()), ack.ok().and_then(Result::ok).map(|ack| ack.seq));
         });

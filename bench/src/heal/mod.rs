@@ -16,10 +16,10 @@ use files::Files;
 use load::Load;
 use phase::{Copies, Phase, Table};
 
-const SAMPLE_EVERY: Duration = Duration::from_secs(1);
-const SETTLED_WITHIN: Duration = Duration::from_secs(120);
-const STOP_WITHIN: Duration = Duration::from_secs(30);
-/// Messages make the nodes purge the uploads from their logs and reclaim that space. This would raise the quiet p99.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
+/// During the warm-up, the nodes purge the uploads from their logs. Doing that later would raise the quiet p99.
 const WARM_UP: Duration = Duration::from_secs(90);
 
 #[derive(Debug, clap::Args)]
@@ -81,11 +81,11 @@ async fn wait_for_compactions(cluster: &Cluster) {
     let started = Instant::now();
     for node in cluster.nodes() {
         let debt = async || cluster.metric(node.number, "chat_storage_compaction_debt_bytes").await.ok();
-        while debt().await != Some(0.0) && started.elapsed() < SETTLED_WITHIN {
-            wait::pause(SAMPLE_EVERY).await;
+        while debt().await != Some(0.0) && started.elapsed() < SETTLE_TIMEOUT {
+            wait::pause(SAMPLE_INTERVAL).await;
         }
     }
-    eprintln!("Waited {:.0?} for compactions (limit: {SETTLED_WITHIN:?}).", started.elapsed());
+    eprintln!("Waited {:.0?} for compactions (limit: {SETTLE_TIMEOUT:?}).", started.elapsed());
 }
 
 struct Run<'a> {
@@ -116,7 +116,7 @@ impl Run<'_> {
             self.serving.push(new);
             self.cluster.command(&["admin", "remove", &format!("n{old}")], "").await?;
             self.watch_until_healed(&mut phase).await?;
-            self.cluster.process(old).context("the node never ran")?.wait(STOP_WITHIN).await
+            self.cluster.process(old).context("the node never ran")?.wait(STOP_TIMEOUT).await
         };
         let outcome = outcome.await;
         self.table.add(&phase, &self.load);
@@ -130,7 +130,7 @@ impl Run<'_> {
         self.serving.retain(|other| *other != number);
         let outcome = async {
             phase.copies_before = self.copies().await?;
-            self.cluster.process(number).context("the node never ran")?.terminate(STOP_WITHIN).await?;
+            self.cluster.process(number).context("the node never ran")?.terminate(STOP_TIMEOUT).await?;
             self.watch_for(&mut phase, self.args.downtime_secs).await?;
             self.cluster.spawn(number).await?;
             self.serving.push(number);
@@ -186,18 +186,18 @@ impl Run<'_> {
 
     /// Waits for the next sample and records it. Returns `None` if a node does not respond, as during its start.
     async fn sample(&mut self, phase: &mut Phase) -> anyhow::Result<Option<Status>> {
-        wait::pause(SAMPLE_EVERY).await;
+        wait::pause(SAMPLE_INTERVAL).await;
         phase.record_memory(&mut self.cluster);
         for &number in &self.serving {
             let has_exited = self.cluster.process(number).is_none_or(|process| process.ended().is_some());
             ensure!(!has_exited, "node {number} has exited:\n{}", self.cluster.log_tail(number));
         }
-        let asked = Instant::now();
+        let requested_at = Instant::now();
         // The counters are read last, so a copy that they show as unfinished was also unfinished for the status.
         let (Ok(status), Ok(copies)) = (self.cluster.status(self.serving[0]).await, self.copies().await) else {
             return Ok(None);
         };
-        phase.record(asked, &status, copies);
+        phase.record(requested_at, &status, copies);
         Ok(Some(status))
     }
 

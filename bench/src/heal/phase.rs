@@ -8,7 +8,7 @@ use chaos_tests::cluster::{Cluster, Status};
 
 use super::load::Load;
 
-/// The status may be this much behind the start of a copy.
+/// The status may take this long to show that a copy has started.
 const DETECTION_DELAY: Duration = Duration::from_secs(3);
 /// The highest p99 during a copy, as a multiple of the quiet p99.
 const SLOWDOWN_MAX: f64 = 3.0;
@@ -63,8 +63,8 @@ impl Phase {
         }
     }
 
-    /// Records a status that was requested at `asked`, and the counters that were read after it.
-    pub fn record(&mut self, asked: Instant, status: &Status, total: Copies) {
+    /// Records a status that was requested at `requested_at`, and the counters that were read after it.
+    pub fn record(&mut self, requested_at: Instant, status: &Status, total: Copies) {
         self.copies.started = total.started.saturating_sub(self.copies_before.started);
         self.copies.installed = total.installed.saturating_sub(self.copies_before.installed);
         if self.copies.started <= self.copies.installed {
@@ -72,7 +72,7 @@ impl Phase {
         }
         let copying = self.copying.get_or_insert(Instant::now()..Instant::now());
         copying.end = Instant::now();
-        if asked >= copying.start + DETECTION_DELAY {
+        if requested_at >= copying.start + DETECTION_DELAY {
             let shard = status.raw["shards"].as_array().into_iter().flatten().find(|shard| shard["shard"] == "g1");
             let mut replicas = shard.and_then(|shard| shard["replicas"].as_array()).into_iter().flatten();
             let sent_bytes = replicas.find_map(|replica| replica["copy"]["sent_bytes"].as_u64());

@@ -120,13 +120,13 @@ impl Run {
     async fn hold(&mut self, phase: &Phase, visitors: &[VisitorCreated]) -> anyhow::Result<f64> {
         let mut load = self.connect(visitors, phase.rate).await?;
         let (mut samples, mut all_us) = (Vec::new(), Histogram::<u64>::new(3)?);
-        let (before, started) = (Counters::of_machine(), Instant::now());
+        let (before, started) = (Counters::read_local(), Instant::now());
         let (mut elapsed, mut disk_gb) = (Duration::ZERO, 0.0);
         while elapsed.as_secs() < phase.secs && disk_gb < phase.cap_gb {
             let (latency_us, refused) = load.sample(self.every).await?;
             let previous = std::mem::replace(&mut elapsed, started.elapsed());
             let (secs, acked) = ((elapsed - previous).as_secs_f64(), latency_us.len());
-            let nodes = Resources::of_nodes(&mut self.cluster).await?;
+            let nodes = Resources::sample_nodes(&mut self.cluster).await?;
             disk_gb = disk_bytes(self.cluster.dir()) as f64 / 1e9;
             let line = json!({
                 "phase": phase.name, "secs": elapsed.as_secs(), "acked_per_s": (acked as f64 / secs).round(),
@@ -147,7 +147,7 @@ impl Run {
             "disk_gb": round(disk_gb, 2), "stopped_at_disk_cap": disk_gb >= phase.cap_gb,
             "memory_mib": trend(|node| Some(node.memory_mib), 0),
             "compaction_debt_mib": trend(|node| node.compaction_debt_mib, DEBT_NOISE_MIB),
-            "steal_percent": Counters::of_machine().steal_percent(&before, elapsed),
+            "steal_percent": Counters::read_local().steal_percent(&before, elapsed),
         });
         println!("{result}");
         for (wire, count) in load.finish().await? {
@@ -177,7 +177,7 @@ impl Run {
     }
 
     async fn search_lag(&mut self) -> anyhow::Result<Option<u64>> {
-        let nodes = Resources::of_nodes(&mut self.cluster).await?;
+        let nodes = Resources::sample_nodes(&mut self.cluster).await?;
         eprintln!("{}", json!({ "phase": "search", "nodes": nodes }));
         Ok(nodes.iter().try_fold(0, |lag, node| Some(node.search_lag?.max(lag))))
     }

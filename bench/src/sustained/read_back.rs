@@ -13,8 +13,8 @@ use serde_json::json;
 
 use super::TEXT_BYTES;
 
-const SESSIONS_AT_ONCE: usize = 8;
-const PAGE_WITHIN: Duration = Duration::from_secs(60);
+const SESSION_CONCURRENCY: usize = 8;
+const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A session whose messages `c1` to `c{count}` were acknowledged.
 pub struct Acked {
@@ -32,7 +32,7 @@ pub async fn check(cluster: &mut Cluster, sessions: &[Acked], every: usize) -> a
     cluster.restart(&numbers).await?;
     let checks =
         sessions.iter().enumerate().map(|(nth, acked)| read(cluster.clients_from(nth), acked, nth % every == 0));
-    let counts: Vec<u64> = stream::iter(checks).buffer_unordered(SESSIONS_AT_ONCE).try_collect().await?;
+    let counts: Vec<u64> = stream::iter(checks).buffer_unordered(SESSION_CONCURRENCY).try_collect().await?;
     let (acked, verified): (u64, u64) = (sessions.iter().map(|acked| acked.count).sum(), counts.iter().sum());
     let secs = started.elapsed().as_secs();
     println!("{}", json!({ "phase": "read_back", "secs": secs, "acked": acked, "verified": verified }));
@@ -47,7 +47,7 @@ async fn read(nodes: Vec<String>, Acked { visitor, count }: &Acked, is_complete:
         ChatClient::start(Config { resume: vec![ResumePoint { session, seq: *count, last_n: 0 }], ..config });
     let (mut from, mut expected) = (HistoryFrom::Latest, *count);
     loop {
-        let page = tokio::time::timeout(PAGE_WITHIN, chat.history(session, from, Some(HISTORY_LIMIT_MAX))).await;
+        let page = tokio::time::timeout(PAGE_TIMEOUT, chat.history(session, from, Some(HISTORY_LIMIT_MAX))).await;
         let page = page.with_context(|| format!("reading session {session} timed out"))??;
         for event in page.events.iter().rev() {
             let EventKind::Message { cid, text, .. } = &event.kind else { continue };

@@ -3,7 +3,7 @@
 #![no_main]
 
 #[global_allocator]
-static ALLOCATOR: in_process::fuzz::Counting = in_process::fuzz::Counting;
+static ALLOCATOR: in_process::fuzz::CountingAllocator = in_process::fuzz::CountingAllocator;
 
 libfuzzer_sys::fuzz_target!(init: in_process::fuzz::prepare("watermark_slot"), |bytes: &[u8]| {
     in_process::fuzz::named("watermark_slot").run(bytes);

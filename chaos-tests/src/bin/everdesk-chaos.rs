@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Abilities, RunOutcome, Settings, ZONES, run, sum};
+use chaos_tests::chaos::{Capabilities, RunOutcome, Settings, ZONES, run, sum};
 use clap::Parser;
 
 /// A run of at least this length is invalid unless it includes every fault group that the machine supports.
-const ALL_GROUPS_FROM: Duration = Duration::from_secs(5 * 60);
+const ALL_GROUPS_DURATION_MIN: Duration = Duration::from_secs(5 * 60);
 /// A shorter run has a `slow-copy` only if `--only` names it.
-const SLOW_COPY_FROM: Duration = Duration::from_secs(20 * 60);
+const SLOW_COPY_DURATION_MIN: Duration = Duration::from_secs(20 * 60);
 
 /// Runs real nodes, causes faults while clients talk, and checks what the clients were told.
 /// Exit status: 0 all checks passed, 1 a check failed, 2 the run is invalid and proves nothing.
@@ -79,9 +79,9 @@ fn main() -> anyhow::Result<ExitCode> {
 }
 
 fn list() {
-    let abilities = Abilities::detect();
+    let capabilities = Capabilities::detect();
     for kind in Kind::ALL {
-        let possible = kind.possible(&abilities).err().unwrap_or_else(|| "possible here".to_owned());
+        let possible = kind.possible(&capabilities).err().unwrap_or_else(|| "possible here".to_owned());
         println!("{:<20} {:<8} {possible}", kind.name(), kind.group());
     }
 }
@@ -102,9 +102,9 @@ fn settings(args: Args) -> anyhow::Result<Settings> {
     let faults_for = Duration::from_secs_f64(args.minutes * 60.0);
     if kinds.is_empty() {
         kinds = Kind::ALL.to_vec();
-        if faults_for >= ALL_GROUPS_FROM && args.require.is_empty() {
-            let abilities = Abilities::detect();
-            let possible = kinds.iter().filter(|kind| kind.possible(&abilities).is_ok());
+        if faults_for >= ALL_GROUPS_DURATION_MIN && args.require.is_empty() {
+            let capabilities = Capabilities::detect();
+            let possible = kinds.iter().filter(|kind| kind.possible(&capabilities).is_ok());
             let groups: std::collections::BTreeSet<&str> = possible.map(|kind| kind.group()).collect();
             required.extend(groups.into_iter().map(|group| (group.to_owned(), 1)));
         }
@@ -114,7 +114,7 @@ fn settings(args: Args) -> anyhow::Result<Settings> {
     ensure!(has_zones || !is_named(Kind::ZoneLost), "zone-lost needs --nodes {}", ZONES.len());
     kinds.retain(|kind| match kind {
         Kind::ZoneLost => has_zones,
-        Kind::SlowCopy => faults_for >= SLOW_COPY_FROM || is_named(*kind),
+        Kind::SlowCopy => faults_for >= SLOW_COPY_DURATION_MIN || is_named(*kind),
         _ => true,
     });
     let command = std::env::args().skip(1).collect::<Vec<_>>().join(" ");
@@ -127,7 +127,7 @@ fn settings(args: Args) -> anyhow::Result<Settings> {
         sessions: args.sessions,
         agents: args.agents,
         pace: Duration::from_millis(args.pace_ms),
-        lasts_max: Duration::from_secs(args.lasts_max_s),
+        fault_duration_max: Duration::from_secs(args.lasts_max_s),
         kinds,
         required,
         out,

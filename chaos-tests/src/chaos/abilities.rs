@@ -10,7 +10,7 @@ use crate::lab::preload::DiskFaults;
 
 /// The faults that this machine supports. Each error describes what is missing.
 #[derive(Debug, Clone)]
-pub struct Abilities {
+pub struct Capabilities {
     /// Network namespaces, cuts and packet loss.
     pub network: Result<(), String>,
     pub delay: Result<(), String>,
@@ -24,15 +24,15 @@ pub struct Abilities {
     pub next: Option<PathBuf>,
 }
 
-impl Abilities {
+impl Capabilities {
     /// Probes the machine for each kind of fault.
-    pub fn detect() -> Abilities {
+    pub fn detect() -> Capabilities {
         let next = std::env::var_os("EVERDESK_NEXT_BIN").map(PathBuf::from).filter(|next| next.is_file());
         let upgrade = match next {
             Some(_) => Ok(()),
             None => Err("EVERDESK_NEXT_BIN is not set to another build; `make upgrade-test` creates one".to_owned()),
         };
-        Abilities {
+        Capabilities {
             network: Network::available(),
             delay: Network::can_delay(),
             bandwidth: can_limit(),

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::admin::Admin;
 use crate::cluster::SITE;
 use crate::history::NodeId;
-use crate::talk::{Answer, ClusterAccess, bot, number_of};
+use crate::talk::{Answer, ClusterAccess, bot, node_number};
 use crate::workload::PASSWORD;
 
 /// The machine for each node ID. A wiped machine gets a new ID.
@@ -170,8 +170,8 @@ impl ClusterAccess for HttpAccess {
         }
     }
 
-    fn number_of(&self, name: &str) -> NodeId {
-        let id = number_of(name).0;
+    fn node_number(&self, name: &str) -> NodeId {
+        let id = node_number(name).0;
         NodeId(self.ids.lock().get(&id).copied().unwrap_or(id))
     }
 }

@@ -1,7 +1,7 @@
 //! The kinds of faults, with their names, groups and requirements.
 //! Invariant: the history and the command line use the same names.
 
-use super::Abilities;
+use super::Capabilities;
 
 /// A kind of fault, or of planned maintenance during faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -167,22 +167,22 @@ impl Kind {
     }
 
     /// Whether a majority of the machines keeps running and stays connected during the fault.
-    pub fn spares_majority(self) -> bool {
+    pub fn preserves_quorum(self) -> bool {
         !matches!(self, Kind::KillMajority | Kind::KillAll | Kind::PowerLossMajority | Kind::PowerLossAll | Kind::Loss)
     }
 
     /// Whether this machine supports the fault.
     /// # Errors
     /// Something is missing. The error explains how to get it.
-    pub fn possible(self, abilities: &Abilities) -> Result<(), String> {
+    pub fn possible(self, capabilities: &Capabilities) -> Result<(), String> {
         let needs = match self {
-            Kind::Delay => &abilities.delay,
-            Kind::Bandwidth => &abilities.bandwidth,
-            _ if matches!(self.group(), "cuts" | "links") => &abilities.network,
-            _ if self.group() == "clocks" => &abilities.clock,
-            _ if self.group() == "disks" => &abilities.disk,
-            _ if self.group() == "power" => &abilities.power,
-            Kind::Upgrade => &abilities.upgrade,
+            Kind::Delay => &capabilities.delay,
+            Kind::Bandwidth => &capabilities.bandwidth,
+            _ if matches!(self.group(), "cuts" | "links") => &capabilities.network,
+            _ if self.group() == "clocks" => &capabilities.clock,
+            _ if self.group() == "disks" => &capabilities.disk,
+            _ if self.group() == "power" => &capabilities.power,
+            Kind::Upgrade => &capabilities.upgrade,
             _ => return Ok(()),
         };
         needs.clone()

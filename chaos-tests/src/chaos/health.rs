@@ -21,8 +21,8 @@ const ENVIRONMENT: [&str; 5] = ["slow_disk", "disk_space", "slow_link", "lossy_l
 #[derive(Debug, Clone)]
 pub struct Report {
     node: u64,
-    asked: Instant,
-    answered: Instant,
+    requested_at: Instant,
+    answered_at: Instant,
     is_healthy: bool,
     shards: Vec<ShardStatus>,
 }
@@ -49,10 +49,16 @@ pub struct HealthChecker {
 
 impl Report {
     /// Call this as soon as the response has arrived.
-    pub fn new(status: &Status, asked: Instant) -> Report {
+    pub fn new(status: &Status, requested_at: Instant) -> Report {
         let has_three = status.raw["nodes"].as_array().is_some_and(|nodes| nodes.len() >= 3);
         let is_healthy = has_three && is_healthy_except(status, &[]);
-        Report { node: status.node, asked, answered: Instant::now(), is_healthy, shards: status.shards.clone() }
+        Report {
+            node: status.node,
+            requested_at,
+            answered_at: Instant::now(),
+            is_healthy,
+            shards: status.shards.clone(),
+        }
     }
 }
 
@@ -60,12 +66,13 @@ impl HealthChecker {
     /// Records the replicas' progress, and returns why the report is wrong, if it is. Pass reports in the order of
     /// their arrival.
     pub fn check(&mut self, report: &Report, outages: &Outages) -> Option<String> {
-        report.shards.iter().for_each(|shard| self.record(shard, report.answered));
+        report.shards.iter().for_each(|shard| self.record(shard, report.answered_at));
         if !report.is_healthy {
             return None;
         }
         self.checked += 1;
-        let why = report.shards.iter().find_map(|shard| self.find_weakness(shard, report.asked, outages))?;
+        let why =
+            report.shards.iter().find_map(|shard| self.find_unhealthy_reason(shard, report.requested_at, outages))?;
         self.wrong += 1;
         Some(format!("n{} reported HEALTHY, but {why}", report.node))
     }
@@ -81,9 +88,9 @@ impl HealthChecker {
     }
 
     /// Explains why a group would not survive the loss of some node.
-    /// Only failures that began at least `DETECTION_DELAY` before `asked` count.
-    fn find_weakness(&self, shard: &ShardStatus, asked: Instant, outages: &Outages) -> Option<String> {
-        let is_old = |since: &Instant| *since + DETECTION_DELAY <= asked;
+    /// Only failures that began at least `DETECTION_DELAY` before `requested_at` count.
+    fn find_unhealthy_reason(&self, shard: &ShardStatus, requested_at: Instant, outages: &Outages) -> Option<String> {
+        let is_old = |since: &Instant| *since + DETECTION_DELAY <= requested_at;
         let due = self.progress[&shard.shard].iter().rfind(|(at, _)| is_old(at)).map_or(0, |(_, index)| *index);
         let voters = shard.replicas.iter().filter(|replica| replica.voter);
         let applied: BTreeMap<u64, u64> =
@@ -140,7 +147,7 @@ mod tests {
         (0..20).find(|&second| {
             let at = start + Duration::from_secs(second);
             let report = Report::new(&status(json!({ "state": "healthy" }), &applied(second)), at);
-            checker.check(&Report { answered: at, ..report }, outages).is_some()
+            checker.check(&Report { answered_at: at, ..report }, outages).is_some()
         })
     }
 

@@ -36,7 +36,7 @@ mod silences;
 
 mod summary;
 
-pub use abilities::Abilities;
+pub use abilities::Capabilities;
 pub use machine::ZONES;
 pub use run::run;
 pub use settings::{RunOutcome, Settings};

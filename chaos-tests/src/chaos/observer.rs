@@ -16,7 +16,7 @@ use crate::history::{Body, Epoch, NodeId, Recorder, ShardId};
 use crate::{http, wait};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-const ANSWERS_WITHIN: Duration = Duration::from_millis(1_500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// A response that is older than this is stale.
 const FRESH_FOR: Duration = Duration::from_millis(2_500);
 
@@ -60,12 +60,12 @@ impl Observer {
     }
 
     async fn poll(&self, machine: &Address, admin: &Admin) {
-        let asked = Instant::now();
-        let answer = tokio::time::timeout(ANSWERS_WITHIN, admin.status(&machine.admin)).await;
+        let requested_at = Instant::now();
+        let answer = tokio::time::timeout(RESPONSE_TIMEOUT, admin.status(&machine.admin)).await;
         let Ok(Ok(status)) = answer else { return };
         self.ids.lock().insert(status.node, machine.machine);
         let mut seen = self.seen.lock();
-        seen.reports.push(Report::new(&status, asked));
+        seen.reports.push(Report::new(&status, requested_at));
         seen.views.insert(machine.machine, (Instant::now(), status));
     }
 
@@ -103,7 +103,7 @@ impl Observer {
     /// Returns the latest node ID of a machine.
     pub fn id(&self, machine: u64) -> Option<u64> {
         let ids = self.ids.lock();
-        ids.iter().filter(|(_, of)| **of == machine).map(|(id, _)| *id).max()
+        ids.iter().filter(|(_, owner)| **owner == machine).map(|(id, _)| *id).max()
     }
 
     pub fn shards(&self) -> Vec<u64> {
@@ -137,7 +137,7 @@ impl Observer {
 
     /// Returns why these machines are not a settled cluster.
     /// `None` means that all are ready, and that every shard is served and has its voters only on these machines.
-    pub fn why_unsettled(&self, machines: &[u64]) -> Option<String> {
+    pub fn unsettled_reason(&self, machines: &[u64]) -> Option<String> {
         let views = self.views();
         for machine in machines {
             match views.get(machine) {
@@ -175,7 +175,7 @@ impl Observer {
 
 /// Whether a node is ready for clients.
 pub async fn is_ready(client: &str) -> bool {
-    let asked =
-        tokio::time::timeout(ANSWERS_WITHIN, http::get(client, "/health/ready?all=1", &[("Connection", "close")]));
-    matches!(asked.await, Ok(Ok(answer)) if answer.status == 200)
+    let request =
+        tokio::time::timeout(RESPONSE_TIMEOUT, http::get(client, "/health/ready?all=1", &[("Connection", "close")]));
+    matches!(request.await, Ok(Ok(answer)) if answer.status == 200)
 }

@@ -7,19 +7,24 @@ use super::faults::ActiveFault;
 use crate::talk::Rng;
 
 /// The maximum number of soft faults (links, disks and clocks) that are active at the same time.
-const SOFT_MAX: usize = 2;
+const SOFT_FAULTS_MAX: usize = 2;
 
 /// The seeded schedule of faults.
 pub struct Plan {
     kinds: Vec<Kind>,
-    deck: Vec<Kind>,
+    remaining_kinds: Vec<Kind>,
     rng: Rng,
     next_at: Instant,
 }
 
 impl Plan {
     pub fn new(seed: u64, kinds: Vec<Kind>) -> Plan {
-        Plan { kinds, deck: Vec::new(), rng: Rng::new(seed, 11), next_at: Instant::now() + Duration::from_secs(2) }
+        Plan {
+            kinds,
+            remaining_kinds: Vec::new(),
+            rng: Rng::new(seed, 11),
+            next_at: Instant::now() + Duration::from_secs(2),
+        }
     }
 
     /// The kind of fault that must begin now, if any.
@@ -27,25 +32,25 @@ impl Plan {
         if Instant::now() < self.next_at {
             return None;
         }
-        if self.deck.is_empty() {
-            self.deck = self.kinds.clone();
+        if self.remaining_kinds.is_empty() {
+            self.remaining_kinds = self.kinds.clone();
             // A slow copy takes minutes and leaves a large shard behind, so it occurs only once.
             self.kinds.retain(|kind| *kind != Kind::SlowCopy);
-            for at in (1..self.deck.len()).rev() {
-                self.deck.swap(at, self.rng.below(at + 1));
+            for at in (1..self.remaining_kinds.len()).rev() {
+                self.remaining_kinds.swap(at, self.rng.below(at + 1));
             }
         }
         let fits = |kind: &Kind| match kind.overlap() {
             FaultOverlap::Soft => {
                 let soft = || active.iter().filter(|fault| fault.overlap() == FaultOverlap::Soft);
-                soft().count() < SOFT_MAX && soft().all(|fault| fault.kind.group() != kind.group())
+                soft().count() < SOFT_FAULTS_MAX && soft().all(|fault| fault.kind.group() != kind.group())
             }
             FaultOverlap::Hard | FaultOverlap::Structural => {
                 active.iter().all(|fault| fault.overlap() == FaultOverlap::Soft)
             }
         };
-        let next = self.deck.last().copied().filter(fits)?;
-        self.deck.pop();
+        let next = self.remaining_kinds.last().copied().filter(fits)?;
+        self.remaining_kinds.pop();
         Some(next)
     }
 

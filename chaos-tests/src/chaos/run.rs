@@ -16,20 +16,20 @@ use super::health::is_healthy_on_busy_machine;
 use super::plan::Plan;
 use super::settings::{RunOutcome, Settings};
 use super::stop::Stop;
-use super::testbed::{SETTLED_WITHIN, Testbed};
+use super::testbed::{SETTLE_TIMEOUT, Testbed};
 use super::{summary, verdict};
 use crate::history::{Applied, Body, NodeId, Recorder, RunKind, ShardId};
-use crate::talk::{RecordedWorkload, Shape};
+use crate::talk::{RecordedWorkload, WorkloadConfig};
 
 /// The number of data shards in a cluster that `everdesk start` creates.
 pub const SHARDS: u32 = 6;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// All nodes must serve again within this time after the last fault. The checkers have a stricter limit.
-const SERVES_WITHIN: Duration = Duration::from_secs(180);
-const LAST_ANSWERS_WITHIN: Duration = Duration::from_secs(150);
-const FINALS_WITHIN: Duration = Duration::from_secs(400);
-const SAME_INDEX_WITHIN: Duration = Duration::from_secs(60);
-const SETUP_WITHIN: Duration = Duration::from_secs(60);
+const SERVING_TIMEOUT: Duration = Duration::from_secs(180);
+const LAST_RESPONSES_TIMEOUT: Duration = Duration::from_secs(150);
+const FINAL_READS_TIMEOUT: Duration = Duration::from_secs(400);
+const SAME_INDEX_TIMEOUT: Duration = Duration::from_secs(60);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Executes a run, checks the history, writes the report, and prints the summary.
 /// # Errors
@@ -78,7 +78,7 @@ fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) ->
     testbed.bootstrap().context("bootstrap the cluster")?;
     testbed.log("the cluster has settled; starting the workload");
     let access = set_up_bot(testbed, runtime)?;
-    let shape = Shape {
+    let config = WorkloadConfig {
         seed: settings.seed,
         visitors: settings.sessions,
         agents: settings.agents,
@@ -86,13 +86,13 @@ fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) ->
         move_every: Duration::from_millis(700),
         accept_within: settings.seed.is_multiple_of(2).then_some(Duration::from_secs(3)),
         has_bot: true,
-        last_answers_within: LAST_ANSWERS_WITHIN,
+        drain_timeout: LAST_RESPONSES_TIMEOUT,
     };
     let mut workload = {
         let _in_runtime = runtime.enter();
-        RecordedWorkload::start(access, shape, testbed.recorder.clone())
+        RecordedWorkload::start(access, config, testbed.recorder.clone())
     };
-    testbed.until("all visitors have a session", SETUP_WITHIN, |_| {
+    testbed.until("all visitors have a session", SETUP_TIMEOUT, |_| {
         (workload.sessions() >= settings.sessions).then_some(())
     })?;
     inject_faults(testbed)?;
@@ -108,7 +108,7 @@ fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) ->
     })?;
     testbed.log("reading every session through every node");
     runtime.block_on(async {
-        let reading = tokio::time::timeout(FINALS_WITHIN, workload.read_finals());
+        let reading = tokio::time::timeout(FINAL_READS_TIMEOUT, workload.read_finals());
         tokio::select! {
             done = reading => done.context("timed out reading the histories")?.context("read histories"),
             () = stop.requested() => stop.check(),
@@ -128,7 +128,7 @@ fn check_encryption(testbed: &mut Testbed, runtime: &Runtime) -> anyhow::Result<
     let backups = |method, body| runtime.block_on(admin.request_ok(&address, method, "/admin/v1/backups", body));
     let request = serde_json::json!({ "to": backup.path() });
     backups("POST", Some(&request))?;
-    testbed.until("a backup is done", SETUP_WITHIN, |_| {
+    testbed.until("a backup is done", SETUP_TIMEOUT, |_| {
         backups("GET", None).ok().filter(|last| last["backup"]["state"] == "done")
     })?;
     let disks: Vec<_> = testbed.numbers().into_iter().map(|number| testbed.machine(number).data_dir.clone()).collect();
@@ -148,7 +148,7 @@ fn set_up_bot(testbed: &mut Testbed, runtime: &Runtime) -> anyhow::Result<HttpAc
     let access = HttpAccess { machines, admin, ids, site_admin_token: Mutex::default() };
     // A new cluster refuses bots until all of its nodes have reported their version.
     let mut added = Ok(());
-    let waited = testbed.until("the site has a bot", SETUP_WITHIN, |_| {
+    let waited = testbed.until("the site has a bot", SETUP_TIMEOUT, |_| {
         added = runtime.block_on(access.add_bot());
         added.is_ok().then_some(())
     });
@@ -159,7 +159,7 @@ fn set_up_bot(testbed: &mut Testbed, runtime: &Runtime) -> anyhow::Result<HttpAc
 /// Injects faults until the time is up.
 fn inject_faults(testbed: &mut Testbed) -> anyhow::Result<()> {
     let settings = testbed.settings.clone();
-    let kinds = settings.kinds.iter().copied().filter(|kind| kind.possible(&testbed.abilities).is_ok()).collect();
+    let kinds = settings.kinds.iter().copied().filter(|kind| kind.possible(&testbed.capabilities).is_ok()).collect();
     let mut plan = Plan::new(settings.seed, kinds);
     let deadline = Instant::now() + settings.faults_for;
     loop {
@@ -189,8 +189,8 @@ fn wait_for_recovery(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
     testbed.observer.clear_views();
     let mut reason = String::new();
-    let settled = testbed.until("all serve again", SERVES_WITHIN, |testbed| {
-        if let Some(why) = testbed.observer.why_unsettled(&numbers) {
+    let settled = testbed.until("all serve again", SERVING_TIMEOUT, |testbed| {
+        if let Some(why) = testbed.observer.unsettled_reason(&numbers) {
             reason = why;
             return None;
         }
@@ -209,7 +209,7 @@ fn wait_for_recovery(testbed: &mut Testbed) -> anyhow::Result<()> {
 fn wait_healthy(testbed: &mut Testbed) -> anyhow::Result<()> {
     testbed.observer.clear_views();
     let (mut waiting, mut last) = (testbed.numbers(), String::new());
-    let healthy = testbed.until("every node reports a healthy cluster", SETTLED_WITHIN, |testbed| {
+    let healthy = testbed.until("every node reports a healthy cluster", SETTLE_TIMEOUT, |testbed| {
         let views = testbed.observer.views();
         waiting.retain(|machine| !views.get(machine).is_some_and(is_healthy_on_busy_machine));
         if let Some(view) = waiting.iter().find_map(|machine| views.get(machine)) {
@@ -226,7 +226,7 @@ fn record_hashes(testbed: &mut Testbed) -> anyhow::Result<()> {
     // (shard, applied) -> machine -> hash
     let mut seen = BTreeMap::<(u64, u64), BTreeMap<u64, String>>::new();
     let mut missing = String::new();
-    let matched = testbed.until("the replicas of every shard are at one index", SAME_INDEX_WITHIN, |testbed| {
+    let matched = testbed.until("the replicas of every shard are at one index", SAME_INDEX_TIMEOUT, |testbed| {
         let (views, led) = (testbed.observer.views(), testbed.observer.led());
         for (machine, view) in &views {
             for shard in view.data_shards() {
@@ -239,7 +239,7 @@ fn record_hashes(testbed: &mut Testbed) -> anyhow::Result<()> {
         let mut found = Vec::new();
         for (shard, led) in &data {
             let holders = led.view.replicas.len();
-            let common = seen.iter().rev().find(|((of, _), nodes)| of == *shard && nodes.len() >= holders);
+            let common = seen.iter().rev().find(|((id, _), nodes)| id == *shard && nodes.len() >= holders);
             match common {
                 Some(((_, applied), nodes)) => found.push((**shard, *applied, nodes.clone())),
                 None => missing = format!("g{shard}: its {holders} replicas were not seen at one index"),

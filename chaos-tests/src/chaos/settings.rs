@@ -20,7 +20,7 @@ pub struct Settings {
     /// The mean interval between a participant's actions.
     pub pace: Duration,
     /// The longest duration of a fault.
-    pub lasts_max: Duration,
+    pub fault_duration_max: Duration,
     /// The kinds of faults that may be injected.
     pub kinds: Vec<Kind>,
     /// The minimum number of faults for each of these kinds or groups.

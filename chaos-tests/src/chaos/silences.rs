@@ -22,7 +22,7 @@ pub struct Silences {
 }
 
 impl Silences {
-    /// Adds a run. For faults that do not count, only the silence is added.
+    /// Adds a run. A fault for which `counts` is false is left out of the count, but its silence is included.
     pub fn add(&mut self, run: &Run, gaps: &Gaps, counts: impl Fn(&Fault) -> bool) {
         for (fault, impact) in gaps.by_fault(run) {
             let (count, impacts) = self.by_kind.entry(fault.kind.clone()).or_default();

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use super::settings::RunOutcome;
 use super::silences::{Silences, ms};
 use super::testbed::Testbed;
-use super::verdict::Judged;
+use super::verdict::RunEvaluation;
 use crate::report::Percentiles;
 
 const REMARKS_MAX: usize = 40;
@@ -14,14 +14,14 @@ const REMARKS_MAX: usize = 40;
 const EXCERPT_LINES_MAX: usize = 14;
 
 /// Formats the summary.
-pub fn text(testbed: &Testbed, judged: &Judged) -> String {
+pub fn text(testbed: &Testbed, judged: &RunEvaluation) -> String {
     let mut out = String::new();
     // Writing to a string cannot fail.
     let _ = write(&mut out, testbed, judged);
     out
 }
 
-fn write(out: &mut String, testbed: &Testbed, judged: &Judged) -> std::fmt::Result {
+fn write(out: &mut String, testbed: &Testbed, judged: &RunEvaluation) -> std::fmt::Result {
     let (settings, run) = (&testbed.settings, &judged.run);
     properties(out, judged)?;
     let mut silences = Silences::default();
@@ -44,7 +44,7 @@ fn write(out: &mut String, testbed: &Testbed, judged: &Judged) -> std::fmt::Resu
         writeln!(out, "  {remark}")?;
     }
     for kind in &settings.kinds {
-        if let Err(why) = kind.possible(&testbed.abilities) {
+        if let Err(why) = kind.possible(&testbed.capabilities) {
             writeln!(out, "SKIPPED: {}: {why}", kind.name())?;
         }
     }
@@ -76,13 +76,13 @@ fn write(out: &mut String, testbed: &Testbed, judged: &Judged) -> std::fmt::Resu
     Ok(())
 }
 
-fn acked_us(judged: &Judged) -> Vec<u64> {
+fn acked_us(judged: &RunEvaluation) -> Vec<u64> {
     let acked = judged.run.sends().filter(|op| op.end == crate::report::End::Ok);
     acked.filter_map(|op| op.ended_us.map(|ended_us| ended_us - op.invoked_us)).collect()
 }
 
 /// Writes each checker's counts, and the first violation of each violated property.
-fn properties(out: &mut String, judged: &Judged) -> std::fmt::Result {
+fn properties(out: &mut String, judged: &RunEvaluation) -> std::fmt::Result {
     writeln!(out, "\n{:<24} {:>9} {:>7}", "property", "checked", "broken")?;
     for result in &judged.verdict.properties {
         let gave_up = if result.gave_up > 0 { format!("  gave up {}", result.gave_up) } else { String::new() };

@@ -17,7 +17,7 @@ use super::machine::{Machine, MachineConfig, ZONES};
 use super::observer::{Observer, is_ready};
 use super::stop::Stop;
 use super::supervisor::Supervisor;
-use super::{Abilities, Settings};
+use super::{Capabilities, Settings};
 use crate::cluster::{binary, directory};
 use crate::history::{Body, FaultId, NodeId, Recorder};
 use crate::lab::net::Network;
@@ -27,17 +27,17 @@ use crate::talk::Rng;
 /// Every node accepts this token, so commands do not depend on a particular node.
 const ADMIN_TOKEN: &str = "everdesk-chaos-admin-token-00112233445566778899";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const BOOTSTRAP_WITHIN: Duration = Duration::from_secs(60);
+const BOOTSTRAP_TIMEOUT: Duration = Duration::from_secs(60);
 /// If a node has not joined after this time, it gets a new join token.
-const JOINS_WITHIN: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// The cluster must recover from any fault within this time.
-pub const SETTLED_WITHIN: Duration = Duration::from_secs(120);
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The cluster must look settled for this long, because a leader may still count a replica that has just lost its log
 /// as a voter.
 const STEADY_FOR: Duration = Duration::from_millis(1_500);
 /// A process may still exit because of a fault for this long after the fault is healed.
-const GRACE: Duration = Duration::from_secs(5);
+const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// A period in which a node may exit with an error.
 struct ExpectedExit {
@@ -61,7 +61,7 @@ pub struct Testbed {
     pub recorder: Recorder,
     pub stop: Stop,
     pub rng: Rng,
-    pub abilities: Abilities,
+    pub capabilities: Capabilities,
     pub settings: Settings,
     /// The remarks that the summary prints with the verdict, in order.
     pub remarks: Vec<String>,
@@ -87,8 +87,8 @@ impl Testbed {
         stop: Stop,
         began: Instant,
     ) -> anyhow::Result<Testbed> {
-        let abilities = Abilities::detect();
-        let network = match &abilities.network {
+        let capabilities = Capabilities::detect();
+        let network = match &capabilities.network {
             Ok(()) => Some(Arc::new(Network::new(settings.nodes + 1)?)),
             Err(_) => None,
         };
@@ -105,9 +105,9 @@ impl Testbed {
         let binary = binary()?;
         let config = MachineConfig {
             network: network.as_deref(),
-            has_power: abilities.power.is_ok(),
-            has_disk_faults: abilities.disk.is_ok(),
-            has_clock: abilities.clock.is_ok(),
+            has_power: capabilities.power.is_ok(),
+            has_disk_faults: capabilities.disk.is_ok(),
+            has_clock: capabilities.clock.is_ok(),
             has_zones: settings.nodes == ZONES.len() as u64,
             binary: &binary,
             args: &args,
@@ -131,7 +131,7 @@ impl Testbed {
             recorder,
             stop,
             rng,
-            abilities,
+            capabilities,
             settings,
             remarks: Vec::new(),
             broken: Vec::new(),
@@ -222,7 +222,7 @@ impl Testbed {
         if self.machine(machine).is_damaged {
             return;
         }
-        let to = Some(Instant::now() + GRACE);
+        let to = Some(Instant::now() + EXIT_GRACE_PERIOD);
         self.expected_exits
             .iter_mut()
             .filter(|period| period.machine == machine && period.to.is_none())
@@ -341,12 +341,12 @@ impl Testbed {
             }
             let line = self.machine(number).command_line();
             self.supervisor.run(number, line);
-            self.until(&format!("machine {number} is ready"), BOOTSTRAP_WITHIN, |testbed| {
+            self.until(&format!("machine {number} is ready"), BOOTSTRAP_TIMEOUT, |testbed| {
                 testbed.is_ready(number).then_some(())
             })
             .with_context(|| self.machines[number as usize - 1].last_error())?;
         }
-        self.wait_settled(&self.numbers(), SETTLED_WITHIN)?;
+        self.wait_settled(&self.numbers(), SETTLE_TIMEOUT)?;
         let pages = self.numbers().into_iter().map(|number| format!("http://{}/cluster/", self.machine(number).admin));
         let pages: Vec<String> = pages.collect();
         self.log(&format!("watch it at {} with the API token {ADMIN_TOKEN}", pages.join(" ")));
@@ -362,7 +362,7 @@ impl Testbed {
     fn prepare_join(&mut self, number: u64) -> anyhow::Result<()> {
         let others: Vec<u64> = (1..=self.spare()).filter(|other| *other != number).collect();
         let request = |admin: Admin, addr: String| async move { admin.join_token(&addr).await };
-        let (by, token) = self.ask_in_turn("a node issues a join token", &others, BOOTSTRAP_WITHIN, request)?;
+        let (by, token) = self.try_each_node("a node issues a join token", &others, BOOTSTRAP_TIMEOUT, request)?;
         let at = self.machine(by).peer.clone();
         self.machine(number).joins = Some((at, token));
         Ok(())
@@ -380,7 +380,7 @@ impl Testbed {
             self.machine(number).wipe()?;
             let line = self.machine(number).command_line();
             self.supervisor.run(number, line);
-            let joined = self.until("the node has joined", JOINS_WITHIN, |testbed| {
+            let joined = self.until("the node has joined", JOIN_TIMEOUT, |testbed| {
                 let id = testbed.observer.id(number).filter(|id| Some(*id) != before)?;
                 testbed.is_ready(number).then_some(id)
             });
@@ -393,7 +393,7 @@ impl Testbed {
             }
             let last_error = self.machine(number).last_error();
             self.remark(format!(
-                "machine {number} did not join in {JOINS_WITHIN:?}; retrying with a new token: {last_error}"
+                "machine {number} did not join in {JOIN_TIMEOUT:?}; retrying with a new token: {last_error}"
             ));
         }
         bail!("machine {number} cannot join: {}", self.machine(number).last_error())
@@ -406,7 +406,7 @@ impl Testbed {
         self.observer.clear_views();
         let (mut reason, mut since) = (String::new(), Instant::now());
         let settled = self.until("the cluster has settled", within, |testbed| {
-            if let Some(why) = testbed.observer.why_unsettled(machines) {
+            if let Some(why) = testbed.observer.unsettled_reason(machines) {
                 (reason, since) = (why, Instant::now());
             }
             (since.elapsed() >= STEADY_FOR).then_some(())
@@ -419,16 +419,16 @@ impl Testbed {
     /// None succeeds within `within`. The error includes the last failure.
     pub fn request_state(&mut self, id: u64, state: &'static str, within: Duration) -> anyhow::Result<()> {
         let request = move |admin: Admin, addr: String| async move { admin.set_state(&addr, id, state).await };
-        self.ask_in_turn(&format!("n{id} is {state}"), &self.numbers(), within, request).map(drop)
+        self.try_each_node(&format!("n{id} is {state}"), &self.numbers(), within, request).map(drop)
     }
 
     /// Asks the running machines in turn until one answers. Returns its number and the answer.
-    fn ask_in_turn<T: Send + 'static, A>(
+    fn try_each_node<T: Send + 'static, A>(
         &mut self,
         what: &str,
         machines: &[u64],
         within: Duration,
-        ask: impl Fn(Admin, String) -> A,
+        request: impl Fn(Admin, String) -> A,
     ) -> anyhow::Result<(u64, T)>
     where
         A: Future<Output = anyhow::Result<T>> + Send + 'static,
@@ -440,8 +440,8 @@ impl Testbed {
                 if !self.supervisor.is_running(number) {
                     continue;
                 }
-                let asked = ask(self.admin.clone(), self.machine(number).admin.clone());
-                match self.await_polling(asked)? {
+                let response = request(self.admin.clone(), self.machine(number).admin.clone());
+                match self.await_polling(response)? {
                     Ok(answer) => return Ok((number, answer)),
                     Err(error) => last = format!("{error:#}"),
                 }

@@ -19,7 +19,7 @@ use crate::report::{self, Gaps, ReportInput, Run, judged};
 pub const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 /// The result of a run.
-pub struct Judged {
+pub struct RunEvaluation {
     pub ended: RunOutcome,
     pub verdict: Verdict,
     pub run: Run,
@@ -33,7 +33,7 @@ pub struct Judged {
 /// Checks the recorded history and writes `report.html`.
 /// # Errors
 /// The files cannot be read or written.
-pub fn judge(testbed: &mut Testbed) -> anyhow::Result<Judged> {
+pub fn judge(testbed: &mut Testbed) -> anyhow::Result<RunEvaluation> {
     let path = testbed.history();
     let run = Run::read(BufReader::new(File::open(&path)?), Some(judged::shard_of))?;
     let gaps = Gaps::of(&run);
@@ -56,8 +56,8 @@ pub fn judge(testbed: &mut Testbed) -> anyhow::Result<Judged> {
         Outcome::Passed => RunOutcome::Passed,
         _ => RunOutcome::Invalid,
     };
-    if let Err(few) = enough {
-        reasons.push(few.to_string());
+    if let Err(shortfall) = enough {
+        reasons.push(shortfall.to_string());
     }
     let bot = bots::count(&records);
     let mut idle: Vec<&str> = verdict.idle().filter(|name| !MAY_BE_IDLE.contains(name)).collect();
@@ -78,7 +78,7 @@ pub fn judge(testbed: &mut Testbed) -> anyhow::Result<Judged> {
     let command = testbed.settings.command.clone();
     let input = ReportInput { run: &run, outcome, reasons: &reasons, verdicts: &verdicts, command: &command };
     std::fs::write(testbed.settings.out.join("report.html"), report::render(&input))?;
-    Ok(Judged { ended, verdict, run, gaps, bot, reasons })
+    Ok(RunEvaluation { ended, verdict, run, gaps, bot, reasons })
 }
 
 /// Properties that may have nothing to check in a valid run.
@@ -96,18 +96,18 @@ fn enough(testbed: &Testbed, counts: &BTreeMap<String, usize>) -> Result<(), Too
 /// A fault is skipped if it overlaps one that took down the majority.
 fn long_silences(run: &Run, gaps: &Gaps) -> Vec<String> {
     let window = |fault: &report::Fault| (fault.began_us, run.fault_end_us(fault) + 15_000_000);
-    let spares = |fault: &report::Fault| Kind::named(&fault.kind).iter().all(|kind| kind.spares_majority());
+    let keeps_quorum = |fault: &report::Fault| Kind::named(&fault.kind).iter().all(|kind| kind.preserves_quorum());
     let overlaps_majority_loss = |fault: &report::Fault| {
         let (from_us, to_us) = window(fault);
         run.faults.iter().any(|other| {
             let (began_us, ended_us) = window(other);
-            other.id != fault.id && began_us < to_us && ended_us > from_us && !spares(other)
+            other.id != fault.id && began_us < to_us && ended_us > from_us && !keeps_quorum(other)
         })
     };
     let mut found = Vec::new();
     for (fault, impact) in gaps.by_fault(run) {
         let silent_us = impact.map_or(0, |impact| impact.part_us);
-        if spares(fault) && !overlaps_majority_loss(fault) && u128::from(silent_us) > SILENCE_MAX.as_micros() {
+        if keeps_quorum(fault) && !overlaps_majority_loss(fault) && u128::from(silent_us) > SILENCE_MAX.as_micros() {
             found.push(format!(
                 "#{} {} on {:?} ({}) left a majority, and a shard was silent for {:.1} s",
                 fault.id,

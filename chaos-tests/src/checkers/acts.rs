@@ -41,7 +41,7 @@ pub(super) struct ClientCall<'a> {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ShownEvent<'a> {
     pub line: Line,
-    /// The node that returned the event knew everything that happened before this line.
+    /// The read began after this line, so the node must have known about everything before it.
     pub since: Line,
     pub event: &'a Event,
     /// The observer. `None` is the final read, which has the visitor's view.
@@ -54,7 +54,7 @@ impl<'a> Activity<'a> {
     pub fn of(records: &'a [Record]) -> Activity<'a> {
         let mut activity = Activity::default();
         let mut clients = HashMap::<ClientId, &Actor>::new();
-        let mut asked = HashMap::<OpId, (&SessionId, usize)>::new();
+        let mut call_positions = HashMap::<OpId, (&SessionId, usize)>::new();
         let mut sockets = HashMap::<(ClientId, Socket), Line>::new();
         // The last line at which each client had no socket. Its next socket was opened after that line, and the node
         // read that socket's events even later.
@@ -74,17 +74,18 @@ impl<'a> Activity<'a> {
                 Body::Invoke { op, client, what } => {
                     let Some(by) = clients.get(client).copied() else { continue };
                     let calls = &mut activity.sessions.entry(what.session()).or_default().calls;
-                    asked.insert(*op, (what.session(), calls.len()));
+                    call_positions.insert(*op, (what.session(), calls.len()));
                     calls.push(ClientCall { by, what, invoked: line, acked: None, is_refused: false });
                 }
                 Body::Ok { op, result } => {
-                    let Some(call) = activity.call(&asked, *op) else { continue };
+                    let Some(call) = activity.call(&call_positions, *op) else { continue };
                     (by, since) = (Some(call.by), call.invoked);
-                    let place = if let Some(Reply::Sent { seq, ts, .. }) = result { Some((*seq, *ts)) } else { None };
-                    call.acked = Some((line, place));
+                    let seq_and_ts =
+                        if let Some(Reply::Sent { seq, ts, .. }) = result { Some((*seq, *ts)) } else { None };
+                    call.acked = Some((line, seq_and_ts));
                 }
                 Body::Fail { op, .. } => {
-                    if let Some(call) = activity.call(&asked, *op) {
+                    if let Some(call) = activity.call(&call_positions, *op) {
                         call.is_refused = true;
                     }
                 }
@@ -102,8 +103,12 @@ impl<'a> Activity<'a> {
         activity
     }
 
-    fn call(&mut self, asked: &HashMap<OpId, (&'a SessionId, usize)>, op: OpId) -> Option<&mut ClientCall<'a>> {
-        let (session, at) = asked.get(&op)?;
+    fn call(
+        &mut self,
+        call_positions: &HashMap<OpId, (&'a SessionId, usize)>,
+        op: OpId,
+    ) -> Option<&mut ClientCall<'a>> {
+        let (session, at) = call_positions.get(&op)?;
         self.sessions.get_mut(session)?.calls.get_mut(*at)
     }
 
@@ -145,10 +150,10 @@ fn act_key<'a>(from: &'a Party, act: &'a Act) -> Option<ActKey<'a>> {
     }
 }
 
-fn is_like(done: &Act, shown: &Act) -> bool {
-    match (done, shown) {
+fn is_same_act(requested: &Act, shown: &Act) -> bool {
+    match (requested, shown) {
         (Act::Edit { of, .. }, Act::Edit { of: shown, text }) if text.is_empty() => of == shown,
-        _ => done == shown,
+        _ => requested == shown,
     }
 }
 
@@ -213,23 +218,23 @@ fn check_observation(
 
 /// Checks that every observed act was requested by its author and has only one seq.
 fn check_observations(session: &SessionId, history: &SessionHistory<'_>, findings: &mut Findings) {
-    let mut done = HashMap::<Party, Vec<&Act>>::new();
+    let mut requested = HashMap::<Party, Vec<&Act>>::new();
     for call in history.calls.iter().filter(|call| !call.is_refused) {
-        done.entry(call.by.party()).or_default().extend(call.act());
+        requested.entry(call.by.party()).or_default().extend(call.act());
     }
     let exact: HashSet<ActKey<'_>> =
-        done.iter().flat_map(|(from, acts)| acts.iter().filter_map(move |act| act_key(from, act))).collect();
+        requested.iter().flat_map(|(from, acts)| acts.iter().filter_map(move |act| act_key(from, act))).collect();
     let mut first_seen = HashMap::<ActKey<'_>, (Seq, Line)>::new();
     for observed in &history.observations {
         let EventKind::Act { from, act } = &observed.event.kind else { continue };
         findings.count();
         let (seq, act_key) = (observed.event.seq, act_key(from, act));
-        let was_done = match &act_key {
+        let was_requested = match &act_key {
             Some(act_key) => exact.contains(act_key),
             // There are few labels, and an emptied edit is recognised by its message.
-            None => done.get(from).is_some_and(|acts| acts.iter().any(|done| is_like(done, act))),
+            None => requested.get(from).is_some_and(|acts| acts.iter().any(|requested| is_same_act(requested, act))),
         };
-        if !was_done {
+        if !was_requested {
             findings.add_run_violation(
                 format!("{session}: no client requested {}, seq {seq}", describe(observed.event)),
                 &[observed.line],
@@ -249,8 +254,8 @@ pub fn check_order(index: &Index<'_>) -> Findings {
     let mut findings = Findings::of("acts-order");
     for (session, history) in unerased_sessions(index) {
         let acked = |call: &ClientCall<'_>| {
-            let (line, place) = call.acked?;
-            Some((call.invoked, line, place?.0, call.act().is_some()))
+            let (line, seq_and_ts) = call.acked?;
+            Some((call.invoked, line, seq_and_ts?.0, call.act().is_some()))
         };
         let mut begun: Vec<_> = history.calls.iter().filter_map(acked).collect();
         if !begun.iter().any(|(.., is_act)| *is_act) {
@@ -285,8 +290,8 @@ pub fn check_between_agents(index: &Index<'_>) -> Findings {
             .calls
             .iter()
             .filter_map(|call| {
-                let (_, place) = call.acked?;
-                call.act().filter(|act| act.is_internal()).and(place).map(|(seq, _)| seq)
+                let (_, seq_and_ts) = call.acked?;
+                call.act().filter(|act| act.is_internal()).and(seq_and_ts).map(|(seq, _)| seq)
             })
             .collect();
         for observed in history.observations.iter().filter(|observed| matches!(observed.by, Some(Actor::Visitor(_)))) {

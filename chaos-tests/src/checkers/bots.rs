@@ -47,13 +47,14 @@ pub fn check(index: &Index<'_>) -> Vec<Findings> {
     if !index.sessions.values().any(has_bot) {
         return Vec::new();
     }
-    let [mut once, mut out, mut lost] = ["bot-answers-once", "bot-stays-out", "bot-loses-nothing"].map(Findings::of);
+    let [mut once, mut silence, mut pending] =
+        ["bot-answers-once", "bot-stays-out", "bot-loses-nothing"].map(Findings::of);
     for session in index.sessions.values() {
         check_answers(session, &mut once);
-        check_silence(session, &mut out);
-        check_pending(index, session, &mut lost);
+        check_silence(session, &mut silence);
+        check_pending(index, session, &mut pending);
     }
-    vec![once, out, lost]
+    vec![once, silence, pending]
 }
 
 fn is_answer(event: &Event) -> bool {
@@ -69,7 +70,7 @@ fn lines(session: &Session<'_>, at: usize) -> [Line; 3] {
 }
 
 fn check_answers(session: &Session<'_>, findings: &mut Findings) {
-    // A close also ends the questions before it.
+    // A close also settles all questions before it.
     let (mut answered, mut last_record) = (Seq(0), Seq(0));
     for (at, event) in session.events.iter().enumerate() {
         let seq = event.seq;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Client, Delivered, Index, Line, Session};
 use crate::checkers::ownership::Holder;
-use crate::checkers::stream::{by_client, ends_part};
+use crate::checkers::stream::{by_client, ends_subscription};
 use crate::history::{Actor, AgentId, ClientId, Seq, Socket};
 
 pub const NAME: &str = "caught-up";
@@ -54,10 +54,10 @@ pub fn check(index: &Index<'_>) -> Findings {
 fn end_of_part(session: &Session<'_>, agent: &AgentId, socket: Socket, delivered: &[&Delivered<'_>]) -> Option<usize> {
     let last = delivered.last().filter(|last| last.socket == socket)?;
     let at = session.position(last.event.seq)?;
-    if ends_part(session, agent, at) {
+    if ends_subscription(session, agent, at) {
         return None;
     }
-    (at + 1..session.events.len()).find(|at| ends_part(session, agent, *at)).map(|end| end + 1)
+    (at + 1..session.events.len()).find(|at| ends_subscription(session, agent, *at)).map(|end| end + 1)
 }
 
 /// Checks that a client received the event before position `expected`.

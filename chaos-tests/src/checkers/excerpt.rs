@@ -11,7 +11,7 @@ use crate::history::{Body, ClientId, Event, OpId, Party, Record, Reply, Request,
 /// The maximum number of context lines.
 const LINES_MAX: usize = 20;
 /// How many events of a long list are shown on each side of the one in question.
-const AROUND: u64 = 2;
+const CONTEXT_EVENTS: u64 = 2;
 
 /// A line, and whether it is part of the violation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -139,11 +139,11 @@ fn format_reply(reply: Option<&Reply>, around: Option<Seq>) -> String {
 
 fn list(events: &[Event], around: Option<Seq>) -> String {
     let (Some(first), Some(last)) = (events.first(), events.last()) else { return "no events".to_owned() };
-    let near = |event: &&Event| around.is_some_and(|seq| event.seq.0.abs_diff(seq.0) <= AROUND);
+    let near = |event: &&Event| around.is_some_and(|seq| event.seq.0.abs_diff(seq.0) <= CONTEXT_EVENTS);
     let shown: Vec<String> = events
         .iter()
         .filter(near)
-        .take(2 * AROUND as usize + 1)
+        .take(2 * CONTEXT_EVENTS as usize + 1)
         .map(|event| format!("{}: {}", event.seq, describe(event)))
         .collect();
     format!("{} events, {} to {} [{}]", events.len(), first.seq, last.seq, shown.join("; "))

@@ -10,17 +10,17 @@ use crate::history::{Body, FaultId, Record};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TooFewFaults {
     /// For each kind: its name, how many faults there were, and how many were required.
-    pub lacking: Vec<(String, usize, usize)>,
+    pub shortfalls: Vec<(String, usize, usize)>,
 }
 
 impl fmt::Display for TooFewFaults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lacking: Vec<String> = self
-            .lacking
+        let shortfalls: Vec<String> = self
+            .shortfalls
             .iter()
             .map(|(kind, actual, minimum)| format!("{actual} of at least {minimum} `{kind}`"))
             .collect();
-        write!(f, "too few faults: {}", lacking.join(", "))
+        write!(f, "too few faults: {}", shortfalls.join(", "))
     }
 }
 
@@ -56,6 +56,6 @@ pub fn require<'a>(
     actual: impl Fn(&str) -> usize,
 ) -> Result<(), TooFewFaults> {
     let found = required.map(|(kind, minimum)| (kind.to_owned(), actual(kind), minimum));
-    let lacking: Vec<_> = found.filter(|(_, actual, minimum)| actual < minimum).collect();
-    if lacking.is_empty() { Ok(()) } else { Err(TooFewFaults { lacking }) }
+    let shortfalls: Vec<_> = found.filter(|(_, actual, minimum)| actual < minimum).collect();
+    if shortfalls.is_empty() { Ok(()) } else { Err(TooFewFaults { shortfalls }) }
 }

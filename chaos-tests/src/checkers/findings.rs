@@ -5,7 +5,7 @@ use crate::checkers::index::{Line, Session};
 use crate::history::{Seq, SessionId};
 
 /// The maximum number of violations that are kept per property. The rest are only counted.
-pub const VIOLATIONS_KEPT_MAX: usize = 50;
+pub const STORED_VIOLATIONS_MAX: usize = 50;
 /// The maximum number of lines that are kept per violation.
 pub const INVOLVED_MAX: usize = 16;
 
@@ -56,7 +56,7 @@ impl Findings {
 
     fn keep(&mut self, session: Option<SessionId>, seq: Option<Seq>, text: String, lines: &[Line]) {
         self.broken += 1;
-        if self.violations.len() >= VIOLATIONS_KEPT_MAX {
+        if self.violations.len() >= STORED_VIOLATIONS_MAX {
             return;
         }
         let mut excerpt: Vec<Line> = lines.iter().copied().filter(|line| line.is_real()).collect();

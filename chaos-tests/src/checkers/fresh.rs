@@ -10,7 +10,7 @@ pub const NAME: &str = "fresh-reads";
 /// The maximum number of events in a page, regardless of the requested limit.
 const PAGE_LEN_MAX: u64 = 200;
 /// A page with this much text may end early, because a node ends a page at 256 KiB of frames.
-const PAGE_BYTES_EARLY: usize = 128 * 1024;
+const SHORT_PAGE_BYTES_MIN: usize = 128 * 1024;
 
 pub fn check(index: &Index<'_>) -> Findings {
     let mut findings = Findings::of(NAME);
@@ -69,9 +69,9 @@ impl Page<'_, '_> {
             let text = format!("a read returned head {} after a client had seen seq {seq}", self.head);
             report(seq, text, timeline.latest[last]);
         }
-        let asked = self.limit.min(PAGE_LEN_MAX).min(self.head.saturating_sub(self.after));
-        if len < asked && (len == 0 || self.bytes() < PAGE_BYTES_EARLY) {
-            let text = format!("a read after {} has {len} of {asked} events up to its head", self.after);
+        let expected_len = self.limit.min(PAGE_LEN_MAX).min(self.head.saturating_sub(self.after));
+        if len < expected_len && (len == 0 || self.bytes() < SHORT_PAGE_BYTES_MIN) {
+            let text = format!("a read after {} has {len} of {expected_len} events up to its head", self.after);
             report(self.after.saturating_add(len + 1), text, Line::NEVER);
         }
     }

@@ -26,8 +26,8 @@ pub fn check(index: &Index<'_>) -> Findings {
         }
     }
     for (shard, nodes) in &holders {
-        let of_shard = (*shard, Applied(0))..=(*shard, Applied(u64::MAX));
-        if !seen.range(of_shard).any(|(_, (_, _, reporters))| reporters == nodes) {
+        let shard_range = (*shard, Applied(0))..=(*shard, Applied(u64::MAX));
+        if !seen.range(shard_range).any(|(_, (_, _, reporters))| reporters == nodes) {
             let text = format!("the replicas of shard {shard} never reported a common index: {}", list(nodes));
             findings.add_run_violation(text, &[]);
         }

@@ -10,7 +10,7 @@ use crate::checkers::findings::Findings;
 use crate::checkers::index::{End, Index, Line, Message, Op, Session};
 use crate::checkers::ownership::Holder;
 use crate::checkers::refusals::CODES;
-use crate::checkers::wgl::{Answer, Effect, Model, Timed, search};
+use crate::checkers::wgl::{Answer, Effect, Model, TimedCall, search};
 use crate::history::{AgentId, EventKind, Party, Request};
 
 pub const NAME: &str = "linearizable-holder";
@@ -129,14 +129,14 @@ fn check_session(session: &Session<'_>, steps_max: u64, findings: &mut Findings)
     collector.add_events();
     let CallCollector { mut calls, seats, .. } = collector;
     calls.sort_by_key(|item| (item.invoked, item.returned));
-    let changes = Changes::of(session, &seats);
+    let changes = ChangeWindows::of(session, &seats);
     let timed: Vec<_> = calls
         .iter()
-        .map(|item| Timed {
+        .map(|item| TimedCall {
             call: item.call,
             invoked: item.invoked.0,
             returned: (item.returned != Line::NEVER).then_some(item.returned.0),
-            effect: changes.of_act(item.call.act),
+            effect: changes.effect_of(item.call.act),
         })
         .collect();
     match search(&HolderModel, &timed, steps_max) {
@@ -156,10 +156,10 @@ fn check_session(session: &Session<'_>, steps_max: u64, findings: &mut Findings)
 }
 
 /// The windows in which each act can have changed the holder. Each change is an event in the final history.
-struct Changes(HashMap<Act, Rc<[(usize, usize)]>>);
+struct ChangeWindows(HashMap<Act, Rc<[(usize, usize)]>>);
 
-impl Changes {
-    fn of(session: &Session<'_>, seats: &[&AgentId]) -> Changes {
+impl ChangeWindows {
+    fn of(session: &Session<'_>, seats: &[&AgentId]) -> ChangeWindows {
         let mut times = HashMap::<Act, Vec<(usize, usize)>>::new();
         let seat = |agent: &AgentId| seats.iter().position(|known| *known == agent).map(Seat);
         for (at, event) in session.events.iter().enumerate() {
@@ -174,10 +174,10 @@ impl Changes {
                 times.entry(act).or_default().push(window);
             }
         }
-        Changes(times.into_iter().map(|(act, times)| (act, times.into())).collect())
+        ChangeWindows(times.into_iter().map(|(act, times)| (act, times.into())).collect())
     }
 
-    fn of_act(&self, act: Act) -> Effect {
+    fn effect_of(&self, act: Act) -> Effect {
         match act {
             // These acts are events themselves, so the call's own times are enough.
             Act::Open | Act::Assign(_) | Act::Release => Effect::Anytime,
@@ -225,9 +225,9 @@ impl<'s> CallCollector<'s, '_> {
             return;
         }
         // An acknowledged close may have had no effect, because its conversation may have ended before.
-        let is_open = self.session.close_may_be_noop(op);
+        let may_be_noop = self.session.close_may_be_noop(op);
         let outcome = match op.end {
-            End::Ok { .. } if is_open => Outcome::Unknown,
+            End::Ok { .. } if may_be_noop => Outcome::Unknown,
             End::Ok { .. } => Outcome::Ok,
             End::Failed { .. } if self.session.close_may_be_stale(op) => return,
             End::Failed { code, .. } if CODES.contains(&code) => Outcome::Refused,
@@ -244,7 +244,7 @@ impl<'s> CallCollector<'s, '_> {
             _ => return,
         };
         let call = Call { act, outcome };
-        let returned = if is_open { Line::NEVER } else { op.ended() };
+        let returned = if may_be_noop { Line::NEVER } else { op.ended() };
         self.calls.push(RecordedCall { call, invoked: op.invoked, returned, lines: op.lines() });
     }
 
@@ -254,8 +254,8 @@ impl<'s> CallCollector<'s, '_> {
         let Party::Agent(agent) = &message.by else { return };
         let attempts = message.attempts.iter().map(|at| &self.session.ops[*at]);
         let acked = attempts.clone().find_map(Op::acked).map_or(Line::NEVER, |(.., line)| line);
-        let place = self.session.seqs_of(message.text).first().and_then(|seq| self.session.position(*seq));
-        let returned = place.map_or(Line::NEVER, |at| self.session.timeline.latest[at]).min(acked);
+        let position = self.session.seqs_of(message.text).first().and_then(|seq| self.session.position(*seq));
+        let returned = position.map_or(Line::NEVER, |at| self.session.timeline.latest[at]).min(acked);
         let Some(first) = attempts.into_iter().find(|op| !op.is_failed()) else { return };
         if returned == Line::NEVER || returned < first.invoked {
             return;

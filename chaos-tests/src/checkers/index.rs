@@ -365,10 +365,10 @@ impl<'a> Index<'a> {
             Body::Invoke { op, client, what } => {
                 let Some(by) = self.clients.get(client).map(|client| client.who.party()) else { return };
                 let session = self.session(what.session(), line);
-                let place = (session.id, session.ops.len());
+                let position = (session.id, session.ops.len());
                 let end = End::Unknown { line: Line::NEVER };
                 session.ops.push(Op { id: *op, client: *client, by, what, invoked: line, end });
-                self.begun.insert(*op, place);
+                self.begun.insert(*op, position);
             }
             Body::Ok { op, result } => self.end(*op, line, End::Ok { line, reply: result.as_ref() }),
             Body::Fail { op, code } => self.end(*op, line, End::Failed { line, code }),

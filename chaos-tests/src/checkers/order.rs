@@ -34,13 +34,14 @@ fn check_windows(session: &Session<'_>, findings: &mut Findings) {
                 "seq {} was observed (line {}) before an event at or below seq {} was requested (line {})",
                 session.events[above].seq, window.1, event.seq, window.0
             );
-            let reply_of = session.ops.iter().find(|op| op.invoked == window.0).map_or(Line::NEVER, |op| op.lines()[1]);
-            let begin_of = session.ops.iter().find(|op| op.ended() == window.1).map_or(Line::NEVER, |op| op.invoked);
+            let reply_line =
+                session.ops.iter().find(|op| op.invoked == window.0).map_or(Line::NEVER, |op| op.lines()[1]);
+            let start_line = session.ops.iter().find(|op| op.ended() == window.1).map_or(Line::NEVER, |op| op.invoked);
             findings.add_violation(
                 session,
                 Some(event.seq),
                 text,
-                &[window.0, window.1, reply_of, begin_of, session.final_line],
+                &[window.0, window.1, reply_line, start_line, session.final_line],
             );
         }
     }

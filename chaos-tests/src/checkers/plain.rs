@@ -53,16 +53,16 @@ struct Texts<'a>(HashMap<(&'a SessionId, Seq), &'a Arc<str>>);
 
 impl<'a> Texts<'a> {
     fn of(records: &'a [Record]) -> Texts<'a> {
-        let mut asked = HashMap::<OpId, &Request>::new();
+        let mut requests = HashMap::<OpId, &Request>::new();
         let mut refused = HashSet::<OpId>::new();
         for record in records {
             match &record.body {
-                Body::Invoke { op, what, .. } => drop(asked.insert(*op, what)),
+                Body::Invoke { op, what, .. } => drop(requests.insert(*op, what)),
                 Body::Fail { op, .. } => drop(refused.insert(*op)),
                 _ => {}
             }
         }
-        let recalled: HashSet<(&SessionId, Seq)> = asked
+        let recalled: HashSet<(&SessionId, Seq)> = requests
             .iter()
             .filter(|(op, _)| !refused.contains(op))
             .filter_map(|(_, what)| match what {
@@ -73,7 +73,7 @@ impl<'a> Texts<'a> {
         let mut texts = HashMap::new();
         for record in records {
             if let Body::Ok { op, result: Some(Reply::Sent { seq, .. }) } = &record.body
-                && let Some(Request::Send { session, text, .. }) = asked.get(op)
+                && let Some(Request::Send { session, text, .. }) = requests.get(op)
                 && recalled.contains(&(session, *seq))
             {
                 texts.insert((session, *seq), text);

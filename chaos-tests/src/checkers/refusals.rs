@@ -17,7 +17,7 @@ pub const CODES: &[&str] = &["forbidden", "closed", "not_found"];
 pub fn check(index: &Index<'_>) -> Findings {
     let mut findings = Findings::of(NAME);
     for session in index.sessions.values().filter(|session| session.has_final()) {
-        let times = Times::of(session);
+        let times = HolderPeriods::of(session);
         for op in &session.ops {
             if matches!(op.what, Request::Send { .. } | Request::Close { .. } | Request::Move { .. }) {
                 times.check(session, op, &mut findings);
@@ -30,7 +30,7 @@ pub fn check(index: &Index<'_>) -> Findings {
 /// The first and last line of a period. In a list, both never decrease.
 type Period = (Line, Line);
 
-struct Times<'a> {
+struct HolderPeriods<'a> {
     /// When each agent certainly held the session.
     held: BTreeMap<&'a AgentId, Vec<Period>>,
     /// When each agent may have held it.
@@ -39,10 +39,10 @@ struct Times<'a> {
     open: Vec<Period>,
 }
 
-impl<'a> Times<'a> {
-    fn of(session: &Session<'a>) -> Times<'a> {
+impl<'a> HolderPeriods<'a> {
+    fn of(session: &Session<'a>) -> HolderPeriods<'a> {
         let (earliest, latest) = (&session.timeline.earliest, &session.timeline.latest);
-        let mut times = Times { held: BTreeMap::new(), maybe_held: BTreeMap::new(), open: Vec::new() };
+        let mut times = HolderPeriods { held: BTreeMap::new(), maybe_held: BTreeMap::new(), open: Vec::new() };
         for span in &session.ownership.spans {
             let surely = (latest[span.from], span.to.map_or(Line::NEVER, |to| earliest[to]));
             let maybe = (earliest[span.from], span.to.map_or(Line::NEVER, |to| latest[to]));

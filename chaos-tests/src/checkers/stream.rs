@@ -98,7 +98,7 @@ impl Stream<'_, '_> {
         let (seq, client) = (delivered.event.seq, delivered.client);
         // A delivered event that is not stored violates another property.
         let Some(last) = self.session.position(before) else { return Ok(()) };
-        let has_ended = ends_part(self.session, agent, last);
+        let has_ended = ends_subscription(self.session, agent, last);
         if !has_ended && at == last + 1 {
             return Ok(());
         }
@@ -108,7 +108,8 @@ impl Stream<'_, '_> {
                 false => format!("agent {agent}'s client {client} received seq {seq} after {before}"),
             });
         }
-        let may_skip_end = delivered.socket != socket && (last + 1..at).any(|at| ends_part(self.session, agent, at));
+        let may_skip_end =
+            delivered.socket != socket && (last + 1..at).any(|at| ends_subscription(self.session, agent, at));
         if has_ended || may_skip_end {
             return Ok(());
         }
@@ -127,7 +128,7 @@ pub(super) fn begins_part(session: &Session<'_>, agent: &AgentId, at: usize) -> 
 }
 
 /// Whether the event at this position ends an agent's part.
-pub(super) fn ends_part(session: &Session<'_>, agent: &AgentId, at: usize) -> bool {
+pub(super) fn ends_subscription(session: &Session<'_>, agent: &AgentId, at: usize) -> bool {
     match &session.events[at].kind {
         EventKind::Closed { .. } | EventKind::Queued { .. } => true,
         EventKind::Assigned { agent: to } => to != agent,

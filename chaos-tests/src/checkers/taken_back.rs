@@ -42,28 +42,32 @@ fn check_recalls(session: &SessionId, history: &SessionHistory<'_>, findings: &m
         if observed.is_pushed && observed.by.is_some_and(|who| who.party() == *from) {
             continue;
         }
-        let Some(gone) = recalled.get(&of).filter(|gone| **gone < observed.since && !text.is_empty()) else { continue };
+        let Some(recalled_at) =
+            recalled.get(&of).filter(|recalled_at| **recalled_at < observed.since && !text.is_empty())
+        else {
+            continue;
+        };
         let text = format!("{session}: `{text:.40}` at {} was returned after {of} was recalled", observed.event.seq);
-        findings.add_run_violation(text, &[*gone, observed.since, observed.line]);
+        findings.add_run_violation(text, &[*recalled_at, observed.since, observed.line]);
     }
 }
 
 /// Checks that everything that was acked before an erasure began is gone once the erasure is acknowledged.
 fn check_erasures(session: &SessionId, history: &SessionHistory<'_>, findings: &mut Findings) {
     for call in &history.calls {
-        let (Request::Erase { .. }, Some((done, _))) = (call.what, call.acked) else { continue };
+        let (Request::Erase { .. }, Some((erased_at, _))) = (call.what, call.acked) else { continue };
         findings.count();
         let acked = history.calls.iter().filter_map(|other| {
-            let (line, place) = other.acked?;
-            (line < call.invoked).then_some(place?.0)
+            let (line, seq_and_ts) = other.acked?;
+            (line < call.invoked).then_some(seq_and_ts?.0)
         });
         let Some(upto) = acked.max() else { continue };
         let is_shown = |observed: &&ShownEvent<'_>| {
-            observed.event.seq <= upto && done < observed.since && has_text(&observed.event.kind)
+            observed.event.seq <= upto && erased_at < observed.since && has_text(&observed.event.kind)
         };
         for observed in history.observations.iter().filter(is_shown) {
             let text = format!("{session}: seq {} was returned after the erasure up to {upto}", observed.event.seq);
-            findings.add_run_violation(text, &[call.invoked, done, observed.line]);
+            findings.add_run_violation(text, &[call.invoked, erased_at, observed.line]);
         }
     }
 }

@@ -41,8 +41,8 @@ impl Timeline {
 /// Returns for each event the start of the earliest operation that can have caused it.
 fn causes(session: &Session<'_>) -> Vec<Line> {
     let may_close = |op: &Op<'_>| matches!(op.what, Request::Close { .. }) && !session.close_is_noop(op);
-    let mut closes = Starts::of(session, |op| may_close(op).then_some(op.by.clone()));
-    let mut moves = Starts::of(session, |op| match op.what {
+    let mut closes = OpStarts::of(session, |op| may_close(op).then_some(op.by.clone()));
+    let mut moves = OpStarts::of(session, |op| match op.what {
         Request::Move { agent, .. } => Some(agent.clone()),
         _ => None,
     });
@@ -66,17 +66,17 @@ fn causes(session: &Session<'_>) -> Vec<Line> {
 
 /// The starts of operations that may have had an effect, grouped by target.
 /// The k-th effect on a target cannot precede the k-th start.
-struct Starts<K>(HashMap<K, std::vec::IntoIter<Line>>);
+struct OpStarts<K>(HashMap<K, std::vec::IntoIter<Line>>);
 
-impl<K: std::hash::Hash + Eq> Starts<K> {
-    fn of(session: &Session<'_>, key: impl Fn(&Op<'_>) -> Option<K>) -> Starts<K> {
+impl<K: std::hash::Hash + Eq> OpStarts<K> {
+    fn of(session: &Session<'_>, key: impl Fn(&Op<'_>) -> Option<K>) -> OpStarts<K> {
         let mut starts = HashMap::<K, Vec<Line>>::new();
         for op in session.ops.iter().filter(|op| !op.is_failed()) {
             if let Some(key) = key(op) {
                 starts.entry(key).or_default().push(op.invoked);
             }
         }
-        Starts(starts.into_iter().map(|(key, lines)| (key, lines.into_iter())).collect())
+        OpStarts(starts.into_iter().map(|(key, lines)| (key, lines.into_iter())).collect())
     }
 
     fn next(&mut self, key: &K) -> Line {

@@ -26,7 +26,7 @@ pub trait Model {
 
 /// A call with its start and return times. Calls whose times touch count as overlapping.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Timed<C> {
+pub struct TimedCall<C> {
     pub call: C,
     pub invoked: usize,
     /// `None` if the call never returned. It may then take effect at any time after its start, or never.
@@ -42,7 +42,7 @@ pub enum Effect {
     Within(Rc<[(usize, usize)]>),
 }
 
-impl<C> Timed<C> {
+impl<C> TimedCall<C> {
     /// Whether the call can have changed the state between these times.
     fn can_change(&self, from: usize, until: usize) -> bool {
         let Effect::Within(times) = &self.effect else { return true };
@@ -63,7 +63,7 @@ pub enum Answer {
 }
 
 /// Searches for a linearization. `steps_max` limits the number of calls tried, and so bounds time and memory.
-pub fn search<M: Model>(model: &M, calls: &[Timed<M::Call>], steps_max: u64) -> Answer {
+pub fn search<M: Model>(model: &M, calls: &[TimedCall<M::Call>], steps_max: u64) -> Answer {
     let mut search = Search::new(model, calls);
     let mut at = Position::Listed(search.list.first());
     let mut best = (0, 0);
@@ -112,7 +112,7 @@ enum Position {
 
 struct Search<'m, M: Model> {
     model: &'m M,
-    calls: &'m [Timed<M::Call>],
+    calls: &'m [TimedCall<M::Call>],
     /// The starts and returns of the completed calls that are not linearized yet.
     list: List,
     /// For each call, the positions of its start and return in the list, or its index in `open`.
@@ -122,9 +122,9 @@ struct Search<'m, M: Model> {
     state: M::State,
     /// The next call in the order takes effect at this time or later.
     floor: usize,
-    done: Bits,
+    done: CallSet,
     taken: Vec<Taken<M::State>>,
-    seen: HashSet<(Bits, M::State)>,
+    seen: HashSet<(CallSet, M::State)>,
     /// The number of completed calls that are not linearized yet.
     remaining: usize,
 }
@@ -148,7 +148,7 @@ struct Taken<S> {
 }
 
 impl<'m, M: Model> Search<'m, M> {
-    fn new(model: &'m M, calls: &'m [Timed<M::Call>]) -> Self {
+    fn new(model: &'m M, calls: &'m [TimedCall<M::Call>]) -> Self {
         let mut order: Vec<(usize, bool, usize)> = Vec::with_capacity(calls.len() * 2);
         let mut open: Vec<Open> = Vec::new();
         for (number, call) in calls.iter().enumerate() {
@@ -179,7 +179,7 @@ impl<'m, M: Model> Search<'m, M> {
         });
         let list = List::of(kinds);
         let remaining = order.len() / 2;
-        let (done, taken, seen) = (Bits::default(), Vec::new(), HashSet::new());
+        let (done, taken, seen) = (CallSet::default(), Vec::new(), HashSet::new());
         Search { model, calls, list, positions, open, state: model.start(), floor: 0, done, taken, seen, remaining }
     }
 
@@ -335,12 +335,12 @@ impl List {
 
 /// A set of calls. Calls are linearized roughly in start order, so the leading full words are only counted.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
-struct Bits {
+struct CallSet {
     full: usize,
     words: std::collections::VecDeque<u64>,
 }
 
-impl Bits {
+impl CallSet {
     fn set(&mut self, bit: usize) {
         let Some(word) = (bit / 64).checked_sub(self.full) else { return };
         if self.words.len() <= word {

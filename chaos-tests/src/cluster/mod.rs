@@ -14,7 +14,7 @@ use proto::ids::SessionId;
 use proto::log::command::Target;
 use tokio::io::AsyncWriteExt;
 
-pub use places::{binary, directory, free_port, is_in_memory, start_args};
+pub use places::{binary, directory, free_port, is_ram_backed, start_args};
 pub use process::{NodeProcess, cpu_of, rss_bytes_of, steal_time};
 pub use status::{ReplicaStatus, ShardStatus, Status};
 
@@ -22,11 +22,11 @@ use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
 use crate::{http, wait};
 
 /// A node must be ready within this time.
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// A new cluster must have all its voters and evenly spread leaders within this time.
-const SETTLED_WITHIN: Duration = Duration::from_secs(60);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for one CLI command.
-const COMMAND_WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The site that a new cluster has.
 pub const SITE: &str = "demo";
@@ -176,7 +176,7 @@ impl Cluster {
     /// Adds a node with `data_dir` and the addresses of node `number` of another cluster, which must be stopped.
     /// # Errors
     /// Same as `add_node`.
-    pub fn add_in_place_of(&mut self, data_dir: PathBuf, other: &Cluster, number: u64) -> anyhow::Result<u64> {
+    pub fn add_replacement_node(&mut self, data_dir: PathBuf, other: &Cluster, number: u64) -> anyhow::Result<u64> {
         let added = self.add_node(Some(data_dir))?;
         let (client, peer, admin) = {
             let before = other.node(number);
@@ -207,7 +207,7 @@ impl Cluster {
             // A command that has failed already does not read its input.
             let _ = stdin.write_all(input.as_bytes()).await;
         }
-        let out = tokio::time::timeout(COMMAND_WITHIN, child.wait_with_output()).await;
+        let out = tokio::time::timeout(COMMAND_TIMEOUT, child.wait_with_output()).await;
         let out = out.with_context(|| format!("`everdesk {}` timed out", args.join(" ")))??;
         let (stderr, stdout) = (String::from_utf8_lossy(&out.stderr), String::from_utf8_lossy(&out.stdout));
         anyhow::ensure!(out.status.success(), "`everdesk {}`: {}: {stdout}{stderr}", args.join(" "), out.status);
@@ -292,7 +292,7 @@ impl Cluster {
         let client = self.node(number).client.clone();
         let node = self.node_mut(number);
         let what = format!("node {number} is ready");
-        let ready = wait::until(&what, READY_WITHIN, async || {
+        let ready = wait::until(&what, READY_TIMEOUT, async || {
             if let Some(status) = node.process.as_mut().and_then(NodeProcess::ended) {
                 return Some(Err(status));
             }
@@ -317,7 +317,7 @@ impl Cluster {
     pub async fn wait_settled(&self) -> anyhow::Result<()> {
         let count = self.nodes.len();
         let mut last = String::from("no answer");
-        let settled = wait::until("all nodes are voters and leaders are spread", SETTLED_WITHIN, async || {
+        let settled = wait::until("all nodes are voters and leaders are spread", SETTLE_TIMEOUT, async || {
             let status = match self.overview().await {
                 Ok(status) => status,
                 Err(error) => {
@@ -383,7 +383,7 @@ impl Cluster {
         if let Some(mut stdin) = child.stdin.take() {
             stdin.write_all(input.as_bytes()).await?;
         }
-        let out = tokio::time::timeout(COMMAND_WITHIN, child.wait_with_output()).await;
+        let out = tokio::time::timeout(COMMAND_TIMEOUT, child.wait_with_output()).await;
         let out = out.with_context(|| format!("`everdesk {}` timed out", args.join(" ")))??;
         if !out.status.success() {
             bail!("`everdesk {}`: {}: {}", args.join(" "), out.status, String::from_utf8_lossy(&out.stderr).trim());
@@ -454,8 +454,8 @@ impl Cluster {
     /// The node does not answer.
     pub async fn metric(&self, number: u64, name: &str) -> anyhow::Result<f64> {
         let text = http::get(&self.node(number).client, "/metrics", &[("Connection", "close")]).await?.text();
-        let of_name = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
-        let values = text.lines().filter(of_name).filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok());
+        let has_name = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
+        let values = text.lines().filter(has_name).filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok());
         Ok(values.sum())
     }
 
@@ -464,8 +464,8 @@ impl Cluster {
     /// No node answers, or the shard has no leader now.
     pub async fn leader_of(&self, session: SessionId) -> anyhow::Result<u64> {
         let status = self.overview().await?;
-        let of = u64::from(Target::Session(session).shard(status.data_shards().count() as u32).0);
-        status.data_shards().find(|shard| shard.shard == of).and_then(|shard| shard.leader).context("no leader")
+        let id = u64::from(Target::Session(session).shard(status.data_shards().count() as u32).0);
+        status.data_shards().find(|shard| shard.shard == id).and_then(|shard| shard.leader).context("no leader")
     }
 
     /// Returns the node's sockets from the admin API, which stays reachable when its clients are cut off.

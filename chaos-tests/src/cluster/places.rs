@@ -30,7 +30,7 @@ pub fn directory() -> anyhow::Result<tempfile::TempDir> {
     let own = std::env::current_exe()?.parent().map(Path::to_path_buf);
     let candidates = named.into_iter().chain([std::env::temp_dir(), PathBuf::from("/var/tmp")]).chain(own);
     for parent in candidates {
-        if !is_in_memory(&parent)
+        if !is_ram_backed(&parent)
             && let Ok(dir) = tempfile::Builder::new().prefix("everdesk-").tempdir_in(&parent)
         {
             return Ok(dir);
@@ -40,7 +40,7 @@ pub fn directory() -> anyhow::Result<tempfile::TempDir> {
 }
 
 /// Whether the file system under `path` is kept in memory.
-pub fn is_in_memory(path: &Path) -> bool {
+pub fn is_ram_backed(path: &Path) -> bool {
     let Ok(path) = path.canonicalize() else { return false };
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap_or_default();
     let mount = mounts.lines().filter_map(|line| {

@@ -71,20 +71,20 @@ impl NodeClock {
     /// dropped.
     /// # Errors
     /// The system cannot start a thread.
-    pub fn strobe(self: &Arc<Self>, offset_ms: i64, period: Duration) -> anyhow::Result<Strobing> {
+    pub fn strobe(self: &Arc<Self>, offset_ms: i64, period: Duration) -> anyhow::Result<StrobeGuard> {
         let clock = self.clone();
         let turn = move |count: u64| clock.set(if count.is_multiple_of(2) { offset_ms } else { 0 });
-        Ok(Strobing { ticker: Ticker::start(period, turn)?, clock: self.clone() })
+        Ok(StrobeGuard { ticker: Ticker::start(period, turn)?, clock: self.clone() })
     }
 }
 
 /// A clock that jumps back and forth. Dropping this resets its offset to 0.
-pub struct Strobing {
+pub struct StrobeGuard {
     ticker: Ticker,
     clock: Arc<NodeClock>,
 }
 
-impl Strobing {
+impl StrobeGuard {
     /// Stops the jumps, resets the clock, and returns how often it jumped.
     /// # Errors
     /// The clock cannot be reset.
@@ -95,7 +95,7 @@ impl Strobing {
     }
 }
 
-impl Drop for Strobing {
+impl Drop for StrobeGuard {
     fn drop(&mut self) {
         self.ticker.stop();
         if let Err(error) = self.clock.set(0) {

@@ -71,7 +71,7 @@ pub fn corrupt(data_dir: &Path, kind: Kind, damage_kind: DamageKind, seed: u64) 
         // This bit turns the usual type into that of a recycled log.
         (damage.offset, damage.bit) = (type_byte_at(&std::fs::read(&damage.file)?, damage.offset as usize) as u64, 2);
     }
-    damage.inflict().with_context(|| format!("damage {}", damage.file.display()))?;
+    damage.apply().with_context(|| format!("damage {}", damage.file.display()))?;
     Ok(damage)
 }
 
@@ -100,7 +100,7 @@ impl Kind {
 }
 
 impl Damage {
-    fn inflict(&self) -> anyhow::Result<()> {
+    fn apply(&self) -> anyhow::Result<()> {
         let open = || OpenOptions::new().read(true).write(true).open(&self.file);
         match self.damage_kind {
             DamageKind::Delete => std::fs::remove_file(&self.file)?,

@@ -19,7 +19,7 @@ use super::tool;
 use crate::rng::Rng;
 
 /// The maximum number of queued packets. Additional packets are dropped, as in a router with a full queue.
-const WAITING_MAX: usize = 20_000;
+const QUEUED_PACKETS_MAX: usize = 20_000;
 /// How often the delayer polls for packets. Its library cannot wait for a packet with a timeout.
 const POLL_INTERVAL: Duration = Duration::from_micros(500);
 /// Enough bytes of a packet to read the addresses in its header.
@@ -54,14 +54,14 @@ impl Network {
     /// Delays packets of these pairs until the result is dropped. If a pair is delayed twice, the first delay applies.
     /// # Errors
     /// Same as `can_delay`, or the kernel has no packet queues.
-    pub fn delay(&self, pairs: &[Pair], delay: Delay) -> anyhow::Result<Delaying> {
+    pub fn delay(&self, pairs: &[Pair], delay: Delay) -> anyhow::Result<DelayGuard> {
         let queue = self.queues.fetch_add(1, Ordering::Relaxed);
         let prefix = self.exec_in_bridge();
         let mut child = start_delayer(&prefix, queue, delay)?;
         let mut line = String::new();
         let out = child.stdout.take().context("the delayer's output was piped")?;
         let read_result = BufReader::new(out).read_line(&mut line);
-        let mut delaying = Delaying { child, prefix, rules: Vec::new() };
+        let mut delaying = DelayGuard { child, prefix, rules: Vec::new() };
         read_result?;
         anyhow::ensure!(line.trim() == "ready", "the delayer did not start; see its output above");
         let rule = |&(from, to): &Pair| {
@@ -77,13 +77,13 @@ impl Network {
     /// Limits what a node sends and what it receives to `kbit_s` kbit/s each, until the result is dropped.
     /// # Errors
     /// `tc` is missing, or the kernel lacks the `tbf` queue.
-    pub fn limit(&self, node: u64, kbit_s: u32) -> anyhow::Result<Limited> {
+    pub fn limit(&self, node: u64, kbit_s: u32) -> anyhow::Result<BandwidthGuard> {
         let rate = format!("{kbit_s}kbit");
         let sides = [
             (self.exec_in_bridge(), self.port(Endpoint::Node(node))),
             (self.exec_in(Endpoint::Node(node)), "eth0".to_owned()),
         ];
-        let mut limited = Limited { sides: Vec::new() };
+        let mut limited = BandwidthGuard { sides: Vec::new() };
         for (prefix, device) in sides {
             let args =
                 ["qdisc", "add", "dev", &device, "root", "tbf", "rate", &rate, "burst", "16kb", "latency", "400ms"];
@@ -95,13 +95,13 @@ impl Network {
 }
 
 /// Links that are delayed until this is dropped.
-pub struct Delaying {
+pub struct DelayGuard {
     child: Child,
     prefix: Vec<String>,
     rules: Vec<String>,
 }
 
-impl Delaying {
+impl DelayGuard {
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -113,7 +113,7 @@ impl Delaying {
     }
 }
 
-impl Drop for Delaying {
+impl Drop for DelayGuard {
     fn drop(&mut self) {
         // Remove the rules first, so that no new packets arrive. The delayer releases its queued packets when its input
         // is closed.
@@ -128,11 +128,11 @@ impl Drop for Delaying {
 }
 
 /// A bandwidth limit on a node, which is lifted when this is dropped.
-pub struct Limited {
+pub struct BandwidthGuard {
     sides: Vec<(Vec<String>, String)>,
 }
 
-impl Drop for Limited {
+impl Drop for BandwidthGuard {
     fn drop(&mut self) {
         for (prefix, device) in &self.sides {
             // An error means that the network was removed first.
@@ -189,7 +189,7 @@ pub fn run_delayer(args: &[String]) -> anyhow::Result<()> {
     let mut queue = Queue::open().context("open a kernel queue")?;
     queue.bind(number).context("bind a kernel queue")?;
     queue.set_copy_range(number, COPIED_BYTES)?;
-    queue.set_queue_max_len(number, WAITING_MAX as u32)?;
+    queue.set_queue_max_len(number, QUEUED_PACKETS_MAX as u32)?;
     // Keeps large packets whole, as they are between namespaces.
     queue.set_recv_gso(number, true)?;
     queue.set_nonblocking(true);
@@ -227,7 +227,7 @@ struct DelayQueue {
     rng: Rng,
     /// The packets are ordered by due time, then by arrival.
     due: BinaryHeap<Reverse<(Instant, u64)>>,
-    held: BTreeMap<u64, Message>,
+    packets: BTreeMap<u64, Message>,
     /// For each pair of addresses, when its last packet is due.
     last: BTreeMap<[u8; 8], Instant>,
     taken: u64,
@@ -239,7 +239,7 @@ impl DelayQueue {
             delay,
             rng: Rng::new(u64::from(std::process::id())),
             due: BinaryHeap::new(),
-            held: BTreeMap::new(),
+            packets: BTreeMap::new(),
             last: BTreeMap::new(),
             taken: 0,
         }
@@ -257,7 +257,7 @@ impl DelayQueue {
     }
 
     fn take(&mut self, queue: &mut Queue, mut message: Message) -> anyhow::Result<()> {
-        if self.held.len() >= WAITING_MAX {
+        if self.packets.len() >= QUEUED_PACKETS_MAX {
             message.set_verdict(Verdict::Drop);
             return Ok(queue.verdict(message)?);
         }
@@ -270,7 +270,7 @@ impl DelayQueue {
             *last = due;
         }
         self.due.push(Reverse((due, self.taken)));
-        self.held.insert(self.taken, message);
+        self.packets.insert(self.taken, message);
         self.taken += 1;
         Ok(())
     }
@@ -293,7 +293,7 @@ impl DelayQueue {
     }
 
     fn accept(&mut self, queue: &mut Queue, number: u64) -> anyhow::Result<()> {
-        if let Some(mut message) = self.held.remove(&number) {
+        if let Some(mut message) = self.packets.remove(&number) {
             message.set_verdict(Verdict::Accept);
             queue.verdict(message).context("release a packet")?;
         }

@@ -8,16 +8,16 @@ use anyhow::{Context, ensure};
 
 use super::lazy::{self, LazyFs};
 use super::owner;
-use super::tool::{self, Need};
+use super::tool::{self, RequiredTool};
 
-const POWER_NEEDS: [Need; 5] =
+const POWER_DISK_TOOLS: [RequiredTool; 5] =
     [("mkfs.xfs", "xfsprogs"), ("xfs_io", "xfsprogs"), ("mount", "mount"), ("umount", "mount"), ("losetup", "mount")];
-const SMALL_NEEDS: [Need; 3] = [("mount", "mount"), ("umount", "mount"), ("df", "coreutils")];
+const SMALL_DISK_TOOLS: [RequiredTool; 3] = [("mount", "mount"), ("umount", "mount"), ("df", "coreutils")];
 const IMAGE: &str = "image";
 /// XFS does not support smaller file systems.
 pub const MIB_MIN: u64 = 300;
 /// A killed process must close its files within this time.
-const IDLE_WITHIN: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A disk whose power can be cut. It is XFS in an image file, or LazyFS if `EVERDESK_LAZYFS` is set to its binary. It
@@ -45,7 +45,7 @@ impl PowerDisk {
         if let Some(program) = lazy::program() {
             return lazy::available(&program);
         }
-        tool::require(&POWER_NEEDS)?;
+        tool::require(&POWER_DISK_TOOLS)?;
         let known = std::fs::read_to_string("/proc/filesystems").unwrap_or_default();
         let has_xfs = known.split_whitespace().any(|word| word == "xfs") || tool::run("modprobe", &["xfs"]).is_ok();
         if !has_xfs {
@@ -112,7 +112,7 @@ impl PowerDisk {
     /// A process or another mount namespace still holds the disk after 10 s, or the log cannot be recovered.
     pub fn power_on(&mut self) -> anyhow::Result<()> {
         self.mount
-            .unmount_within(IDLE_WITHIN)
+            .unmount_within(IDLE_TIMEOUT)
             .context("a process still has files open: kill every user of the disk")?;
         if matches!(self.store, Store::Xfs) {
             self.wait_until_detached()?;
@@ -124,7 +124,7 @@ impl PowerDisk {
     /// exists, mounting the image again returns the file system that was shut down.
     fn wait_until_detached(&self) -> anyhow::Result<()> {
         let image = text(&self.dir.path().join(IMAGE));
-        let deadline = Instant::now() + IDLE_WITHIN;
+        let deadline = Instant::now() + IDLE_TIMEOUT;
         while !tool::run("losetup", &["--associated", &image])?.is_empty() {
             ensure!(
                 Instant::now() < deadline,
@@ -162,7 +162,7 @@ impl SmallDisk {
     /// # Errors
     /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
-        tool::require(&SMALL_NEEDS)
+        tool::require(&SMALL_DISK_TOOLS)
     }
 
     /// Creates and mounts a disk of `mib` MiB.
@@ -195,7 +195,7 @@ impl SmallDisk {
     /// Removes the file that `fill_leaving` wrote.
     /// # Errors
     /// There is no such file.
-    pub fn make_room(&self) -> anyhow::Result<()> {
+    pub fn remove_filler(&self) -> anyhow::Result<()> {
         std::fs::remove_file(self.filler()).context("make room on a small disk that was filled")
     }
 
@@ -306,7 +306,7 @@ mod tests {
         let took = disk.fill_leaving(64 << 10)?;
         let full = std::fs::write(disk.path().join("more"), vec![0; 1 << 20]).unwrap_err();
         assert_eq!(full.kind(), std::io::ErrorKind::StorageFull);
-        disk.make_room()?;
+        disk.remove_filler()?;
         std::fs::write(disk.path().join("more"), vec![0; 1 << 20])?;
         println!("{took} bytes taken, then: {full}; after making room 1 MiB was written");
         Ok(())

@@ -13,7 +13,7 @@ use crate::cluster::NodeProcess;
 const VARIABLE: &str = "EVERDESK_LAZYFS";
 /// The size of its cache, which is allocated at the start. Synced data stays there too, while there is room.
 const MEMORY: &str = "512mb";
-const STARTS_WITHIN: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the path in `EVERDESK_LAZYFS`, if it is set.
@@ -72,7 +72,7 @@ impl LazyFs {
         ];
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
         let mut process = NodeProcess::start_with_prefix(&[], program, &args, &log)?;
-        let deadline = Instant::now() + STARTS_WITHIN;
+        let deadline = Instant::now() + START_TIMEOUT;
         while !owner::mounts().iter().any(|point| point == at) {
             if process.ended().is_some() || Instant::now() >= deadline {
                 let output = std::fs::read_to_string(&log).unwrap_or_default();

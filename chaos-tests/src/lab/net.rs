@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 
 use super::cuts::Rules;
 use super::owner::{self, NAMESPACES};
-use super::tool::{self, Need};
+use super::tool::{self, RequiredTool};
 
 /// The maximum number of nodes in a network. The higher addresses belong to the clients and the tests.
 pub const NODES_MAX: u64 = 200;
@@ -19,7 +19,7 @@ pub const CLIENT_PORT: u16 = 8080;
 pub const PEER_PORT: u16 = 7080;
 pub const ADMIN_PORT: u16 = 9080;
 
-const NEEDS: [Need; 4] =
+const REQUIRED_TOOLS: [RequiredTool; 4] =
     [("ip", "iproute2"), ("nft", "nftables"), ("nsenter", "util-linux"), ("setpriv", "util-linux")];
 const CLIENTS_HOST: u8 = 251;
 const HARNESS_HOST: u8 = 254;
@@ -54,11 +54,11 @@ impl Network {
     /// # Errors
     /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
-        tool::require(&NEEDS)?;
+        tool::require(&REQUIRED_TOOLS)?;
         let name = owner::tag();
-        let made = tool::run("ip", &["netns", "add", &name]);
+        let created = tool::run("ip", &["netns", "add", &name]);
         owner::remove_namespace(&name);
-        made.map(drop).map_err(|error| format!("no network namespaces here: {error:#}"))
+        created.map(drop).map_err(|error| format!("no network namespaces here: {error:#}"))
     }
 
     /// Creates namespaces for nodes 1 to `nodes` and for clients, all on one bridge.
@@ -66,7 +66,7 @@ impl Network {
     /// Same as `available`, or no subnet is free.
     pub fn new(nodes: u64) -> anyhow::Result<Network> {
         anyhow::ensure!((1..=NODES_MAX).contains(&nodes), "a network needs 1 to {NODES_MAX} nodes, got {nodes}");
-        tool::require(&NEEDS).map_err(anyhow::Error::msg)?;
+        tool::require(&REQUIRED_TOOLS).map_err(anyhow::Error::msg)?;
         let mut network = Network {
             tag: owner::tag(),
             subnet: [10, 0, 0],
@@ -196,8 +196,9 @@ fn claim_subnet(bridge: &str, tag: &str) -> anyhow::Result<(String, [u8; 3])> {
             continue;
         }
         let device = format!("edlab{slot}");
-        let made = tool::run("ip", &["link", "add", &device, "type", "veth", "peer", "name", "out", "netns", bridge]);
-        match made {
+        let created =
+            tool::run("ip", &["link", "add", &device, "type", "veth", "peer", "name", "out", "netns", bridge]);
+        match created {
             Ok(_) => {}
             // Another lab has just taken this subnet.
             Err(error) if error.to_string().contains("File exists") => continue,

@@ -12,7 +12,7 @@ use super::tool;
 
 const SOURCE: &str = include_str!("preload/disk.c");
 const CONTROL_BYTES: u64 = 4096;
-const BELOW_BYTES_MAX: usize = 4096 - 8 * 8;
+const DIR_PATH_BYTES_MAX: usize = 4096 - 8 * 8;
 /// A count for faults that stay until they are healed.
 pub const FOREVER: u64 = u64::MAX;
 
@@ -75,7 +75,7 @@ impl DiskFaults {
         // The kernel reports files by their real path.
         let below = below.canonicalize().with_context(|| format!("find {}", below.display()))?;
         let prefix = format!("{}/", below.display());
-        anyhow::ensure!(prefix.len() <= BELOW_BYTES_MAX, "{prefix} is too long: use a shorter directory");
+        anyhow::ensure!(prefix.len() <= DIR_PATH_BYTES_MAX, "{prefix} is too long: use a shorter directory");
         let (control, control_path) = tempfile::Builder::new().prefix("disk-faults-").tempfile_in(run_dir)?.keep()?;
         control.set_len(CONTROL_BYTES)?;
         let faults = DiskFaults { control, control_path, library };

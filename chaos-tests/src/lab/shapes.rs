@@ -17,8 +17,8 @@ pub fn one_way(from: &[u64], to: &[u64]) -> Vec<Pair> {
 
 /// Cuts both directions between two groups.
 pub fn between(left: &[u64], right: &[u64]) -> Vec<Pair> {
-    let there = left.iter().flat_map(|&a| right.iter().map(move |&b| (a, b)));
-    pairs(there.flat_map(|(a, b)| [(a, b), (b, a)]))
+    let forward = left.iter().flat_map(|&a| right.iter().map(move |&b| (a, b)));
+    pairs(forward.flat_map(|(a, b)| [(a, b), (b, a)]))
 }
 
 /// Separates the first half of the nodes from the others. Of 3 nodes, 1 is separated from 2; of 5, 2 from 3.
@@ -88,7 +88,7 @@ mod tests {
     const THREE: [u64; 3] = [1, 2, 3];
     const FIVE: [u64; 5] = [1, 2, 3, 4, 5];
 
-    fn cut(found: &[Pair]) -> Vec<(u64, u64)> {
+    fn cut_links(found: &[Pair]) -> Vec<(u64, u64)> {
         let number = |endpoint| match endpoint {
             Endpoint::Node(number) => number,
             other => panic!("{other:?} is not a node"),
@@ -97,9 +97,9 @@ mod tests {
     }
 
     /// The nodes that `node` can reach in both directions, itself included.
-    fn sees(found: &[Pair], node: u64, nodes: &[u64]) -> BTreeSet<u64> {
-        let cut = cut(found);
-        let is_open = |&other: &u64| !cut.contains(&(node, other)) && !cut.contains(&(other, node));
+    fn reachable_from(found: &[Pair], node: u64, nodes: &[u64]) -> BTreeSet<u64> {
+        let cut_links = cut_links(found);
+        let is_open = |&other: &u64| !cut_links.contains(&(node, other)) && !cut_links.contains(&(other, node));
         nodes.iter().copied().filter(is_open).collect()
     }
 
@@ -109,42 +109,42 @@ mod tests {
 
     #[test]
     fn halves_keep_a_majority_connected() {
-        assert_eq!(cut(&halves(&THREE)), [(1, 2), (1, 3), (2, 1), (3, 1)]);
+        assert_eq!(cut_links(&halves(&THREE)), [(1, 2), (1, 3), (2, 1), (3, 1)]);
         let five = halves(&FIVE);
         assert_eq!(five.len(), 12);
-        assert_eq!(sees(&five, 1, &FIVE), BTreeSet::from([1, 2]));
-        assert_eq!(sees(&five, 5, &FIVE), BTreeSet::from([3, 4, 5]));
+        assert_eq!(reachable_from(&five, 1, &FIVE), BTreeSet::from([1, 2]));
+        assert_eq!(reachable_from(&five, 5, &FIVE), BTreeSet::from([3, 4, 5]));
         assert!(is_both_ways(&five));
     }
 
     #[test]
     fn the_leader_is_in_the_minority() {
-        assert_eq!(sees(&leader_minority(2, &THREE), 2, &THREE), BTreeSet::from([2]));
-        assert_eq!(sees(&leader_minority(2, &THREE), 3, &THREE), BTreeSet::from([1, 3]));
-        assert_eq!(sees(&leader_minority(4, &FIVE), 4, &FIVE), BTreeSet::from([1, 4]));
-        assert_eq!(sees(&leader_minority(4, &FIVE), 2, &FIVE), BTreeSet::from([2, 3, 5]));
+        assert_eq!(reachable_from(&leader_minority(2, &THREE), 2, &THREE), BTreeSet::from([2]));
+        assert_eq!(reachable_from(&leader_minority(2, &THREE), 3, &THREE), BTreeSet::from([1, 3]));
+        assert_eq!(reachable_from(&leader_minority(4, &FIVE), 4, &FIVE), BTreeSet::from([1, 4]));
+        assert_eq!(reachable_from(&leader_minority(4, &FIVE), 2, &FIVE), BTreeSet::from([2, 3, 5]));
     }
 
     #[test]
     fn one_way_keeps_the_reverse_direction_open() {
-        assert_eq!(cut(&one_way(&[1], &[2, 3])), [(1, 2), (1, 3)]);
-        assert_eq!(cut(&one_way(&[4, 5], &[1, 4])), [(4, 1), (5, 1), (5, 4)]);
+        assert_eq!(cut_links(&one_way(&[1], &[2, 3])), [(1, 2), (1, 3)]);
+        assert_eq!(cut_links(&one_way(&[4, 5], &[1, 4])), [(4, 1), (5, 1), (5, 4)]);
     }
 
     #[test]
     fn an_isolated_node_reaches_only_itself() {
-        assert_eq!(sees(&isolate(3, &THREE), 3, &THREE), BTreeSet::from([3]));
-        assert_eq!(sees(&isolate(3, &FIVE), 1, &FIVE), BTreeSet::from([1, 2, 4, 5]));
+        assert_eq!(reachable_from(&isolate(3, &THREE), 3, &THREE), BTreeSet::from([3]));
+        assert_eq!(reachable_from(&isolate(3, &FIVE), 1, &FIVE), BTreeSet::from([1, 2, 4, 5]));
         assert_eq!(isolate(3, &FIVE).len(), 8);
     }
 
     #[test]
     fn the_bridge_sees_both_halves_and_they_do_not_see_each_other() {
-        assert_eq!(cut(&bridge(&THREE)), [(2, 3), (3, 2)]);
+        assert_eq!(cut_links(&bridge(&THREE)), [(2, 3), (3, 2)]);
         let five = bridge(&FIVE);
-        assert_eq!(sees(&five, 1, &FIVE), BTreeSet::from(FIVE));
-        assert_eq!(sees(&five, 2, &FIVE), BTreeSet::from([1, 2, 3]));
-        assert_eq!(sees(&five, 5, &FIVE), BTreeSet::from([1, 4, 5]));
+        assert_eq!(reachable_from(&five, 1, &FIVE), BTreeSet::from(FIVE));
+        assert_eq!(reachable_from(&five, 2, &FIVE), BTreeSet::from([1, 2, 3]));
+        assert_eq!(reachable_from(&five, 5, &FIVE), BTreeSet::from([1, 4, 5]));
         assert!(is_both_ways(&five));
     }
 
@@ -153,13 +153,13 @@ mod tests {
         for count in 3..=9 {
             let nodes: Vec<u64> = (1..=count).collect();
             let ring = majorities_ring(&nodes);
-            let seen: BTreeSet<_> = nodes.iter().map(|&node| sees(&ring, node, &nodes)).collect();
+            let seen: BTreeSet<_> = nodes.iter().map(|&node| reachable_from(&ring, node, &nodes)).collect();
             assert_eq!(seen.len(), nodes.len(), "{count} nodes: {seen:?}");
             assert!(seen.iter().all(|seen| seen.len() > nodes.len() / 2), "{count} nodes: {seen:?}");
             assert!(is_both_ways(&ring));
         }
-        assert_eq!(cut(&majorities_ring(&THREE)), [(1, 3), (3, 1)]);
-        assert_eq!(sees(&majorities_ring(&FIVE), 1, &FIVE), BTreeSet::from([1, 2, 5]));
+        assert_eq!(cut_links(&majorities_ring(&THREE)), [(1, 3), (3, 1)]);
+        assert_eq!(reachable_from(&majorities_ring(&FIVE), 1, &FIVE), BTreeSet::from([1, 2, 5]));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use anyhow::Context;
 const SYSTEM_DIRS: [&str; 4] = ["/usr/sbin", "/sbin", "/usr/bin", "/bin"];
 
 /// A program and the Debian package that contains it.
-pub type Need = (&'static str, &'static str);
+pub type RequiredTool = (&'static str, &'static str);
 
 /// Prints that a test was skipped, and why.
 pub fn skipped(why: &str) {
@@ -20,7 +20,7 @@ pub fn skipped(why: &str) {
 /// Checks that this process is root and that these programs exist.
 /// # Errors
 /// Something is missing. The error explains how to get it.
-pub fn require(needs: &[Need]) -> Result<(), String> {
+pub fn require(needs: &[RequiredTool]) -> Result<(), String> {
     if !is_root() {
         return Err("this needs root: run the tests as root".to_owned());
     }

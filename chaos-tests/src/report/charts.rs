@@ -13,7 +13,7 @@ const MARKS_PX: usize = 18;
 
 /// Draws the acked sends per second, with the refused and unknown sends below.
 pub fn throughput(run: &Run, series: &Series) -> Panel {
-    let peak = series.per_second(series.most(|point| point.acked));
+    let peak = series.per_second(series.max_value(|point| point.acked));
     let top = round_up(peak);
     let y = |point: &Point| 100.0 - series.per_second(point.acked) / top * 100.0;
     let line: String = (series.points.iter().enumerate())
@@ -43,14 +43,14 @@ pub fn throughput(run: &Run, series: &Series) -> Panel {
     Panel { title: "Throughput", key: keys.into_iter().collect(), rows }
 }
 
-fn marks(run: &Run, series: &Series, class: &'static str, of: impl Fn(&Point) -> u64) -> Row {
-    let most = series.most(&of);
+fn marks(run: &Run, series: &Series, class: &'static str, value_of: impl Fn(&Point) -> u64) -> Row {
+    let max_value = series.max_value(&value_of);
     let mark = |(index, point): (usize, &Point)| {
-        let height = (of(point) as f64 / most as f64).sqrt() * 65.0 + 25.0;
+        let height = (value_of(point) as f64 / max_value as f64).sqrt() * 65.0 + 25.0;
         format!("M{index}.5 100v-{}", decimals(height, 0))
     };
-    let path: String = series.points.iter().enumerate().filter(|(_, point)| of(point) > 0).map(mark).collect();
-    let total: u64 = series.points.iter().map(of).sum();
+    let path: String = series.points.iter().enumerate().filter(|(_, point)| value_of(point) > 0).map(mark).collect();
+    let total: u64 = series.points.iter().map(value_of).sum();
     Row {
         gutter: Html::text(class),
         height_px: MARKS_PX,
@@ -95,10 +95,10 @@ pub fn latency(run: &Run, series: &Series) -> Panel {
 
 /// Returns the data that the script shows in the tooltip.
 pub fn data(run: &Run, series: &Series) -> Html {
-    let list = |of: &dyn Fn(&Point) -> u64| {
-        series.points.iter().map(|point| of(point).to_string()).collect::<Vec<_>>().join(",")
+    let list = |value_of: &dyn Fn(&Point) -> u64| {
+        series.points.iter().map(|point| value_of(point).to_string()).collect::<Vec<_>>().join(",")
     };
-    let latency = |of: fn(Percentiles) -> u64| list(&|point| point.latency_us.map(of).unwrap_or_default());
+    let latency = |value_of: fn(Percentiles) -> u64| list(&|point| point.latency_us.map(value_of).unwrap_or_default());
     Html::raw(format!(
         "{{\"end\":{},\"width\":{},\"acked\":[{}],\"failed\":[{}],\"unknown\":[{}],\"p50\":[{}],\"p99\":[{}],\"max\":[{}]}}",
         run.end_us,
@@ -122,14 +122,14 @@ fn svg(run: &Run, series: &Series, paths: &str) -> Html {
 /// A stepped line, with gaps where nothing was acknowledged.
 fn curve(series: &Series, y: impl Fn(Percentiles) -> f64) -> String {
     let mut path = String::new();
-    let mut on = false;
+    let mut is_drawing = false;
     for (index, point) in series.points.iter().enumerate() {
         if let Some(percentiles) = point.latency_us {
             let y = decimals(y(percentiles), 1);
-            path.push_str(&if on { format!("V{y}") } else { format!("M{index} {y}") });
+            path.push_str(&if is_drawing { format!("V{y}") } else { format!("M{index} {y}") });
             path.push_str(&format!("H{}", index + 1));
         }
-        on = point.latency_us.is_some();
+        is_drawing = point.latency_us.is_some();
     }
     path
 }

@@ -8,9 +8,9 @@ pub const GAP_US_MIN: u64 = 10_000;
 /// Silences up to this long after a fault's end still count as its effect.
 pub const AFTER_HEAL_US: u64 = 5_000_000;
 /// After all pending sends are abandoned, a silence continues only if the next send follows within this time.
-pub const BRIDGE_US: u64 = 1_000_000;
+pub const SILENCE_MERGE_US: u64 = 1_000_000;
 /// A send without a result record counts as pending for at most this long, because its client may be gone.
-pub const OPEN_US_MAX: u64 = 10_000_000;
+pub const PENDING_US_MAX: u64 = 10_000_000;
 
 /// A period in which sends waited and none was acked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +88,7 @@ fn impact(run: &Run, fault: &Fault, parts: &[Gap], whole: &[Gap]) -> Option<Impa
 }
 
 fn last_wait_us(run: &Run, op: &Op) -> u64 {
-    let open_us = op.invoked_us.saturating_add(OPEN_US_MAX).min(run.end_us.max(op.invoked_us));
+    let open_us = op.invoked_us.saturating_add(PENDING_US_MAX).min(run.end_us.max(op.invoked_us));
     op.ended_us.unwrap_or(open_us)
 }
 
@@ -151,7 +151,7 @@ impl SilenceTracker<'_> {
     fn step(&mut self, at_us: u64, step: Step) {
         match step {
             Step::Invoked | Step::InvokedNeverAcked => {
-                if self.paused_us.is_some_and(|paused_us| at_us - paused_us > BRIDGE_US) {
+                if self.paused_us.is_some_and(|paused_us| at_us - paused_us > SILENCE_MERGE_US) {
                     self.finish();
                 }
                 self.paused_us = None;

@@ -144,7 +144,7 @@ pub fn length(us: u64) -> String {
 }
 
 /// Formats a time of the run as `03:21.4`, minutes first.
-pub fn moment(us: u64) -> String {
+pub fn format_timestamp(us: u64) -> String {
     format!("{:02}:{:02}.{}", us / 60_000_000, us / 1_000_000 % 60, us / 100_000 % 10)
 }
 

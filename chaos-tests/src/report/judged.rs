@@ -12,7 +12,7 @@ const EXCERPT_LINES_MAX: usize = 40;
 
 /// The verdict of each check, in the order of the checks.
 pub fn verdicts(judged: &verdict::Verdict) -> Vec<Verdict> {
-    let of = |name: &'static str| {
+    let violations_of = |name: &'static str| {
         let shown = judged.shown().filter(move |(violation, _)| violation.property == name);
         let violation = shown.map(|(violation, lines)| Violation {
             session: violation.session.as_ref().map(ToString::to_string).unwrap_or_default(),
@@ -21,12 +21,12 @@ pub fn verdicts(judged: &verdict::Verdict) -> Vec<Verdict> {
         });
         violation.collect::<Vec<_>>()
     };
-    let one = |findings: &Findings| Verdict {
+    let to_verdict = |findings: &Findings| Verdict {
         name: findings.property.to_owned(),
         checked: findings.checked,
-        violations: of(findings.property),
+        violations: violations_of(findings.property),
     };
-    judged.properties.iter().map(one).collect()
+    judged.properties.iter().map(to_verdict).collect()
 }
 
 /// The shard of a session in a cluster with `shards` data shards. `None` if the text is not a session's id.

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use super::gaps::{Gap, Gaps, window};
-use super::html::{Html, clipped, count, length, moment, percent};
+use super::html::{Html, clipped, count, format_timestamp, length, percent};
 use super::leaders::{LeaderPeriod, Leaders};
 use super::run::{Fault, PartKind, Run};
 use super::timeline::{FAULTS_DRAWN_MAX, Panel, Row, key};
@@ -116,8 +116,8 @@ fn fault_text(run: &Run, fault: &Fault) -> String {
     }
     text.push_str(&format!(
         "\n{} to {}, {healed} after {}",
-        moment(fault.began_us),
-        moment(end_us),
+        format_timestamp(fault.began_us),
+        format_timestamp(end_us),
         length(end_us - fault.began_us)
     ));
     if !fault.note.is_empty() {
@@ -177,8 +177,8 @@ fn period_bar(run: &Run, nodes: &[u64], shard: u64, period: &LeaderPeriod) -> Ht
     Html::raw(format!(
         "<b class=\"{class}\" style=\"{}\" title=\"shard {shard}: {who}\n{} to {}, {}\">{number}</b>",
         at(period.from_us, period.to_us, run.end_us),
-        moment(period.from_us),
-        moment(period.to_us),
+        format_timestamp(period.from_us),
+        format_timestamp(period.to_us),
         length(period.length_us()),
     ))
 }
@@ -205,8 +205,8 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Panel {
             if gap.part.is_some() { "gap" } else { "gap whole" },
             at(gap.from_us, gap.to_us, run.end_us),
             Html::text(&format!("no ack for {} while sends waited: {who}", length(gap.length_us()))),
-            moment(gap.from_us),
-            moment(gap.to_us),
+            format_timestamp(gap.from_us),
+            format_timestamp(gap.to_us),
         ))
     };
     let ticks = (0..=decades as u32).map(|decade| {
@@ -264,10 +264,10 @@ fn key_of(gap: &Gap) -> (u64, u64, Option<u32>) {
 
 /// The longest silence of each fault's window. These get a label with their length.
 fn worst(run: &Run, gaps: &[Gap]) -> HashSet<(u64, u64, Option<u32>)> {
-    let of = |fault: &Fault| {
+    let longest_gap = |fault: &Fault| {
         let (from_us, to_us) = window(run, fault);
         let touches = gaps.iter().filter(|gap| gap.to_us >= from_us && gap.from_us <= to_us);
         touches.max_by_key(|gap| gap.length_us()).map(key_of)
     };
-    run.faults.iter().take(FAULTS_DRAWN_MAX).filter_map(of).collect()
+    run.faults.iter().take(FAULTS_DRAWN_MAX).filter_map(longest_gap).collect()
 }

@@ -111,10 +111,10 @@ fn sentence(input: &ReportInput<'_>) -> String {
         1 => "1 violation".to_owned(),
         more => format!("{} violations", count(more)),
     };
-    let looked = format!("{} checks looked at {} things and found {found}.", count(checks), count(things));
+    let summary = format!("{} checks looked at {} things and found {found}.", count(checks), count(things));
     match input.outcome {
-        Outcome::Invalid => format!("This run proves nothing. {looked}"),
-        Outcome::Pass | Outcome::Fail => looked,
+        Outcome::Invalid => format!("This run proves nothing. {summary}"),
+        Outcome::Pass | Outcome::Fail => summary,
     }
 }
 

@@ -269,7 +269,7 @@ impl RunReader {
         };
         let message = self.message(&kind, &what);
         let part = what.session.as_deref().and_then(|session| self.part(session));
-        let kind = known(&mut self.run.kinds, &kind, KINDS_MAX);
+        let kind = intern(&mut self.run.kinds, &kind, KINDS_MAX);
         self.open.insert(id, Pending { at: self.run.ops.len(), message });
         self.run.ops.push(Op { kind, invoked_us: line.t, ended_us: None, end: End::Open, part });
     }
@@ -325,7 +325,7 @@ impl RunReader {
     }
 
     fn reason(&mut self, text: &str) -> usize {
-        known(&mut self.run.reasons, &clipped(text, REASON_CHARS_MAX), REASONS_MAX)
+        intern(&mut self.run.reasons, &clipped(text, REASON_CHARS_MAX), REASONS_MAX)
     }
 }
 
@@ -345,13 +345,13 @@ fn number(ids: &mut HashMap<String, u32>, name: &str) -> u32 {
 
 /// Returns the index of `name` in a short list, and adds it if needed. If the list is full, returns the index of
 /// "other".
-fn known(names: &mut Vec<String>, name: &str, max: usize) -> usize {
-    let place = |names: &[String], name: &str| names.iter().position(|known| known == name);
-    if let Some(place) = place(names, name) {
-        return place;
+fn intern(names: &mut Vec<String>, name: &str, max: usize) -> usize {
+    let index_of = |names: &[String], name: &str| names.iter().position(|known| known == name);
+    if let Some(index) = index_of(names, name) {
+        return index;
     }
     let name = if names.len() + 1 < max { name } else { OTHER };
-    place(names, name).unwrap_or_else(|| {
+    index_of(names, name).unwrap_or_else(|| {
         names.push(name.to_owned());
         names.len() - 1
     })

@@ -146,7 +146,7 @@ impl Generator {
         let leader = self.terms[shard].last().and_then(|(_, leader)| *leader);
         let node = leader.unwrap_or_else(|| self.rng.between(1, NODES + 1));
         let duration_us = self.rng.between(slot_us / 8, slot_us / 2).clamp(SECOND_US, 30 * SECOND_US);
-        let (nodes, note, hit) = match kind {
+        let (nodes, note, causes_failover) = match kind {
             "kill all" => ("1,2,3".to_owned(), "kill -9 of every node, restarted together", true),
             "slow disk" => (node.to_string(), "fsync takes 40 ms", false),
             "clock jump" => (node.to_string(), "+90 s", false),
@@ -159,7 +159,7 @@ impl Generator {
         if kind == "slow disk" {
             self.slow.push((at_us, at_us + duration_us));
         }
-        if hit {
+        if causes_failover {
             let all = kind == "kill all";
             self.fail_over(at_us, if all { duration_us / 3 } else { 0 }, (!all).then_some(node));
             self.reconnects(at_us, (!all).then_some(node));
@@ -186,10 +186,10 @@ impl Generator {
             if node.is_some_and(|node| client % NODES + 1 != node) {
                 continue;
             }
-            let gone = node.unwrap_or(client % NODES + 1);
+            let old_node = node.unwrap_or(client % NODES + 1);
             let back_us = at_us + self.rng.between(80_000, 1_500_000);
-            let next = 1 + gone % NODES;
-            self.put(at_us + 2_000, "disconnected", &format!(r#","client":{client},"socket":1,"node":{gone}"#));
+            let next = 1 + old_node % NODES;
+            self.put(at_us + 2_000, "disconnected", &format!(r#","client":{client},"socket":1,"node":{old_node}"#));
             self.put(back_us, "connected", &format!(r#","client":{client},"socket":2,"node":{next}"#));
         }
     }

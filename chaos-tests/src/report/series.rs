@@ -74,9 +74,9 @@ impl Series {
         count as f64 * SECOND_US as f64 / self.width_us as f64
     }
 
-    /// The highest value of `of` in any interval.
-    pub fn most(&self, of: impl Fn(&Point) -> u64) -> u64 {
-        self.points.iter().map(of).max().unwrap_or_default()
+    /// The highest result of `value_of` for any interval.
+    pub fn max_value(&self, value_of: impl Fn(&Point) -> u64) -> u64 {
+        self.points.iter().map(value_of).max().unwrap_or_default()
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::gaps::{Gaps, Impact};
-use super::html::{Html, Table, count, length, moment};
+use super::html::{Html, Table, count, format_timestamp, length};
 use super::lanes::{kinds, node_list};
 use super::leaders::Leaders;
 use super::run::{End, Fault, PartKind, Run};
@@ -37,9 +37,9 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
     };
     let definition = Html::text(&DEFINITION.replace("PART", part));
     let impacts: Vec<(&Fault, Option<Impact>)> = gaps.by_fault(run).collect();
-    let row = |name: &str, of: &dyn Fn(&Fault) -> bool| {
+    let row = |name: &str, is_match: &dyn Fn(&Fault) -> bool| {
         let found: Vec<Option<Impact>> =
-            impacts.iter().filter(|(fault, _)| of(fault)).map(|(_, impact)| *impact).collect();
+            impacts.iter().filter(|(fault, _)| is_match(fault)).map(|(_, impact)| *impact).collect();
         let with_sends: Vec<Impact> = found.iter().flatten().copied().collect();
         let mut cells = vec![Html::truncated(name, 60), number(found.len() as u64), number(with_sends.len() as u64)];
         cells.extend(percentiles(with_sends.iter().map(|impact| impact.part_us).collect(), measured));
@@ -82,15 +82,15 @@ pub fn faults(run: &Run, gaps: &Gaps) -> Html {
     if run.faults.is_empty() {
         return Html::raw("<h2 id=\"faults\">Faults</h2>\n<p class=\"none\">No fault was made.</p>\n".to_owned());
     }
-    let last_us = |fault: &Fault| run.fault_end_us(fault) - fault.began_us;
+    let duration_us = |fault: &Fault| run.fault_end_us(fault) - fault.began_us;
     let row = |kind: &str| {
-        let of: Vec<&Fault> = run.faults.iter().filter(|fault| fault.kind == kind).collect();
-        let open = of.iter().filter(|fault| fault.healed_us.is_none()).count() as u64;
-        let total_us = of.iter().map(|fault| last_us(fault)).sum();
-        let longest_us = of.iter().map(|fault| last_us(fault)).max().unwrap_or_default();
+        let matching: Vec<&Fault> = run.faults.iter().filter(|fault| fault.kind == kind).collect();
+        let open = matching.iter().filter(|fault| fault.healed_us.is_none()).count() as u64;
+        let total_us = matching.iter().map(|fault| duration_us(fault)).sum();
+        let longest_us = matching.iter().map(|fault| duration_us(fault)).max().unwrap_or_default();
         vec![
             Html::truncated(kind, 60),
-            number(of.len() as u64),
+            number(matching.len() as u64),
             Html::text(&length(total_us)),
             Html::text(&length(longest_us)),
             number(open),
@@ -108,7 +108,7 @@ fn each_fault(run: &Run, gaps: &Gaps) -> Html {
             "<button type=\"button\" class=\"show\" data-from=\"{}\" data-to=\"{}\">{}</button>",
             fault.began_us,
             run.fault_end_us(fault),
-            moment(fault.began_us)
+            format_timestamp(fault.began_us)
         );
         vec![
             Html::raw(format!("#{}", fault.id)),
@@ -153,11 +153,11 @@ pub fn shards(leaders: &Leaders) -> Html {
 /// The operations by kind and outcome.
 pub fn operations(run: &Run) -> Html {
     let row = |(kind, name): (usize, &String)| {
-        let of = || run.ops.iter().filter(move |op| op.kind == kind);
+        let ops = || run.ops.iter().filter(move |op| op.kind == kind);
         let mut tally = [0_u64; 4];
         let mut reasons: BTreeMap<(&str, usize), u64> = BTreeMap::new();
         let mut latencies_us = Vec::new();
-        for op in of() {
+        for op in ops() {
             let (column, reason) = match op.end {
                 End::Ok => (0, None),
                 End::Fail(reason) => (1, Some(("refused", reason))),
@@ -199,7 +199,7 @@ fn reason_list(run: &Run, reasons: &BTreeMap<(&str, usize), u64>) -> String {
 pub fn nodes(run: &Run, leaders: &Leaders) -> Html {
     let row = |node: u64| {
         let tally = run.tallies.get(&node).copied().unwrap_or_default();
-        let hit = run.faults.iter().filter(|fault| fault.nodes.contains(&node)).count() as u64;
+        let fault_count = run.faults.iter().filter(|fault| fault.nodes.contains(&node)).count() as u64;
         let periods = || leaders.shards.values().flatten();
         let led_us: u64 = periods().filter(|period| period.node == Some(node)).map(|period| period.length_us()).sum();
         let all_us: u64 = periods().map(|period| period.length_us()).sum();
@@ -209,7 +209,7 @@ pub fn nodes(run: &Run, leaders: &Leaders) -> Html {
             Html::raw(format!("node&nbsp;{node}")),
             number(tally.connects),
             number(tally.disconnects),
-            number(hit),
+            number(fault_count),
             Html::text(&share),
             number(tally.final_reads),
             number(tally.hashes),

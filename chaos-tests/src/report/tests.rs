@@ -1,7 +1,7 @@
 //! Tests the page: known expected values, escaping, size limits and empty runs.
 
 use super::gaps::{Gap, Gaps, Impact};
-use super::html::{Html, count, length, moment};
+use super::html::{Html, count, format_timestamp, length};
 use super::leaders::{LeaderStats, Leaders};
 use super::run::PartKind;
 use super::sample::{self, Sample};
@@ -142,7 +142,7 @@ fn numbers_are_formatted_for_readability() {
     assert_eq!([0, 999, 1_000, 1_234_567].map(count), ["0", "999", "1,000", "1,234,567"]);
     let lengths = [0, 640, 2_120, 52_900, 124_000, 2_470_000, 125 * S, 3_720 * S].map(length);
     assert_eq!(lengths, ["0", "640 µs", "2.12 ms", "52.9 ms", "124 ms", "2.47 s", "2 min 05 s", "1 h 02 min"]);
-    assert_eq!(moment(201 * S + 460 * MS), "03:21.4");
+    assert_eq!(format_timestamp(201 * S + 460 * MS), "03:21.4");
 }
 
 #[test]
@@ -166,8 +166,8 @@ fn sends_count_in_the_second_of_their_answer() {
     let run = builder.run(4 * S + 1);
     let series = Series::of(&run);
     assert_eq!(series.width_us, S);
-    let of = |point: &super::series::Point| (point.acked, point.failed, point.unknown);
-    let counts: Vec<(u64, u64, u64)> = series.points.iter().map(of).collect();
+    let counts_of = |point: &super::series::Point| (point.acked, point.failed, point.unknown);
+    let counts: Vec<(u64, u64, u64)> = series.points.iter().map(counts_of).collect();
     assert_eq!(counts, [(2, 0, 0), (1, 1, 0), (0, 0, 0), (0, 0, 1), (0, 0, 1)]);
     assert_eq!(series.points[0].latency_us, Some(Percentiles { p50: 2 * MS, p99: 3 * MS, max: 3 * MS }));
     assert_eq!(series.points[1].latency_us.map(|percentiles| percentiles.p50), Some(500 * MS));
@@ -336,7 +336,7 @@ fn unreadable_lines_are_counted() {
 }
 
 #[test]
-fn half_an_hour_of_half_a_million_messages_stays_below_the_limit() {
+fn report_of_500k_messages_stays_below_the_size_limit() {
     let sample = Sample { minutes: 30, faults: 110, sends_per_second: 285, ..Sample::default() };
     let lines = sample.history();
     for shard_of in [None, Some(sample::shard_of as ShardOf)] {

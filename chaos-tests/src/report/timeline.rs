@@ -4,7 +4,7 @@
 
 use super::charts;
 use super::gaps::Gaps;
-use super::html::{Html, moment, percent};
+use super::html::{Html, format_timestamp, percent};
 use super::lanes;
 use super::leaders::Leaders;
 use super::run::Run;
@@ -115,7 +115,7 @@ fn ticks(end_us: u64) -> Html {
     let seconds = end_us / 1_000_000;
     let step_s = STEPS_S.into_iter().find(|step| seconds / step <= TICKS).unwrap_or(seconds / TICKS + 1);
     let tick = |at_s: u64| {
-        let (left, text) = (percent(at_s * 1_000_000, end_us), moment(at_s * 1_000_000));
+        let (left, text) = (percent(at_s * 1_000_000, end_us), format_timestamp(at_s * 1_000_000));
         Html::raw(format!("<span style=\"left:{left}%\">{}</span>", text.trim_end_matches(".0")))
     };
     (0..=seconds).step_by(step_s as usize).map(tick).collect()

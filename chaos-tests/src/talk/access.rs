@@ -51,8 +51,8 @@ pub trait ClusterAccess: Send + Sync + 'static {
     fn set_seat(&self, node: NodeId, agent: AgentId, capacity: u32) -> impl Future<Output = Answer<()>> + Send;
 
     /// Returns the number of the node that reported this name to a client.
-    fn number_of(&self, name: &str) -> NodeId {
-        number_of(name)
+    fn node_number(&self, name: &str) -> NodeId {
+        node_number(name)
     }
 
     /// Starts a client.
@@ -62,7 +62,7 @@ pub trait ClusterAccess: Send + Sync + 'static {
 }
 
 /// The number in a node's name, such as `n3`.
-pub(crate) fn number_of(name: &str) -> NodeId {
+pub(crate) fn node_number(name: &str) -> NodeId {
     NodeId(name.trim_start_matches(|letter: char| !letter.is_ascii_digit()).parse().unwrap_or(0))
 }
 

@@ -10,7 +10,7 @@ use super::Rng;
 use super::client::Action;
 
 /// How many messages of a session are remembered.
-const KNOWN_MAX: usize = 8;
+const REMEMBERED_MESSAGES_MAX: usize = 8;
 /// There are only a few labels, so that they are removed as often as they are added.
 const LABELS: usize = 4;
 
@@ -33,7 +33,7 @@ impl ActionChooser {
             return;
         }
         known.push_back((event.seq, *from == me));
-        if known.len() > KNOWN_MAX {
+        if known.len() > REMEMBERED_MESSAGES_MAX {
             known.pop_front();
         }
     }

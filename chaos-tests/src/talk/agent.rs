@@ -113,20 +113,20 @@ fn handle_offers<W: ClusterAccess>(client: &mut Client<W>, rng: &mut Rng) {
 
 async fn create_and_log_in<W: ClusterAccess>(shared: &SharedState<W>, number: usize) -> Option<LoggedIn> {
     let agent = format!("agent-{number}");
-    let mut is_known = false;
+    let mut is_created = false;
     for turn in number.. {
         if shared.is_stopping() {
             break;
         }
         let node = node(&shared.access, turn);
-        if !is_known {
+        if !is_created {
             // A refusal means that an earlier request created the agent, but its response was lost.
-            is_known = matches!(shared.access.add_agent(node, &agent).await, Answer::Ok(()) | Answer::Refused(_));
+            is_created = matches!(shared.access.add_agent(node, &agent).await, Answer::Ok(()) | Answer::Refused(_));
         }
-        if is_known && let Answer::Ok(logged_in) = shared.access.log_in(node, &agent).await {
-            let is_seated = shared.shape.accept_within.is_none()
+        if is_created && let Answer::Ok(logged_in) = shared.access.log_in(node, &agent).await {
+            let has_seat = shared.shape.accept_within.is_none()
                 || matches!(shared.access.set_seat(node, logged_in.agent, CAPACITY).await, Answer::Ok(()));
-            if is_seated {
+            if has_seat {
                 return Some(logged_in);
             }
         }

@@ -14,16 +14,16 @@ use crate::history::{Body, EventKind};
 
 pub const NAME: &str = "workload";
 /// The deadline for answering a question. It is the minimum that a bot allows.
-pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The name, question and answer of each entry without an action.
-const PLAIN: [(&str, &str, &str); 3] = [
+const COMMON_ENTRIES: [(&str, &str, &str); 3] = [
     ("tracking", "Where can I track my parcel?", "Open **Account > Orders**."),
     ("returns", "How do I return a pair of shoes?", "Send them back within 30 days."),
     ("hours", "What are your opening hours on Sunday?", "We are open from 10 to 16."),
 ];
 /// The question of the entry that also has an action.
-const RARE: &str = "Please delete every saved payment card";
+const RARE_QUESTION: &str = "Please delete every saved payment card";
 const RARE_ONCE_IN: u64 = 12;
 const READ_ATTEMPTS: usize = 20;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
@@ -31,19 +31,21 @@ const RETRY_AFTER: Duration = Duration::from_millis(300);
 /// Returns the bot's settings. The bot gets every new conversation, and closes none during a run, even if a clock jumps
 /// ahead.
 pub fn settings() -> Value {
-    json!({ "answer_s": ANSWER_WITHIN.as_secs(), "idle_s": 86_400, "cooldown_s": 0 })
+    json!({ "answer_s": ANSWER_TIMEOUT.as_secs(), "idle_s": 86_400, "cooldown_s": 0 })
 }
 
 /// Returns the entries by name. The rarely requested entry gets `action`.
 pub fn entries(action: &Value) -> Vec<(&'static str, Value)> {
-    let plain = PLAIN.map(|(name, question, answer)| (name, json!({ "questions": [question], "answer": answer })));
-    let rare = ("cards", json!({ "questions": [RARE], "answer": "Our team will do that.", "actions": [action] }));
+    let plain =
+        COMMON_ENTRIES.map(|(name, question, answer)| (name, json!({ "questions": [question], "answer": answer })));
+    let rare =
+        ("cards", json!({ "questions": [RARE_QUESTION], "answer": "Our team will do that.", "actions": [action] }));
     plain.into_iter().chain([rare]).collect()
 }
 
 /// Returns a question that matches an entry.
 pub(super) fn known_question(rng: &mut Rng) -> &'static str {
-    if rng.once_in(RARE_ONCE_IN) { RARE } else { PLAIN[rng.below(PLAIN.len())].1 }
+    if rng.once_in(RARE_ONCE_IN) { RARE_QUESTION } else { COMMON_ENTRIES[rng.below(COMMON_ENTRIES.len())].1 }
 }
 
 /// Adds a session's bot records, which only agents can read, to the history. It also records whether the bot still has

@@ -18,7 +18,7 @@ use super::recording::{ClientRecorder, act_of, name, page_of, record_result};
 use crate::history::{Actor, Body, ClientId, DeviceId, NodeId, OpId, Reply, Request, Seq, Socket};
 
 /// The maximum number of events that are queued for the participant. On overflow, it just replies to fewer messages.
-const UNSEEN_LEN_MAX: usize = 1024;
+const EVENT_QUEUE_LEN_MAX: usize = 1024;
 
 /// An action other than sending a message. Messages are identified by their seq.
 #[derive(Debug, Clone, Copy)]
@@ -68,7 +68,7 @@ impl<W: ClusterAccess> Client<W> {
         let nodes = addresses(&shared.access, turn);
         let config = Config { device: Some(device.clone()), resume, ..Config::new(nodes, token, me) };
         let (chat, items) = shared.access.connect(config);
-        let (unseen_sender, unseen) = mpsc::channel(UNSEEN_LEN_MAX);
+        let (unseen_sender, unseen) = mpsc::channel(EVENT_QUEUE_LEN_MAX);
         let heads: Arc<Mutex<BTreeMap<SessionId, u64>>> = Arc::default();
         let mut reader = JoinSet::new();
         let seat: Arc<Mutex<Option<Seat>>> = Arc::default();
@@ -271,7 +271,7 @@ async fn read<W: ClusterAccess>(
         if matches!(item, Item::Stopped(_)) && shared.is_client_erased(client) {
             continue;
         }
-        client_recorder.record(&item, |name| shared.access.number_of(name));
+        client_recorder.record(&item, |name| shared.access.node_number(name));
         match item {
             Item::Event(event) => {
                 heads.lock().insert(event.session, event.seq);

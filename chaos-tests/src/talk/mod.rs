@@ -12,7 +12,7 @@ mod operator;
 pub(crate) mod recording;
 mod visitor;
 
-pub(crate) use access::number_of;
+pub(crate) use access::node_number;
 pub use access::{Answer, ClusterAccess};
 pub use finals::read_finals;
 pub(crate) use finals::read_session;
@@ -37,7 +37,7 @@ const QUIET_FOR: Duration = Duration::from_millis(1_500);
 
 /// The settings of the workload.
 #[derive(Debug, Clone)]
-pub struct Shape {
+pub struct WorkloadConfig {
     pub seed: u64,
     pub visitors: usize,
     pub agents: usize,
@@ -50,13 +50,13 @@ pub struct Shape {
     /// Whether the site has the bot that `bot` describes.
     pub has_bot: bool,
     /// When the workload stops, open operations must be answered within this time.
-    pub last_answers_within: Duration,
+    pub drain_timeout: Duration,
 }
 
 /// The state that all participants share.
 pub(crate) struct SharedState<W> {
     pub access: W,
-    pub shape: Shape,
+    pub shape: WorkloadConfig,
     pub recorder: Recorder,
     stop: AtomicBool,
     /// The number of participants that have no pending operation and are waiting for the others.
@@ -73,7 +73,7 @@ pub(crate) struct SharedState<W> {
     /// The agents' logins. The first one is used to read the bot's records and the final histories of erased visitors.
     logins: Mutex<Vec<LoggedIn>>,
     /// The session in which a visitor last saw the bot answer.
-    answered_last: Mutex<Option<SessionId>>,
+    last_bot_session: Mutex<Option<SessionId>>,
     visitors: Mutex<BTreeMap<SessionId, VisitorId>>,
     /// The sessions that the operator has started to erase. Their visitors exit.
     erased: Mutex<BTreeSet<SessionId>>,
@@ -118,7 +118,7 @@ pub struct RecordedWorkload<W> {
 
 impl<W: ClusterAccess> RecordedWorkload<W> {
     /// Starts all participants. Each begins as soon as a node accepts it.
-    pub fn start(access: W, shape: Shape, recorder: Recorder) -> RecordedWorkload<W> {
+    pub fn start(access: W, shape: WorkloadConfig, recorder: Recorder) -> RecordedWorkload<W> {
         let shared = Arc::new(SharedState {
             access,
             shape,
@@ -132,7 +132,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
             agents: Mutex::default(),
             tokens: Mutex::default(),
             logins: Mutex::default(),
-            answered_last: Mutex::default(),
+            last_bot_session: Mutex::default(),
             visitors: Mutex::default(),
             erased: Mutex::default(),
             follows: Mutex::default(),
@@ -168,7 +168,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
     /// An operation times out, or a participant fails.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
         self.shared.stop.store(true, Ordering::Relaxed);
-        let within = self.shared.shape.last_answers_within;
+        let within = self.shared.shape.drain_timeout;
         tokio::time::timeout(within, self.wait_for_operations())
             .await
             .context("timed out waiting for pending operations")??;
@@ -201,7 +201,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
         let mut last = self.shared.recorder.len();
         let mut since = tokio::time::Instant::now();
         // A pending question may end only at its deadline, or with an answer after it.
-        let quiet_for = if self.shared.shape.has_bot { bot::ANSWER_WITHIN + 2 * QUIET_FOR } else { QUIET_FOR };
+        let quiet_for = if self.shared.shape.has_bot { bot::ANSWER_TIMEOUT + 2 * QUIET_FOR } else { QUIET_FOR };
         while since.elapsed() < quiet_for {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = self.shared.recorder.len();

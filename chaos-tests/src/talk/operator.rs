@@ -22,7 +22,7 @@ const TAKES_OVER_ONCE_IN: u64 = 3;
 /// Makes an agent take over the conversation in which the bot answered last. The checkers treat this as a move.
 async fn take_over<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, rng: &mut Rng) {
     let login = shared.logins.lock().get(rng.below(shared.shape.agents)).cloned();
-    let session = shared.answered_last.lock().take();
+    let session = shared.last_bot_session.lock().take();
     let (Some(session), Some(login)) = (session, login) else { return };
     let agent = AgentId::from(login.agent.to_string().as_str());
     let op = shared.recorder.invoke(client, Request::Move { session: name(session), agent });
@@ -42,8 +42,8 @@ fn result_record(op: OpId, answer: Answer<()>) -> Body {
 /// Erases a visitor, whose clients then exit.
 async fn erase<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, session: SessionId, rng: &mut Rng) {
     let visitor = shared.visitors.lock().get(&session).copied();
-    let is_enough = shared.erased.lock().len() >= shared.shape.visitors.div_ceil(SESSIONS_PER_ERASED);
-    let Some(visitor) = visitor.filter(|_| !is_enough && !shared.is_erased(session)) else { return };
+    let is_at_limit = shared.erased.lock().len() >= shared.shape.visitors.div_ceil(SESSIONS_PER_ERASED);
+    let Some(visitor) = visitor.filter(|_| !is_at_limit && !shared.is_erased(session)) else { return };
     shared.erased.lock().insert(session);
     let op = shared.recorder.invoke(client, Request::Erase { session: name(session) });
     shared

@@ -22,8 +22,8 @@ impl ClientRecorder {
         ClientRecorder { recorder, client, last: (Socket(0), NodeId(0)), is_connected: false }
     }
 
-    /// Records an item. `number_of` maps a node's name to its number.
-    pub fn record(&mut self, item: &Item, number_of: impl FnOnce(&str) -> NodeId) {
+    /// Records an item. `node_number` maps a node's name to its number.
+    pub fn record(&mut self, item: &Item, node_number: impl FnOnce(&str) -> NodeId) {
         let client = self.client;
         let (socket, node) = self.last;
         self.recorder.record(match item {
@@ -36,7 +36,7 @@ impl ClientRecorder {
                 read: state.read,
             },
             Item::Connected { node, .. } => {
-                let (socket, node) = (Socket(socket.0 + 1), number_of(node));
+                let (socket, node) = (Socket(socket.0 + 1), node_number(node));
                 (self.last, self.is_connected) = ((socket, node), true);
                 Body::Connected { client, socket, node }
             }

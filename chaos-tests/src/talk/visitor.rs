@@ -42,7 +42,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
             while let Ok(event) = client.unseen.try_recv() {
                 actions.remember(&event, Party::Visitor(me.visitor));
                 if event.bot.is_some() {
-                    *shared.answered_last.lock() = Some(session);
+                    *shared.last_bot_session.lock() = Some(session);
                 }
             }
             if shared.is_erased(session) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Abilities, RunOutcome, Settings, run};
+use chaos_tests::chaos::{Capabilities, RunOutcome, Settings, run};
 
 const KINDS: [Kind; 12] = [
     Kind::KillLeader,
@@ -22,11 +22,11 @@ const KINDS: [Kind; 12] = [
 ];
 
 #[test]
-fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
-    let abilities = Abilities::detect();
+fn a_dozen_mixed_faults_lose_and_duplicate_nothing() -> anyhow::Result<()> {
+    let capabilities = Capabilities::detect();
     let mut possible = Vec::new();
     for kind in KINDS {
-        match kind.possible(&abilities) {
+        match kind.possible(&capabilities) {
             Ok(()) => possible.push(kind),
             Err(reason) => println!("SKIPPED {}: {reason}", kind.name()),
         }
@@ -40,7 +40,7 @@ fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
         sessions: 100,
         agents: 8,
         pace: Duration::from_millis(400),
-        lasts_max: Duration::from_secs(6),
+        fault_duration_max: Duration::from_secs(6),
         required: possible.iter().map(|kind| (kind.name().to_owned(), 1)).collect(),
         kinds: possible,
         out: dir.path().to_path_buf(),

@@ -163,7 +163,7 @@ async fn operator_can_find_trace_and_close_a_session_on_any_node() -> anyhow::Re
     let session = new.session.to_string();
     let get = async |path: String| json_of(&call(&cluster.node(1).admin, &token, "GET", &path, None).await?);
 
-    wait::until("the session is ann's", TIMEOUT, async || {
+    wait::until("the session is assigned to ann", TIMEOUT, async || {
         let found = get("/admin/v1/sessions?state=open&site=demo&limit=10".into()).await.ok()?;
         let line = &found["sessions"][0];
         (line["session"] == session.as_str() && line["agent"] == login.agent.to_string()).then_some(())
@@ -184,7 +184,8 @@ async fn operator_can_find_trace_and_close_a_session_on_any_node() -> anyhow::Re
     traced.await.with_context(|| last.to_string())?;
     println!("{}", serde_json::to_string_pretty(&last)?);
     let steps = last["steps"].as_array().context("no steps")?;
-    let step_named = |name: &str| steps.iter().find(|step| step["step"] == name).expect("waited for it");
+    let step_named =
+        |name: &str| steps.iter().find(|step| step["step"] == name).expect("the wait above saw every step");
     ensure!(
         step_named("committed")["index"].as_u64() > Some(0) && step_named("committed")["term"].as_u64() > Some(0),
         "{last}"

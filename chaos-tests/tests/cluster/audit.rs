@@ -223,18 +223,18 @@ async fn check_refusals(fixture: &Fixture) -> anyhow::Result<()> {
 
 /// Checks that bodies with passwords are not stored, not even as a hash, and that logins are recorded for owners but
 /// not for agents.
-fn check_accounts(operators: &[EntryView], own_chain: &[EntryView]) -> anyhow::Result<()> {
+fn check_accounts(operators: &[EntryView], site_chain: &[EntryView]) -> anyhow::Result<()> {
     let created: Vec<&EntryView> = operators.iter().filter(|entry| entry.target == "/admin/v1/agents").collect();
     ensure!(created.len() >= 6 && created.iter().all(|entry| entry.body_sha256.is_empty()), "{created:?}");
     ensure!(created.iter().all(|entry| entry.who == "founder" && entry.role == "admin"), "{created:?}");
     let roles = operators.iter().filter(|entry| entry.route == "/admin/v1/agents/{agent}/role");
     ensure!(roles.clone().count() >= 6 && roles.clone().all(|entry| entry.body_sha256.len() == 64));
-    let logins: Vec<&EntryView> = own_chain.iter().filter(|entry| entry.route == "/v1/agents/login").collect();
+    let logins: Vec<&EntryView> = site_chain.iter().filter(|entry| entry.route == "/v1/agents/login").collect();
     ensure!(
         logins.len() == 1 && logins[0].phase == "told" && logins[0].role == "owner",
         "expected only olga's login: {logins:?}"
     );
-    ensure!(own_chain.iter().any(|entry| entry.who == "key:robot" && entry.role == "key"));
+    ensure!(site_chain.iter().any(|entry| entry.who == "key:robot" && entry.role == "key"));
     Ok(())
 }
 
@@ -247,9 +247,9 @@ async fn check_tenants(fixture: &Fixture) -> anyhow::Result<()> {
     for foreign in ["/v1/canned", "key:robot", "/admin/v1", "\"unknown\""] {
         ensure!(!text.contains(foreign), "{foreign}: {text}");
     }
-    let own_chain = json_of(&call(addr, &fixture.olga, "GET", "/v1/audit?limit=1000", None).await?)?;
-    ensure!(own_chain["chain"] != json_of(&other_chain)?["chain"]);
-    ensure!(!own_chain.to_string().contains("/admin/v1"), "{own_chain}");
+    let site_chain = json_of(&call(addr, &fixture.olga, "GET", "/v1/audit?limit=1000", None).await?)?;
+    ensure!(site_chain["chain"] != json_of(&other_chain)?["chain"]);
+    ensure!(!site_chain.to_string().contains("/admin/v1"), "{site_chain}");
     Ok(())
 }
 
@@ -289,15 +289,15 @@ async fn audit_log_is_complete_and_verifies_after_leaders_are_killed() -> anyhow
     let (attempts, killed) = futures_util::future::join(sending, fixture.kill_leaders()).await;
     let (attempts, killed) = (attempts?, killed?);
     check_refusals(&fixture).await?;
-    let (operators, own_chain) = (fixture.chain(1, None).await?, fixture.chain(1, Some(SITE)).await?);
+    let (operators, site_chain) = (fixture.chain(1, None).await?, fixture.chain(1, Some(SITE)).await?);
     let mut unfinished = check_requests(&operators, &attempts[0], &killed)?;
-    let of_site: BTreeMap<String, usize> =
+    let site_attempts: BTreeMap<String, usize> =
         attempts[1].iter().chain(&attempts[2]).map(|(to, n)| (to.clone(), *n)).collect();
-    unfinished += check_requests(&own_chain, &of_site, &killed)?;
-    check_accounts(&operators, &own_chain)?;
+    unfinished += check_requests(&site_chain, &site_attempts, &killed)?;
+    check_accounts(&operators, &site_chain)?;
     for node in 2..=3 {
         ensure!(
-            fixture.chain(node, None).await? == operators && fixture.chain(node, Some(SITE)).await? == own_chain,
+            fixture.chain(node, None).await? == operators && fixture.chain(node, Some(SITE)).await? == site_chain,
             "n{node}"
         );
     }
@@ -319,7 +319,7 @@ async fn audit_log_is_complete_and_verifies_after_leaders_are_killed() -> anyhow
         "{} requests in {tries} attempts, {} + {} entries, {unfinished} unfinished; killed {killed:?}",
         3 * REQUESTS,
         operators.len(),
-        own_chain.len()
+        site_chain.len()
     );
     Ok(())
 }

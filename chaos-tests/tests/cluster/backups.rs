@@ -23,16 +23,16 @@ fn shape() -> Shape {
 }
 
 /// A visitor whose device sends the same numbered messages each time.
-struct Repeater {
+struct ResendingVisitor {
     session: proto::ids::SessionId,
     token: String,
     party: Party,
 }
 
-impl Repeater {
-    async fn new(cluster: &Cluster) -> anyhow::Result<Repeater> {
+impl ResendingVisitor {
+    async fn new(cluster: &Cluster) -> anyhow::Result<ResendingVisitor> {
         let new = http::create_visitor(&cluster.node(1).client, SITE).await?;
-        Ok(Repeater { session: new.session, token: new.token, party: Party::Visitor(new.visitor) })
+        Ok(ResendingVisitor { session: new.session, token: new.token, party: Party::Visitor(new.visitor) })
     }
 
     /// Sends messages 1 to `count`, as if none had ever been acked. Returns their seqs and the number of duplicates.
@@ -56,7 +56,7 @@ impl Repeater {
     }
 }
 
-impl Repeater {
+impl ResendingVisitor {
     /// Closes the conversation before there are agents. The workload's agents answer only the workload's own visitors.
     async fn close(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let config = Config::new(cluster.clients_from(0), self.token.clone(), self.party);
@@ -120,14 +120,13 @@ async fn restore(location: &str, id: &str, nodes: usize) -> anyhow::Result<Clust
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_acked_message_once() -> anyhow::Result<()>
-{
+async fn backup_under_load_restores_each_acked_message_exactly_once() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let location = cluster.dir().join("backups").display().to_string();
-    let repeater = Repeater::new(&cluster).await?;
-    let (seqs, duplicates) = repeater.send(&cluster, LONG_COUNT).await?;
+    let resender = ResendingVisitor::new(&cluster).await?;
+    let (seqs, duplicates) = resender.send(&cluster, LONG_COUNT).await?;
     ensure!(duplicates == 0, "a new device got duplicate acks");
-    repeater.close(&cluster).await?;
+    resender.close(&cluster).await?;
     let mut load = Workload::start(&cluster, &shape()).await?;
     load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     let before = load.acked();
@@ -147,7 +146,7 @@ async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_ac
             let elsewhere = oracle::histories(&new, number, &load.visitors).await?;
             ensure!(elsewhere == found, "the histories on node {number} differ from those on node 1");
         }
-        let (again, duplicates) = repeater.send(&new, LONG_COUNT).await?;
+        let (again, duplicates) = resender.send(&new, LONG_COUNT).await?;
         ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
         restored::check_conversations_continue(&new, &found, &load.visitors, &load.agents, PASSWORD).await?;
         let mut new_load = Workload::start(&new, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
@@ -165,18 +164,18 @@ async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_ac
 async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (dir, location) = (cluster.dir().join("backups"), cluster.dir().join("backups").display().to_string());
-    let repeater = Repeater::new(&cluster).await?;
-    repeater.send(&cluster, LONG_COUNT).await?;
+    let resender = ResendingVisitor::new(&cluster).await?;
+    resender.send(&cluster, LONG_COUNT).await?;
     // The workload has no agents, because their shards would change half a minute after they disconnect.
     let mut load = Workload::start(&cluster, &Shape { agents: 0, ..shape() }).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let first = create(&cluster, &location, &[]).await?;
-    // Each group has at least one chunk, and the repeater's shard has two.
+    // Each group has at least one chunk, and the resending visitor's shard has two.
     let groups = cluster.status(1).await?.shards.len();
     ensure!(first.chunks > groups && first.new == first.chunks, "{} of {} chunks are new", first.new, first.chunks);
     // Send one more message in one session.
-    repeater.send(&cluster, LONG_COUNT + 1).await?;
+    resender.send(&cluster, LONG_COUNT + 1).await?;
     let second = create(&cluster, &location, &[]).await?;
     // Chunk boundaries depend on random IDs. If the conversation was closed meanwhile, the message opens another one,
     // which also changes the shards of the desk and of an agent. The chunks of all other shards stay the same.
@@ -223,22 +222,22 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_goes_to_an_s3_compatible_store_and_back() -> anyhow::Result<()> {
+async fn backup_and_restore_work_with_an_s3_compatible_store() -> anyhow::Result<()> {
     let Ok(location) = std::env::var("EVERDESK_TEST_S3") else {
         eprintln!("SKIPPED, proves nothing: `make s3` starts a store and runs this test");
         return Ok(());
     };
     let cluster = Cluster::start(1).await?;
-    let repeater = Repeater::new(&cluster).await?;
-    let (seqs, _) = repeater.send(&cluster, LONG_COUNT).await?;
+    let resender = ResendingVisitor::new(&cluster).await?;
+    let (seqs, _) = resender.send(&cluster, LONG_COUNT).await?;
     let first = create(&cluster, &location, &[]).await?;
-    repeater.send(&cluster, LONG_COUNT + 1).await?;
+    resender.send(&cluster, LONG_COUNT + 1).await?;
     let second = create(&cluster, &location, &[]).await?;
     ensure!(first.new == first.chunks && second.new < second.chunks, "{} of {} are new", second.new, second.chunks);
     let output = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(output.contains("2 backups"), "{output}");
     let new = restore(&location, &first.id, 1).await?;
-    let (again, duplicates) = repeater.send(&new, LONG_COUNT).await?;
+    let (again, duplicates) = resender.send(&new, LONG_COUNT).await?;
     ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
     cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
     let left = cluster.offline(&["backup", "verify", &location], "").await?;
@@ -257,8 +256,8 @@ async fn restore_revokes_credentials_and_keeps_removed_people_out() -> anyhow::R
     let created =
         cluster.command(&["admin", "api-tokens", "create", "--name", "ci", "--role", "admin", "--json"], "").await?;
     let token = serde_json::from_str::<serde_json::Value>(&created)?["token"].as_str().context("no token")?.to_owned();
-    let repeater = Repeater::new(&cluster).await?;
-    repeater.send(&cluster, 3).await?;
+    let resender = ResendingVisitor::new(&cluster).await?;
+    resender.send(&cluster, 3).await?;
     let location = cluster.dir().join("backups").display().to_string();
     let backup = create(&cluster, &location, &[]).await?;
 
@@ -266,13 +265,13 @@ async fn restore_revokes_credentials_and_keeps_removed_people_out() -> anyhow::R
     cluster.command(&["admin", "api-tokens", "revoke", "ci"], "").await?;
     let removed = call(&client, &login.token, "DELETE", "/v1/agents/a2", None).await?;
     ensure!(removed.status == 204, "{}", removed.text());
-    let Party::Visitor(visitor) = repeater.party else { anyhow::bail!("not a visitor") };
+    let Party::Visitor(visitor) = resender.party else { anyhow::bail!("not a visitor") };
     let erased = call(&client, &login.token, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
     ensure!(erased.status == 200, "{}", erased.text());
     let recorded = wait::until("the erasure is recorded next to the backup", LOAD_TIMEOUT, async || {
         let files = std::fs::read_dir(Path::new(&location).join("erasures")).ok()?.flatten();
         let holds = |path: PathBuf| {
-            std::fs::read_to_string(path).is_ok_and(|text| text.contains(&repeater.session.to_string()))
+            std::fs::read_to_string(path).is_ok_and(|text| text.contains(&resender.session.to_string()))
         };
         files.map(|file| file.path()).any(holds).then_some(())
     });
@@ -289,7 +288,7 @@ async fn restore_revokes_credentials_and_keeps_removed_people_out() -> anyhow::R
     ensure!(http::login(client, SITE, "bob", PASSWORD).await.is_err(), "a removed agent can log in again");
     let login = http::login(client, SITE, "ann", PASSWORD).await?;
     let found =
-        call(client, &login.token, "GET", &format!("/v1/conversations/{}/events", repeater.session), None).await?;
+        call(client, &login.token, "GET", &format!("/v1/conversations/{}/events", resender.session), None).await?;
     ensure!(found.status == 200 && !found.text().contains("long 1"), "{}", found.text());
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tests of nodes that return or are copied while visitors write, in a cluster whose upgrade is not finalized.
+//! Tests of nodes that restart or get a snapshot while visitors write, in a cluster whose upgrade is not finalized.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::released;
 use crate::rest_api::admin_call;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longer than the time between two flushes, after each of which the log is purged.
 const DOWNTIME: Duration = Duration::from_secs(35);
 /// More entries than a log keeps when no member needs them.
@@ -24,7 +24,7 @@ async fn health(cluster: &Cluster) -> Option<Value> {
 
 async fn wait_healthy(cluster: &Cluster) -> anyhow::Result<()> {
     let mut last = Value::Null;
-    let healthy = wait::until("the cluster is healthy", WITHIN, async || {
+    let healthy = wait::until("the cluster is healthy", WAIT_TIMEOUT, async || {
         last = health(cluster).await?;
         (last["state"] == "healthy").then_some(())
     });
@@ -44,7 +44,7 @@ async fn upload(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyhow::Result<()> {
+async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyhow::Result<()> {
     let mut cluster = released::start(3).await?;
     admin_call(&cluster, "PUT", "/admin/v1/settings/rate_limits", &json!({ "value": "off" })).await?;
     for _ in 0..2 {
@@ -73,12 +73,12 @@ async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyho
     admin_call(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
     for node in [1, 2] {
         let is_purged = async || (cluster.metric(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
-        wait::until("no log is held", WITHIN, is_purged).await?;
+        wait::until("the node has purged its log", WAIT_TIMEOUT, is_purged).await?;
     }
     cluster.kill(3);
     std::fs::remove_dir_all(cluster.node(3).data_dir.join("db"))?;
     cluster.spawn(3).await?;
-    let copying = wait::until("the status shows the copy", WITHIN, async || {
+    let copying = wait::until("the status shows the copy", WAIT_TIMEOUT, async || {
         let ready = http::get(&cluster.node(3).client, "/health/ready", &[]).await.ok()?.status;
         let printed = cluster.command(&["status"], "").await.ok()?;
         printed.contains(" s left").then_some((ready, printed))
@@ -106,7 +106,7 @@ async fn a_released_directory_without_database_and_watermarks_is_refused() -> an
     std::fs::remove_file(data_dir.join("watermarks"))?;
     let number = cluster.add_node(Some(data_dir))?;
     cluster.spawn(number).await?;
-    let status = cluster.process(number).context("it was started")?.wait(WITHIN).await?;
+    let status = cluster.process(number).context("the node has no process")?.wait(WAIT_TIMEOUT).await?;
     let log = cluster.log_tail(number);
     ensure!(!status.success() && log.contains("`watermarks` file is missing"), "{status}: {log}");
     Ok(())
@@ -119,17 +119,17 @@ async fn status_names_the_nodes_when_a_majority_has_lost_its_data() -> anyhow::R
     for node in [2, 3] {
         cluster.kill(node);
     }
-    // A partly deleted database is refused with the remedy.
+    // A node with a partly deleted database refuses to start, and its error explains how to fix that.
     std::fs::remove_file(cluster.node(3).data_dir.join("db/CURRENT"))?;
     cluster.spawn(3).await?;
-    cluster.process(3).context("it was started")?.wait(WITHIN).await?;
+    cluster.process(3).context("the node has no process")?.wait(WAIT_TIMEOUT).await?;
     ensure!(cluster.log_tail(3).contains("move the `db` directory away"), "{}", cluster.log_tail(3));
     for node in [2, 3] {
         std::fs::remove_dir_all(cluster.node(node).data_dir.join("db"))?;
         cluster.spawn(node).await?;
     }
     let mut last = String::new();
-    let named = wait::until("the status names the lost replicas", WITHIN, async || {
+    let named = wait::until("the status names the lost replicas", WAIT_TIMEOUT, async || {
         last = health(&cluster).await?["summary"].to_string();
         last.contains("Replicas are missing on n2 and n3").then_some(())
     });

@@ -11,7 +11,7 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends() -> anyhow::Result<()> {
+async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
@@ -54,7 +54,7 @@ async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends
 }
 
 #[tokio::test]
-async fn a_token_is_shown_only_to_the_cluster_that_made_it() -> anyhow::Result<()> {
+async fn join_token_is_sent_only_to_the_cluster_that_issued_it() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let other = Cluster::start(1).await?;
     let (token, foreign) = (cluster.join_token().await?, other.join_token().await?);

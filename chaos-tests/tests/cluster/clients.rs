@@ -14,7 +14,7 @@ use serde_json::json;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_client_that_resends_everything_twice_and_hops_between_nodes_gets_each_message_once() -> anyhow::Result<()> {
+async fn duplicate_sends_and_node_switches_deliver_each_message_once() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let shape =
         Shape { visitors: 60, send_twice: true, hop_every: Some(Duration::from_millis(700)), ..Shape::default() };
@@ -28,7 +28,7 @@ async fn a_client_that_resends_everything_twice_and_hops_between_nodes_gets_each
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_visitor_is_never_given_to_two_agents() -> anyhow::Result<()> {
+async fn visitor_is_never_assigned_to_two_agents() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let shape = Shape {
         visitors: 60,

@@ -75,12 +75,12 @@ async fn node_statistics_show_sockets_and_acks() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn the_pages_about_the_cluster_are_not_for_clients() -> anyhow::Result<()> {
+async fn cluster_pages_are_not_served_to_clients() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let node = cluster.node(1);
     for path in ["/cluster", "/cluster/", "/cluster/index.html"] {
         let response = plain::get(&node.client, path, &[]).await?;
-        ensure!(response.status == 404, "{path} is open to clients: {}", response.status);
+        ensure!(response.status == 404, "{path} is served to clients: {}", response.status);
         let response = plain::get(&node.admin, path, &[]).await?;
         ensure!(response.status != 401, "{path} requires a token, so it cannot show its login form");
     }

@@ -82,7 +82,7 @@ async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<(
         assert_eq!(next_event(&mut received).await?.seq, seq);
         assert_eq!(next_event(&mut received).await?.kind, EventKind::Closed { by: party, reason: None });
     }
-    // Repeat this with `close` frames that lack `seen`. The node knows what it has sent to the socket, and which sends
+    // Repeat this with `close` frames that omit `seen`. The node knows what it has sent to the socket, and which sends
     // are still in progress.
     let addr = &cluster.node(1).client;
     let new = http::create_visitor(addr, SITE).await?;

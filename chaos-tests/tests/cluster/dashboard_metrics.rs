@@ -96,7 +96,7 @@ async fn nodes_export_all_dashboard_and_alert_metrics_under_load() -> anyhow::Re
             *sums.entry(name).or_default() += value;
         }
     }
-    // A panel that stays at zero under load shows nothing.
+    // A panel that stays at zero under load is useless.
     for (title, exprs) in &panels {
         let is_nonzero = exprs.iter().flat_map(|expr| names_in(expr)).any(|name| sums[&name] > 0.0);
         let quiet = ["Faults", "Shards without a leader", "Dead nodes", "Replication lag", "Waiting visitors"];
@@ -109,7 +109,7 @@ async fn nodes_export_all_dashboard_and_alert_metrics_under_load() -> anyhow::Re
         assert!(sums[&format!("chat_stage_{stage}_seconds_count")] > 0.0, "nothing went through stage {stage}");
     }
     assert_eq!(sums["chat_cluster_shards_led"], sums["chat_cluster_shards"] / 3.0, "one leader per shard");
-    assert_eq!(sums["chat_cluster_nodes_up"], 9.0, "each of three nodes sees three");
+    assert_eq!(sums["chat_cluster_nodes_up"], 9.0, "each node must see all three nodes as up");
     load.stop().await
 }
 

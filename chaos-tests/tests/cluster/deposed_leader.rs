@@ -13,7 +13,7 @@ use proto::ids::SessionId;
 use serde_json::{Value, json};
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
-const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 const WATCHERS: usize = 24;
 
 /// A socket that is connected to the node before the node is paused.
@@ -24,7 +24,7 @@ struct Watcher {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> anyhow::Result<()> {
+async fn paused_leader_serves_and_pushes_no_stale_data() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
@@ -64,13 +64,13 @@ async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> a
     Ok(())
 }
 
-/// Requests the newest event and checks that the response is not stale. Returns false if the node refused or closed the
-/// socket, which is also correct.
+/// Requests the newest event and checks that the response is not stale. Returns false if the node returned a
+/// retryable error or closed the socket, which is also correct.
 async fn history_is_fresh(watcher: &mut Watcher, load: &Workload) -> anyhow::Result<bool> {
     let session = watcher.visitor.session;
     let acked = acked_seqs(load).get(&session).copied().unwrap_or(0);
     let request = json!({"id": 1_000_000 + acked, "history": {"session": session.to_string(), "limit": 1}});
-    let response = match watcher.socket.ask(&request, ANSWER_WITHIN, &mut watcher.pushes).await {
+    let response = match watcher.socket.ask(&request, ANSWER_TIMEOUT, &mut watcher.pushes).await {
         Ok(response) => response,
         Err(_) => return Ok(false),
     };

@@ -41,7 +41,7 @@ async fn setup_link_creates_exactly_one_owner_on_any_node() -> anyhow::Result<()
     let (one, other) = both.await?;
     let (done, refused) = if one.status == 200 { (one, other) } else { (other, one) };
     ensure!(done.status == 200, "{} and {}", done.text(), refused.text());
-    ensure!([409, 422].contains(&refused.status), "two owners: {}", refused.text());
+    ensure!([409, 422].contains(&refused.status), "a second owner was created: {}", refused.text());
     let token = json_of(&done)?["token"].as_str().context("no token")?.to_owned();
     let agents = call(&cluster.node(2).client, &token, "GET", "/v1/agents", None).await?;
     let agents = json_of(&agents)?;

@@ -4,7 +4,7 @@ use crate::requests::call;
 use crate::rest_api::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::SOON;
+use chaos_tests::person::DEFAULT_TIMEOUT;
 use chaos_tests::wait;
 use futures_util::future::{BoxFuture, join_all};
 use grpc::config_service_client::ConfigServiceClient;
@@ -106,12 +106,13 @@ async fn a_watch_ends_at_the_newest_revision_after_a_failover() -> anyhow::Resul
     let mut watch = client.watch().await?;
     client.put(&client.get().await?, &[(SETTING, "6")]).await?;
     cluster.process(leader).context("no process")?.kill();
-    let newest =
-        wait::until("a put", SOON, async || client.put(&client.get().await.ok()?, &[(SETTING, "7")]).await.ok())
-            .await?;
+    let newest = wait::until("a put succeeds", DEFAULT_TIMEOUT, async || {
+        client.put(&client.get().await.ok()?, &[(SETTING, "7")]).await.ok()
+    })
+    .await?;
     let mut seen = Vec::new();
     while seen.last() != Some(&newest) {
-        seen.push(tokio::time::timeout(SOON, watch.message()).await??.context("the watch has ended")?);
+        seen.push(tokio::time::timeout(DEFAULT_TIMEOUT, watch.message()).await??.context("the watch has ended")?);
     }
     ensure!(seen.is_sorted_by_key(|config| &config.values[SETTING]), "{seen:?}");
     cluster.process((leader + 1) % 3 + 1).context("no process")?.kill();
@@ -140,7 +141,7 @@ async fn calls_use_the_permissions_and_audit_log_of_the_http_api() -> anyhow::Re
     let seen = watch.message().await?.context("no first message")?;
     ensure!(code(client.put(&seen, &[(SETTING, "8")]).await) == Code::PermissionDenied);
     admin_call(&cluster, "DELETE", "/admin/v1/api-tokens/m", &json!({})).await?;
-    ensure!(code(tokio::time::timeout(SOON, watch.message()).await?) == Code::Unauthenticated);
+    ensure!(code(tokio::time::timeout(DEFAULT_TIMEOUT, watch.message()).await?) == Code::Unauthenticated);
 
     let site = Client::connect(&cluster, 1, &key, Scope::Site).await?;
     let seen = site.get().await?;

@@ -47,7 +47,7 @@ async fn full_node_returns_503_but_passes_its_liveness_probe() -> anyhow::Result
 }
 
 #[tokio::test]
-async fn an_idle_connection_outlives_the_patience_of_proxies() -> anyhow::Result<()> {
+async fn an_idle_connection_outlives_proxy_idle_timeouts() -> anyhow::Result<()> {
     /// How long nginx and cloud load balancers keep an idle connection for reuse.
     const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
     let cluster = Cluster::start(1).await?;

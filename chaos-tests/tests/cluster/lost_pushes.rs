@@ -15,7 +15,7 @@ use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use proto::client::Party;
 use proto::client::http::VisitorCreated;
-use proto::client::limits::UNTAKEN_MAX;
+use proto::client::limits::WRITE_STALL_TIMEOUT;
 use tokio::task::JoinSet;
 
 /// Every listener must have received all messages within this time after a fault ends.
@@ -25,15 +25,15 @@ const KERNEL_SLACK: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(20);
 const NEVER: Duration = Duration::from_secs(600);
 /// The number of additional conversations, whose pushes fill the lane between two nodes.
-const OTHERS: usize = 24;
+const FILLER_CONVERSATIONS: usize = 24;
 const LONG_BYTES: usize = 15 << 10;
 /// The number of long texts that each conversation sends at once. Together they overflow the lane. Twice as many still
 /// fit in a socket's send queue.
 const LONG_COUNT: usize = 24;
-/// A full lane drops another push within this time. The link times out later than that.
+/// A full lane drops another push within this time, which is shorter than the link's timeout.
 const DROP_TIMEOUT: Duration = Duration::from_secs(2);
 const TRIES: usize = 3;
-/// A socket that is not read must be closed before this many long texts, as the kernel buffers fewer.
+/// An unread socket must be closed before this many long texts are sent, because the kernel buffers fewer.
 const UNREAD_MAX: usize = 3_000;
 /// Counts the pushes that were dropped because a lane was full.
 const DROPPED: &str = "chat_push_dropped_total";
@@ -96,7 +96,7 @@ fn event_in(frame: &serde_json::Value) -> Option<(u64, String)> {
     Some((event["seq"].as_u64()?, event["text"].as_str().unwrap_or_default().to_owned()))
 }
 
-/// A conversation and its texts so far. Its visitor writes through the node that leads its shard.
+/// A conversation and the texts sent so far. Its visitor writes through the node that leads its shard.
 struct Chat {
     visitor: VisitorCreated,
     author: Person,
@@ -159,22 +159,22 @@ async fn a_message_whose_push_is_lost_is_shown_without_a_refresh() -> anyhow::Re
     let mut cluster = Cluster::start(3).await?;
     let (leader, _) = cluster.busiest_leader().await?;
     let at = leader % 3 + 1;
-    let mut chats = start_chats(&cluster, leader, 1 + OTHERS).await?;
+    let mut chats = start_chats(&cluster, leader, 1 + FILLER_CONVERSATIONS).await?;
     for chat in &mut chats {
         chat.send_text("hello".to_owned()).await?;
     }
-    let mut is_proved = false;
+    let mut was_push_dropped = false;
     for _ in 0..TRIES {
         let listeners = listen(&cluster, at, &chats).await?;
-        is_proved = fill_lane(&mut cluster, leader, at, &mut chats).await?;
+        was_push_dropped = fill_lane(&mut cluster, leader, at, &mut chats).await?;
         let start = Instant::now();
         expect_all_received(&listeners, &chats, DELIVERY_TIMEOUT).await.context("after the lane was full")?;
         println!("all received {:?} after the node resumed", start.elapsed());
-        if is_proved {
+        if was_push_dropped {
             break;
         }
     }
-    ensure!(is_proved, "no push was dropped in {TRIES} tries: this proved nothing");
+    ensure!(was_push_dropped, "no push was dropped in {TRIES} tries: this proved nothing");
 
     let listeners = listen(&cluster, at, &chats).await?;
     break_link(&mut cluster, leader, at, &mut chats).await?;
@@ -213,7 +213,7 @@ async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Cha
     Ok(is_full && is_still_full)
 }
 
-/// Pauses the listeners' node until the link to it times out. Pushes in flight are lost, and later ones have no link.
+/// Pauses the listeners' node until the link to it times out. Pushes in flight are lost, and so are later ones.
 async fn break_link(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Chat]) -> anyhow::Result<()> {
     let before = cluster.log_lines_with(leader, "link down");
     let start = Instant::now();
@@ -240,7 +240,7 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     let reader = Listener::start(&addr, &chat.visitor, 0).await?;
     let mut slow = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
     let never_reads = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
-    ensure!(cluster.metric(at, "chat_active_connections").await? == 3.0, "others are connected");
+    ensure!(cluster.metric(at, "chat_active_connections").await? == 3.0, "expected exactly three connections");
     while cluster.metric(at, CLOSED).await? < 2.0 {
         ensure!(chat.sent.len() < UNREAD_MAX, "no socket was closed: this proved nothing");
         chat.send_many().await?;
@@ -251,7 +251,7 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     let is_released = async || (subscriber_count(&cluster, at).await.ok()? == 1).then_some(());
     wait::until("the node releases both sockets", TIMEOUT, is_released).await?;
 
-    // When the slow client reads again, it finds the first events, and then the close code.
+    // When the slow client reads again, it receives the first events, and then the close code.
     let mut seq = 0;
     let code = loop {
         match slow.next(TIMEOUT).await? {
@@ -265,7 +265,7 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
         }
     };
     ensure!(code == Some(1013), "closed with {code:?}");
-    ensure!((seq as usize) < chat.sent.len(), "it missed nothing: this proved nothing");
+    ensure!((seq as usize) < chat.sent.len(), "the slow client missed nothing: this proved nothing");
     let reconnected = Listener::start(&addr, &chat.visitor, seq).await?;
     reconnected.expect_received(&chat.sent, seq as usize, TIMEOUT).await.context("after reconnecting")?;
     chat.send_text("to both".to_owned()).await?;
@@ -276,16 +276,16 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     // The other client never reads again. The node must not keep its connection forever.
     let (port, own) = (never_reads.port()?, port_of(&addr)?);
     let process = cluster.process(at).context("not running")?;
-    let within = (UNTAKEN_MAX + KERNEL_SLACK).saturating_sub(closed_at.elapsed());
-    let is_gone = async || (!process.remote_ports_of(own).contains(&port)).then_some(());
-    wait::until("the unread connection is closed", within, is_gone).await?;
+    let within = (WRITE_STALL_TIMEOUT + KERNEL_SLACK).saturating_sub(closed_at.elapsed());
+    let is_closed = async || (!process.remote_ports_of(own).contains(&port)).then_some(());
+    wait::until("the unread connection is closed", within, is_closed).await?;
     println!("the unread connection was closed after {:?}", closed_at.elapsed());
     // The two clients that read have sent nothing for a while, so the node may have closed their sockets.
-    let are_two = async || (cluster.metric(at, "chat_active_connections").await.ok()? <= 2.0).then_some(());
-    wait::until("the gauge counts at most the two readers", TIMEOUT, are_two).await
+    let has_at_most_two = async || (cluster.metric(at, "chat_active_connections").await.ok()? <= 2.0).then_some(());
+    wait::until("the gauge counts at most the two readers", TIMEOUT, has_at_most_two).await
 }
 
-/// Returns how many sockets of a node follow a session.
+/// Returns how many sockets of a node are subscribed to a session.
 async fn subscriber_count(cluster: &Cluster, number: u64) -> anyhow::Result<usize> {
     let listed = cluster.sockets(number).await?;
     let sockets = listed["sockets"].as_array().with_context(|| listed.to_string())?;

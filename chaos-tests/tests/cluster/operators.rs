@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The time allowed for moving all replicas off a node.
-const MOVED_WITHIN: Duration = Duration::from_secs(90);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 async fn health(cluster: &Cluster, number: u64) -> anyhow::Result<Value> {
     Ok(cluster.status(number).await?.raw)
@@ -45,7 +45,7 @@ async fn status_shows_lag_when_healthy_and_a_lost_majority_first() -> anyhow::Re
     reported.await.with_context(|| last.to_string())?;
     ensure!(last["health"]["nodes_down"] == json!(["n1", "n2"]), "{last}");
     let shards = last["shards"].as_array().context("no shards")?;
-    ensure!(shards.iter().all(|shard| shard["leader"].is_null()), "a dead node leads: {last}");
+    ensure!(shards.iter().all(|shard| shard["leader"].is_null()), "a dead node is shown as leader: {last}");
     let (admin, dir) = (format!("http://{}", cluster.node(3).admin), cluster.node(3).data_dir.display().to_string());
     let shown = cluster.offline(&["status", "--admin", &admin, "--data-dir", &dir], "").await?;
     let first = shown.lines().next().unwrap_or_default();
@@ -76,7 +76,7 @@ async fn missing_or_late_join_flag_creates_no_second_cluster() -> anyhow::Result
     let join = ["--join", cluster.node(1).peer.as_str()];
     let refused = cluster.offline(&[&start[..], &["--token", &token]].concat(), "").await.expect_err("no --join");
     ensure!(format!("{refused:#}").contains("add --join HOST:PEERPORT"), "{refused:#}");
-    ensure!(!cluster.node(number).data_dir.join("identity").exists(), "it founded a cluster");
+    ensure!(!cluster.node(number).data_dir.join("identity").exists(), "the node founded a new cluster");
 
     // A new cluster is founded in that directory, and later `--join` names the first cluster.
     let mut other = Cluster::empty(&[])?;
@@ -91,7 +91,7 @@ async fn missing_or_late_join_flag_creates_no_second_cluster() -> anyhow::Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Result<()> {
+async fn node_removed_while_down_exits_with_the_reason() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &["--dead-after-s", "3"]).await?;
     for _ in 0..2 {
         let number = cluster.add_node(None)?;
@@ -99,33 +99,33 @@ async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Re
     }
     // All other nodes dial the node with the highest ID, and none does once it is removed. Node 2 dials some nodes
     // itself.
-    for gone in [5, 2] {
+    for victim in [5, 2] {
         // Without this wait, node 1 could reject the removal because it does not know the node yet.
         let is_known = wait::until("node 1 knows the node", TIMEOUT, async || {
             let health = health(&cluster, 1).await.ok()?;
-            let name = json!(format!("n{gone}"));
+            let name = json!(format!("n{victim}"));
             health["nodes"].as_array()?.iter().any(|node| node["node"] == name).then_some(())
         });
         is_known.await?;
-        cluster.kill(gone);
-        cluster.command(&["admin", "remove", &format!("n{gone}")], "").await?;
+        cluster.kill(victim);
+        cluster.command(&["admin", "remove", &format!("n{victim}")], "").await?;
         let mut last = Value::Null;
-        let removed = wait::until("the dead node is removed", MOVED_WITHIN, async || {
+        let removed = wait::until("the dead node is removed", MOVE_TIMEOUT, async || {
             last = health(&cluster, 1).await.ok()?;
-            let name = json!(format!("n{gone}"));
+            let name = json!(format!("n{victim}"));
             last["nodes"].as_array()?.iter().all(|node| node["node"] != name).then_some(())
         });
         removed.await.with_context(|| last.to_string())?;
-        cluster.spawn(gone).await?;
-        let status = cluster.process(gone).context("not running")?.wait(TIMEOUT).await;
-        let status = status.with_context(|| cluster.log_tail(gone))?;
+        cluster.spawn(victim).await?;
+        let status = cluster.process(victim).context("not running")?.wait(TIMEOUT).await;
+        let status = status.with_context(|| cluster.log_tail(victim))?;
         ensure!(status.code() == Some(1), "{status}");
         ensure!(
-            cluster.log_tail(gone).contains("this node was removed from the cluster"),
+            cluster.log_tail(victim).contains("this node was removed from the cluster"),
             "{}",
-            cluster.log_tail(gone)
+            cluster.log_tail(victim)
         );
-        cluster.mark_removed(gone);
+        cluster.mark_removed(victim);
     }
     Ok(())
 }
@@ -140,7 +140,8 @@ async fn renewed_credential_replaces_the_old_one_on_every_node() -> anyhow::Resu
         anyhow::Ok(plain::get(&cluster.node(number).admin, path, &headers).await?.status)
     };
     let log = std::fs::read_to_string(&cluster.node(1).log)?;
-    let file = log.lines().find_map(|line| line.strip_prefix("admin password: ")).context("no file is named")?;
+    let file =
+        log.lines().find_map(|line| line.strip_prefix("admin password: ")).context("the log names no password file")?;
     let first = std::fs::read_to_string(file)?.trim().to_owned();
     ensure!(!log.contains(&first), "the log contains the password");
     for number in 1..=3 {

@@ -6,7 +6,7 @@ use crate::rest_api::{add_account, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::Connection;
-use chaos_tests::person::SOON;
+use chaos_tests::person::DEFAULT_TIMEOUT;
 use chaos_tests::wait;
 use node_services::auth::access::Who;
 use node_services::http::route::Route;
@@ -49,7 +49,7 @@ async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u
 }
 
 #[tokio::test]
-async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> anyhow::Result<()> {
+async fn admin_path_variants_cannot_bypass_roles_or_the_audit_log() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (addr, founder) = (&cluster.node(1).admin, cluster.admin_token()?);
     let body = json!({ "name": "watch", "role": "monitor" });
@@ -58,7 +58,7 @@ async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> a
     let escalated = json!({ "name": "x", "role": "admin" });
     let response = call(addr, monitor, "POST", "/admin/v1/api-%74okens", Some(&escalated)).await?;
     ensure!(response.status == 403, "{} {}", response.status, response.text());
-    let logged = wait::until("the request and the refusal are in the audit log", SOON, async || {
+    let logged = wait::until("the request and the refusal are in the audit log", DEFAULT_TIMEOUT, async || {
         let log = call(addr, &founder, "GET", "/admin/v1/audit", None).await.ok()?.text();
         (log.contains("%61pi-tokens") && log.contains("api-%74okens")).then_some(())
     });
@@ -72,7 +72,7 @@ async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> a
 }
 
 #[tokio::test]
-async fn no_spelling_of_a_site_s_path_skips_the_scope() -> anyhow::Result<()> {
+async fn site_path_variants_cannot_bypass_scopes() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;

@@ -13,16 +13,16 @@ use tokio::process::Command;
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the systemd unit and the Compose file wait before they kill the process.
-const STOP_WITHIN: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() -> anyhow::Result<()> {
+async fn graceful_shutdown_transfers_leadership_and_exits_with_0() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     let (leaving, shards) = cluster.busiest_leader().await?;
     let process = cluster.process(leaving).context("not running")?;
-    let status = process.terminate(STOP_WITHIN).await.with_context(|| cluster.log_tail(leaving))?;
+    let status = process.terminate(STOP_TIMEOUT).await.with_context(|| cluster.log_tail(leaving))?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     let log = cluster.log_tail(leaving);
     assert!(log.contains("transferred shard leadership") && log.contains("kept=0"), "{log}");
@@ -60,17 +60,17 @@ async fn sigterm_right_after_startup_exits_with_0() -> anyhow::Result<()> {
 }
 
 /// The time allowed for moving all replicas off a node.
-const MOVED_WITHIN: Duration = Duration::from_secs(90);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Waits until every data shard has three voters, none of them on `gone`.
-async fn wait_replaced(cluster: &Cluster, gone: u64) -> anyhow::Result<()> {
+/// Waits until every data shard has three voters, none of them on `old_node`.
+async fn wait_replaced(cluster: &Cluster, old_node: u64) -> anyhow::Result<()> {
     let mut last = String::new();
-    let replaced = wait::until("every replica has been replaced", MOVED_WITHIN, async || {
+    let replaced = wait::until("every replica has been replaced", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
         last = status.raw.to_string();
         let is_replaced = |shard: &ShardStatus| {
             shard.replicas.iter().filter(|replica| replica.voter).count() == 3
-                && shard.replicas.iter().all(|replica| replica.node != gone)
+                && shard.replicas.iter().all(|replica| replica.node != old_node)
         };
         status.data_shards().all(is_replaced).then_some(())
     });
@@ -78,13 +78,13 @@ async fn wait_replaced(cluster: &Cluster, gone: u64) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_node_moves_all_it_has_ends_and_is_refused_for_ever() -> anyhow::Result<()> {
+async fn removed_node_moves_its_replicas_exits_and_cannot_rejoin() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(4).await?;
     let leaving = 2;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n2"], "").await?;
-    let status = cluster.process(leaving).context("not running")?.wait(MOVED_WITHIN).await;
+    let status = cluster.process(leaving).context("not running")?.wait(MOVE_TIMEOUT).await;
     let status = status.with_context(|| cluster.log_tail(leaving))?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     wait_replaced(&cluster, leaving).await?;
@@ -92,7 +92,7 @@ async fn a_removed_node_moves_all_it_has_ends_and_is_refused_for_ever() -> anyho
     load.stop().await?;
 
     cluster.spawn(leaving).await?;
-    let status = cluster.process(leaving).context("not running")?.wait(STOP_WITHIN).await?;
+    let status = cluster.process(leaving).context("not running")?.wait(STOP_TIMEOUT).await?;
     let log = cluster.log_tail(leaving);
     assert!(!status.success() && log.contains("this node was removed from the cluster"), "{log}");
     cluster.mark_removed(leaving);
@@ -104,7 +104,7 @@ async fn a_removed_node_moves_all_it_has_ends_and_is_refused_for_ever() -> anyho
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_replicas_of_a_dead_node_are_replaced_and_it_may_come_back() -> anyhow::Result<()> {
+async fn replicas_of_a_dead_node_are_replaced_and_it_can_rejoin() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(4, &["--dead-after-s", "3"]).await?;
     let dead = 3;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
@@ -121,7 +121,7 @@ async fn the_replicas_of_a_dead_node_are_replaced_and_it_may_come_back() -> anyh
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again() -> anyhow::Result<()> {
+async fn drained_node_has_no_leaders_or_clients_until_reactivated() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
@@ -131,13 +131,13 @@ async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again
         let response = http::get(&cluster.node(2).client, "/health/ready", &[]).await.ok()?;
         (led == 0 && response.status == 503).then_some(())
     };
-    wait::until("node 2 is drained", MOVED_WITHIN, drained).await?;
+    wait::until("node 2 is drained", MOVE_TIMEOUT, drained).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "drain", "--cancel", "n2"], "").await?;
     cluster.wait_settled().await?;
     let ready =
         async || (http::get(&cluster.node(2).client, "/health/ready", &[]).await.ok()?.status == 200).then_some(());
-    wait::until("node 2 serves again", MOVED_WITHIN, ready).await?;
+    wait::until("node 2 serves again", MOVE_TIMEOUT, ready).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
@@ -147,7 +147,7 @@ async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_that_are_added_take_their_share_while_visitors_talk() -> anyhow::Result<()> {
+async fn shards_rebalance_to_added_nodes_under_load() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
@@ -157,11 +157,11 @@ async fn nodes_that_are_added_take_their_share_while_visitors_talk() -> anyhow::
         load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     }
     let mut last = String::new();
-    let shared = wait::until("five nodes share the replicas", MOVED_WITHIN, async || {
+    let shared = wait::until("five nodes share the replicas", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
-        let held: Vec<usize> = (1..=5).map(|node| status.held_by(node)).collect();
-        last = format!("{held:?}");
-        (status.has_voters(5) && held.iter().all(|held| (3..=4).contains(held))).then_some(())
+        let replica_counts: Vec<usize> = (1..=5).map(|node| status.held_by(node)).collect();
+        last = format!("{replica_counts:?}");
+        (status.has_voters(5) && replica_counts.iter().all(|count| (3..=4).contains(count))).then_some(())
     });
     shared.await.with_context(|| last)?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
@@ -172,7 +172,7 @@ async fn nodes_that_are_added_take_their_share_while_visitors_talk() -> anyhow::
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyhow::Result<()> {
+async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Result<()> {
     let mut cluster = Cluster::empty(&[])?;
     for zone in ["a", "b", "c", "b"] {
         cluster.run_in(zone).await?;
@@ -181,7 +181,7 @@ async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyho
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n4"], "").await?;
-    cluster.process(4).context("not running")?.wait(MOVED_WITHIN).await?;
+    cluster.process(4).context("not running")?.wait(MOVE_TIMEOUT).await?;
     cluster.mark_removed(4);
     wait_replaced(&cluster, 4).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
@@ -195,7 +195,7 @@ async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyho
     }
     cluster.restart(&[3]).await?;
     let mut last = String::new();
-    let spread = wait::until("every shard is in three zones", MOVED_WITHIN, async || {
+    let spread = wait::until("every shard is in three zones", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
         last = status.raw.to_string();
         let zone = |node: u64| cluster.node(node).zone();

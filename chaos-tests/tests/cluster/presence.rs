@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// A tolerance, because the node and the test do not start their timers at the same moment.
 const MARGIN: Duration = Duration::from_secs(1);
 
-/// Waits for the next item for which `want` returns something.
+/// Waits for the next item for which `want` returns `Some`.
 async fn next<T>(
     what: &str,
     items: &mut mpsc::Receiver<Item>,
@@ -61,7 +61,7 @@ async fn visitors_see_agent_presence_and_the_agent_catches_up() -> anyhow::Resul
         let (client, mut items) = ChatClient::start(config);
         client.send(new.session, "hello").await?;
         next("the agent is assigned", &mut items, TIMEOUT, event_of(new.session, 2)).await?;
-        next("the agent learns of it", &mut to_agent, TIMEOUT, event_of(new.session, 2)).await?;
+        next("the agent receives the assignment", &mut to_agent, TIMEOUT, event_of(new.session, 2)).await?;
         visitors.push((new.session, client, items));
     }
     drop((agent, to_agent));

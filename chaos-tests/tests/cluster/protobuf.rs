@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::{Connection, get, header};
 use chaos_tests::oracle;
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use chaos_tests::workload::{Shape, Workload};
 use everdesk_client::{Config, Via, http};
 use futures_util::{SinkExt, StreamExt};
@@ -45,7 +45,8 @@ impl RawSocket {
 
     async fn next(&mut self) -> Result<Message> {
         loop {
-            let message = tokio::time::timeout(SOON, self.stream.next()).await?.context("the socket ended")??;
+            let message =
+                tokio::time::timeout(DEFAULT_TIMEOUT, self.stream.next()).await?.context("the socket ended")??;
             if !message.is_ping() {
                 return Ok(message);
             }
@@ -133,7 +134,10 @@ async fn agents_get_the_same_inbox_in_both_formats() -> Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "你好").await?;
     for tab in &tabs {
-        tab.wait("the inbox line", |received| (received.lines.get(&new.session)?.text == "你好").then_some(())).await?;
+        tab.wait("the inbox shows the message", |received| {
+            (received.lines.get(&new.session)?.text == "你好").then_some(())
+        })
+        .await?;
     }
     Ok(())
 }
@@ -143,10 +147,10 @@ async fn protobuf_conversations_survive_a_killed_leader() -> Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let shape = Shape { visitors: 12, agents: 3, via: Via::Protobuf, ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.wait_for_acks(60, 3 * SOON).await?;
+    load.wait_for_acks(60, 3 * DEFAULT_TIMEOUT).await?;
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.wait_for_acks(60, 3 * SOON).await?;
+    load.wait_for_acks(60, 3 * DEFAULT_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
     load.stop().await?;
     ensure!(oracle::check(&cluster, &load).await?.reconnects > 0, "no client reconnected");
@@ -197,7 +201,7 @@ async fn history_and_transcripts_are_compressed_unless_they_hold_signed_urls() -
         Ok((coding.map(str::to_owned), decompress(coding, &response.body)?))
     };
 
-    // The history grows with each case, beyond the size that is compressed inline.
+    // The history grows with each case, until it is too large to be compressed inline.
     for (accepted, coding) in [
         ("gzip, deflate, br, zstd", Some("zstd")),
         ("zstd;q=0.5, GZIP", Some("gzip")),

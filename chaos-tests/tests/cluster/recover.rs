@@ -2,9 +2,9 @@
 //!
 //! An acked message is on a majority, so the surviving directories may lack the newest ones. Each test therefore
 //! checks:
-//! - Messages that were acked before every replica had caught up are there once, at their seqs.
-//! - Later messages are there too, or lie beyond the head of their session, so that histories have no holes.
-//! - Nothing is there that the old cluster did not have.
+//! - Messages that were acked before every replica had caught up are stored once, at their seqs.
+//! - Later messages are either stored too or beyond the head of their session, so that histories have no gaps.
+//! - The recovered cluster has no message that the old one did not have.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use proto::log::command::Target;
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(90);
-const REFUSED_WITHIN: Duration = Duration::from_secs(30);
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A cluster whose nodes were all killed, with the last known state.
 struct DeadCluster {
@@ -121,7 +121,7 @@ async fn recover(dead: &DeadCluster, survivors: &[u64], replaced: u64) -> anyhow
     }
     // This is the operator's own copy of the founder's token, which must still be valid on every node.
     std::fs::copy(dead.cluster.node(1).data_dir.join("admin.json"), into.join("admin.json"))?;
-    cluster.add_in_place_of(into, &dead.cluster, replaced)?;
+    cluster.add_replacement_node(into, &dead.cluster, replaced)?;
     cluster.run(1).await?;
     Ok(cluster)
 }
@@ -150,14 +150,14 @@ async fn check_recovered(dead: &DeadCluster, cluster: &mut Cluster) -> anyhow::R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_directory_of_three_becomes_a_cluster_again_and_the_dead_are_refused() -> anyhow::Result<()> {
+async fn recovery_from_one_of_three_directories_refuses_old_nodes() -> anyhow::Result<()> {
     let mut dead = kill_under_load(3).await?;
     // All other nodes dial the node with the highest ID. The recovered node takes over its addresses, so that the old
     // nodes log its refusal.
     let mut cluster = recover(&dead, &[3], 3).await?;
     // Restart an old node. It is not a majority on its own, and the recovered node must not help it form one.
     dead.cluster.spawn(1).await?;
-    let refused = wait::until("the old node is refused", REFUSED_WITHIN, async || {
+    let refused = wait::until("the old node is refused", REFUSAL_TIMEOUT, async || {
         dead.cluster.log_tail(1).contains("recreated without this node").then_some(())
     });
     refused.await.with_context(|| dead.cluster.log_tail(1))?;
@@ -168,9 +168,9 @@ async fn one_directory_of_three_becomes_a_cluster_again_and_the_dead_are_refused
     Ok(())
 }
 
-/// Recovers without the shards in `gone`, and checks that they start empty and that all other conversations survive.
-async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, gone: &[u64]) -> anyhow::Result<()> {
-    let flags: Vec<String> = gone.iter().map(|shard| format!("--accept-empty=g{shard}")).collect();
+/// Recovers without `lost_shards`, and checks that they start empty and that all other conversations survive.
+async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, lost_shards: &[u64]) -> anyhow::Result<()> {
+    let flags: Vec<String> = lost_shards.iter().map(|shard| format!("--accept-empty=g{shard}")).collect();
     let args: Vec<&str> = args.iter().copied().chain(flags.iter().map(String::as_str)).collect();
     dead.cluster.offline(&args, "").await?;
     std::fs::copy(dead.cluster.node(1).data_dir.join("admin.json"), PathBuf::from(into).join("admin.json"))?;
@@ -178,33 +178,33 @@ async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, gone: &[u6
     cluster.add_node(Some(into.into()))?;
     cluster.run(1).await?;
     let shards = dead.last.data_shards().count() as u32;
-    let is_gone = |session| gone.contains(&u64::from(Target::Session(session).shard(shards).0));
+    let is_emptied = |session| lost_shards.contains(&u64::from(Target::Session(session).shard(shards).0));
     let (lost, kept): (Vec<Visitor>, Vec<Visitor>) =
-        dead.visitors.iter().cloned().partition(|visitor| is_gone(visitor.session));
-    ensure!(!lost.is_empty() && !kept.is_empty(), "{} sessions are gone, {} kept", lost.len(), kept.len());
+        dead.visitors.iter().cloned().partition(|visitor| is_emptied(visitor.session));
+    ensure!(!lost.is_empty() && !kept.is_empty(), "{} sessions lost, {} kept", lost.len(), kept.len());
     let found = oracle::histories(&cluster, 1, &kept).await?;
-    let safe: Vec<Acked> = dead.safe.iter().filter(|acked| !is_gone(acked.session)).cloned().collect();
+    let safe: Vec<Acked> = dead.safe.iter().filter(|acked| !is_emptied(acked.session)).cloned().collect();
     let missing_acks = restored::check_history(&found, &dead.records, &safe)?;
-    ensure!(missing_acks.is_empty(), "{} acks of shards that are not gone are lost", missing_acks.len());
+    ensure!(missing_acks.is_empty(), "{} acks of the surviving shards are lost", missing_acks.len());
     let result = oracle::histories(&cluster, 1, &lost[..1]).await;
     ensure!(result.is_err(), "an emptied shard still has a conversation: {result:?}");
     let mut load = Workload::start(&cluster, &Shape { agents: 0, visitors: 20, ..Shape::default() }).await?;
     load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await?;
-    println!("{gone:?} began empty: {} sessions are gone, {} kept", lost.len(), kept.len());
+    println!("{lost_shards:?} began empty: {} sessions lost, {} kept", lost.len(), kept.len());
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_directories_of_five_become_a_cluster_again_and_a_missing_shard_is_told() -> anyhow::Result<()> {
+async fn recovery_from_two_of_five_directories_reports_a_missing_shard() -> anyhow::Result<()> {
     let dead = kill_under_load(5).await?;
-    let holds = |number: u64, shard: &chaos_tests::cluster::ShardStatus| {
+    let has_replica = |number: u64, shard: &chaos_tests::cluster::ShardStatus| {
         shard.shard == 0 || shard.replicas.iter().any(|replica| replica.node == number)
     };
     let pairs = (1..=5_u64).flat_map(|a| (a + 1..=5).map(move |b| (a, b)));
     let missing = |(a, b): (u64, u64)| {
-        dead.last.shards.iter().find(|shard| !holds(a, shard) && !holds(b, shard)).map(|shard| shard.shard)
+        dead.last.shards.iter().find(|shard| !has_replica(a, shard) && !has_replica(b, shard)).map(|shard| shard.shard)
     };
     let (complete, incomplete): (Vec<_>, Vec<_>) = pairs.partition(|pair| missing(*pair).is_none());
     let (a, b) = *complete.first().context("no two nodes hold every shard")?;
@@ -215,8 +215,9 @@ async fn two_directories_of_five_become_a_cluster_again_and_a_missing_shard_is_t
         let result = dead.cluster.offline(&args, "").await.expect_err("a shard is missing");
         let flag = format!("--accept-empty g{}", missing(*pair).context("a missing shard")?);
         ensure!(format!("{result:#}").contains(&flag), "{result:#}");
-        let gone = dead.last.data_shards().filter(|shard| !holds(pair.0, shard) && !holds(pair.1, shard));
-        check_emptied(&dead, &args, &into, &gone.map(|shard| shard.shard).collect::<Vec<_>>()).await?;
+        let lost_shards =
+            dead.last.data_shards().filter(|shard| !has_replica(pair.0, shard) && !has_replica(pair.1, shard));
+        check_emptied(&dead, &args, &into, &lost_shards.map(|shard| shard.shard).collect::<Vec<_>>()).await?;
     }
     let mut cluster = recover(&dead, &[a, b], b).await?;
     let lost = check_recovered(&dead, &mut cluster).await?;

@@ -3,7 +3,7 @@
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::Cluster;
 use chaos_tests::http::{Connection, header};
-use chaos_tests::person::{Person, Received, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person, Received};
 use chaos_tests::wait;
 use parking_lot::Mutex;
 use proto::client::{EventKind, HistoryFrom, Party};
@@ -33,7 +33,7 @@ async fn move_to(cluster: &Cluster, number: u64, session: &str, agent: &str) -> 
 
 /// Runs a command until it succeeds, because shards briefly have no leader after a node is killed or restarted.
 async fn run(cluster: &Cluster, args: &[&str]) -> anyhow::Result<String> {
-    wait::until("the command succeeds", SOON, async || cluster.command(args, "").await.ok()).await
+    wait::until("the command succeeds", DEFAULT_TIMEOUT, async || cluster.command(args, "").await.ok()).await
 }
 
 /// A session cannot be moved to an agent who does not exist, is offline, or belongs to another site.
@@ -68,7 +68,7 @@ async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::R
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let (id, session) = (new.session, new.session.to_string());
     let acked = Mutex::new(vec![(visitor.client.send(id, "0").await?.seq, "0".to_owned())]);
-    let first = wait::until("an agent has the session", SOON, async || {
+    let first = wait::until("an agent has the session", DEFAULT_TIMEOUT, async || {
         (0..2).find(|at| {
             agents[*at].1.received.lock().events.iter().any(|event| matches!(event.kind, EventKind::Assigned { .. }))
         })
@@ -87,7 +87,7 @@ async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::R
         }
         let to = 1 - current;
         let number = (1..=3).map(|n| 1 + (round + n) % 3).find(|n| dead != Some(*n)).context("no node")?;
-        let moving = wait::until("the session is moved", SOON, async || {
+        let moving = wait::until("the session is moved", DEFAULT_TIMEOUT, async || {
             match move_to(&cluster, number, &session, &agents[to].0.to_string()).await {
                 Ok((200, view)) => Some(view),
                 _ => None,
@@ -99,7 +99,7 @@ async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::R
         acked.lock().push((ack.seq, text));
         ensure!(view["agent"] == agents[to].0.to_string() && view["state"] == "open", "{view}");
         let from = view["open_from"].as_u64().context("no open_from")?;
-        wait_for_seq(&agents[to].1, from).await.context("the new agent does not follow it")?;
+        wait_for_seq(&agents[to].1, from).await.context("the new agent did not receive the conversation")?;
         let text = format!("agent {round}");
         let seq = agents[to].1.client.send(id, text.clone()).await.context("the new agent cannot answer")?.seq;
         acked.lock().push((seq, text));
@@ -118,7 +118,7 @@ async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::R
     ensure!(output.contains(&owner.0.to_string()), "{output}");
     let view: Value = serde_json::from_str(&run(&cluster, &["admin", "sessions", "show", &session, "--json"]).await?)?;
     wait_for_seq(&owner.1, view["open_from"].as_u64().context("no open_from")?).await?;
-    let closed = wait::until("the last agent closes it", SOON, async || owner.1.client.close(id).await.ok());
+    let closed = wait::until("the last agent closes it", DEFAULT_TIMEOUT, async || owner.1.client.close(id).await.ok());
     closed.await?;
     let (status, output) = move_to(&cluster, 1, &session, &agents[0].0.to_string()).await?;
     ensure!(
@@ -161,7 +161,7 @@ async fn check(
             wait_for_seq(person, seq).await.with_context(|| format!("{agent} has the session"))?;
         }
     }
-    ensure!(moves == MOVES + 1 && owner.is_none(), "{moves} moves, and in the end {owner:?} has it");
+    ensure!(moves == MOVES + 1 && owner.is_none(), "{moves} moves, final assignee: {owner:?}");
     for (seq, text) in acked {
         let event = history.events.iter().find(|event| event.seq == *seq).context("an acked message is lost")?;
         ensure!(

@@ -4,7 +4,7 @@ use crate::requests::{call, json_of};
 use crate::rest_api::{PASSWORD, add_account, admin_call, call_ok};
 use anyhow::ensure;
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use chaos_tests::socket::Socket;
 use chaos_tests::wait;
 use everdesk_client::http;
@@ -19,19 +19,19 @@ async fn leader_authorizes_cursors_for_unfollowed_sessions() -> anyhow::Result<(
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "hello").await?;
     ann.wait("the conversation", |received| received.holder(new.session)).await?;
-    // A new socket does not follow a closed conversation, but the last agent may still mark it as read.
+    // A new socket is not subscribed to a closed conversation, but the last agent may still mark it as read.
     ann.client.close_because(new.session, "solved").await?;
     let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
     for (token, expected) in [(&ann_token, "\"read\":"), (&bob_token, "forbidden")] {
         let mut socket = Socket::hello(&cluster.node(1).client, token, None).await?;
-        let response = socket.ask(&cursor, SOON, &mut Vec::new()).await?.to_string();
+        let response = socket.ask(&cursor, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
         ensure!(response.contains(expected), "{response}");
     }
-    // These verbs also read the socket's own state.
+    // These verbs must also work without a subscription.
     let mut socket = Socket::hello(&cluster.node(1).client, &ann_token, None).await?;
     for (verb, expected) in [("history", "hello"), ("close", "\"ok\"")] {
         let frame = json!({ "id": 2, verb: { "session": new.session.to_string() } });
-        let response = socket.ask(&frame, SOON, &mut Vec::new()).await?.to_string();
+        let response = socket.ask(&frame, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
         ensure!(response.contains(expected), "{verb}: {response}");
     }
     Ok(())
@@ -43,20 +43,23 @@ async fn demoted_supervisor_stops_watching() -> anyhow::Result<()> {
     let (sue, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
     let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
     let mut pushes = Vec::new();
-    socket.ask(&json!({ "id": 2, "seat": { "state": "away" } }), SOON, &mut pushes).await?;
+    socket.ask(&json!({ "id": 2, "seat": { "state": "away" } }), DEFAULT_TIMEOUT, &mut pushes).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "first").await?;
     let session = new.session.to_string();
-    socket.ask(&json!({ "id": 3, "watch": { "session": session, "on": true } }), SOON, &mut pushes).await?;
+    socket.ask(&json!({ "id": 3, "watch": { "session": session, "on": true } }), DEFAULT_TIMEOUT, &mut pushes).await?;
     let ping = json!({ "id": 4, "ping": {} });
-    ensure!(socket.ask(&ping, SOON, &mut pushes).await?.to_string().contains(&session), "the watch did not begin");
+    ensure!(
+        socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await?.to_string().contains(&session),
+        "the watch did not begin"
+    );
     admin_call(&cluster, "PUT", &format!("/admin/v1/agents/{sue}/role"), &json!({ "role": "agent" })).await?;
-    wait::until("the socket stops following the session", SOON, async || {
-        (!socket.ask(&ping, SOON, &mut pushes).await.ok()?.to_string().contains(&session)).then_some(())
+    wait::until("the socket is unsubscribed from the session", DEFAULT_TIMEOUT, async || {
+        (!socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await.ok()?.to_string().contains(&session)).then_some(())
     })
     .await?;
     visitor.client.send(new.session, "a secret").await?;
-    socket.ask(&ping, SOON, &mut pushes).await?;
+    socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await?;
     ensure!(!json!(pushes).to_string().contains("a secret"), "{pushes:?}");
     Ok(())
 }
@@ -72,7 +75,7 @@ async fn page_trail_of_a_blocked_visitor_is_hidden_from_agents() -> anyhow::Resu
         let mut socket = Socket::hello(addr, &new.token, None).await?;
         let trail = json!([{ "url": "https://shop.example/", "title": title, "at": 1 }]);
         let visit = json!({ "id": 2, "visit": { "session": session, "trail": trail } });
-        let response = socket.ask(&visit, SOON, &mut Vec::new()).await?;
+        let response = socket.ask(&visit, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(response["error"].is_null(), "{response}");
         let online = json_of(&call(addr, &owner, "GET", "/v1/visitors/online", None).await?)?;
         Ok(online.to_string().contains(title))
@@ -94,7 +97,7 @@ async fn only_the_visitor_of_a_session_can_request_a_handoff() -> anyhow::Result
     let (stranger, path) = (http::create_visitor(addr, SITE).await?, format!("/v1/conversations/{}", new.session));
     let handoff = json!({ "id": 2, "handoff": { "session": new.session.to_string() } });
     for (token, is_allowed) in [(&stranger.token, false), (&owner, false), (&new.token, true)] {
-        let response = Socket::hello(addr, token, None).await?.ask(&handoff, SOON, &mut Vec::new()).await?;
+        let response = Socket::hello(addr, token, None).await?.ask(&handoff, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(
             if is_allowed { response["error"].is_null() } else { response["error"]["code"] == "forbidden" },
             "{response}"

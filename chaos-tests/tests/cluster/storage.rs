@@ -14,7 +14,7 @@ use proto::client::Party;
 use proto::version::{VERSION_MAX, Versions};
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
-const BACK_WITHIN: Duration = Duration::from_secs(60);
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(60);
 const VICTIM: u64 = 3;
 
 /// Returns the replicas of a node, each as its shard, its replica ID and whether it votes.
@@ -26,7 +26,7 @@ fn replicas_of(status: &Status, node: u64) -> Vec<(u64, u64, bool)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() -> anyhow::Result<()> {
+async fn replica_with_a_wiped_wal_rejoins_as_a_learner_with_a_new_id() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 40, ..Shape::default() }).await?;
     load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
@@ -38,7 +38,7 @@ async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() 
     cluster.spawn(VICTIM).await?;
     let mut was_learner = false;
     let mut last = Vec::new();
-    let back = wait::until("node 3 votes again in every group", BACK_WITHIN, async || {
+    let back = wait::until("node 3 votes again in every group", REJOIN_TIMEOUT, async || {
         let now = replicas_of(&cluster.status(1).await.ok()?, VICTIM);
         was_learner |= now.iter().any(|replica| !before.contains(replica) && !replica.2);
         last = now;
@@ -56,7 +56,7 @@ async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_log_disk_ends_the_process_with_75_and_one_clear_line() -> anyhow::Result<()> {
+async fn full_log_disk_exits_with_75_and_one_error_line() -> anyhow::Result<()> {
     let dir = directory()?;
     let Some(disk) = SmallDisk::mount(dir.path().join("small"), 256)? else {
         eprintln!("SKIPPED, proves nothing: mounting a small file system needs root");
@@ -106,9 +106,9 @@ async fn incompatible_build_exits_and_names_the_required_version() -> anyhow::Re
             original.replace(&format!("version {VERSION_MAX}"), &format!("version {wrong}")),
         )?;
         cluster.spawn(1).await?;
-        let status = cluster.process(1).context("the node is not running")?.wait(BACK_WITHIN).await?;
+        let status = cluster.process(1).context("the node is not running")?.wait(REJOIN_TIMEOUT).await?;
         let log = cluster.log_tail(1);
-        let supported = Versions::MINE;
+        let supported = Versions::SUPPORTED;
         let expected = format!(
             "the data directory is at version {wrong}, but this build supports {supported}: use a build that supports version {wrong}"
         );
@@ -130,6 +130,6 @@ async fn node_reports_a_damaged_wal_record_type_and_starts() -> anyhow::Result<(
     cluster.restart(&[1]).await?;
     let (log, file) = (std::fs::read_to_string(&cluster.node(1).log)?, damage.file.display().to_string());
     ensure!(log.lines().any(|line| line.contains("damaged: check the disk") && line.contains(&file)), "{log}");
-    ensure!(visitor.client.send(new.session, "after").await?.seq == 2, "the first message is gone");
+    ensure!(visitor.client.send(new.session, "after").await?.seq == 2, "the first message was lost");
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! Tests of sockets whose packets are silently dropped, in one direction or both.
-//! Invariant: a cut that dropped no packet fails the test.
+//! Invariant: the test fails if a network cut dropped no packets.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -13,13 +13,13 @@ use chaos_tests::person::{Person, Received};
 use chaos_tests::wait;
 use everdesk_client::{Config, http};
 use proto::client::http::VisitorCreated;
-use proto::client::limits::{ANSWER_WITHIN, PING_EVERY, PRESENCE_GRACE, SILENT_PINGS_MAX, UNTAKEN_MAX};
+use proto::client::limits::{MISSED_PINGS_MAX, PING_INTERVAL, PRESENCE_GRACE, RESPONSE_TIMEOUT, WRITE_STALL_TIMEOUT};
 use proto::client::{EventKind, Party};
 use tokio::task::JoinSet;
 
 const PASSWORD: &str = "correct horse battery staple";
 /// A node closes a socket within this time after it last received data on it. It checks whenever a ping is due.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(PING_EVERY.as_secs() * (SILENT_PINGS_MAX as u64 + 1));
+const IDLE_TIMEOUT: Duration = Duration::from_secs(PING_INTERVAL.as_secs() * (MISSED_PINGS_MAX as u64 + 1));
 /// Additional time for everything but the timeouts, as test machines are slow.
 const SLACK: Duration = Duration::from_secs(10);
 
@@ -71,7 +71,7 @@ async fn dropped(cluster: &Cluster, before: u64) -> anyhow::Result<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_socket_whose_packets_vanish_is_replaced_without_a_restart() -> anyhow::Result<()> {
+async fn blackholed_socket_is_replaced_without_a_restart() -> anyhow::Result<()> {
     if let Err(reason) = Network::available() {
         chaos_tests::lab::skipped(&reason);
         return Ok(());
@@ -93,7 +93,7 @@ async fn a_socket_whose_packets_vanish_is_replaced_without_a_restart() -> anyhow
 }
 
 /// Drops all packets between n1 and its clients for longer than the node's timeout. The clients are an agent who knows
-/// no other node, a visitor who does, and a visitor who sends nothing.
+/// only n1, a visitor who also knows the other nodes, and an idle visitor.
 async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.add_agent("ann", PASSWORD).await?;
     let login = http::login(&cluster.node(2).client, SITE, "ann", PASSWORD).await?;
@@ -115,8 +115,8 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
     let (from_ann, session) = (ann.client.clone(), visitor.session);
     let mut pending_send = JoinSet::new();
     pending_send.spawn(async move { from_ann.send(session, "from the dark").await });
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, roaming.client.send(session, "into the dark")).await;
-    sent.context("the visitor's send has no ack in time")??;
+    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, roaming.client.send(session, "into the dark")).await;
+    sent.context("the visitor's send was not acked in time")??;
     println!("both ways: acked elsewhere after {:?}", cut_at.elapsed());
     other.client.send(session, "from the other tab").await?;
     for text in ["into the dark", "from the other tab"] {
@@ -124,23 +124,24 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
         expect_once(&other, &visitor, text, SLACK).await?;
     }
     let noticed = async || (idle.client.stats().reconnects.load(Ordering::Relaxed) > 0).then_some(());
-    let within = left(PING_EVERY + ANSWER_WITHIN + SLACK);
+    let within = left(PING_INTERVAL + RESPONSE_TIMEOUT + SLACK);
     wait::until("the idle client notices at its next ping", within, noticed).await?;
     println!("both ways: the idle client noticed after {:?}", cut_at.elapsed());
 
     wait_for_sockets(cluster, 1, 0, left(IDLE_TIMEOUT + SLACK)).await?;
     println!("both ways: the node closed the sockets after {:?}", cut_at.elapsed());
     let is_offline = |received: &Received| received.presence.last().filter(|presence| !presence.online).map(drop);
-    other.wait_for("the agent is gone", left(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
-    println!("both ways: the agent counts as gone after {:?}", cut_at.elapsed());
+    other.wait_for("the agent is offline", left(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
+    println!("both ways: the agent is offline after {:?}", cut_at.elapsed());
     let process = cluster.process(1).context("not running")?;
-    let no_callers = async || process.remote_ports_of(CLIENT_PORT).is_empty().then_some(());
-    wait::until("no connection is left at n1", left(IDLE_TIMEOUT + UNTAKEN_MAX + SLACK), no_callers).await?;
+    let has_no_connections = async || process.remote_ports_of(CLIENT_PORT).is_empty().then_some(());
+    wait::until("no connection is left at n1", left(IDLE_TIMEOUT + WRITE_STALL_TIMEOUT + SLACK), has_no_connections)
+        .await?;
 
     // The same clients continue once packets get through again.
     cluster.network()?.heal_all()?;
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, pending_send.join_next()).await;
-    sent.context("the agent's send has no ack in time")?.context("nothing was sent")???;
+    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, pending_send.join_next()).await;
+    sent.context("the agent's send was not acked in time")?.context("nothing was sent")???;
     let is_online = |received: &Received| received.presence.last().filter(|presence| presence.online).map(drop);
     other.wait("the agent is online again", is_online).await?;
     for person in [&ann, &roaming, &other] {
@@ -163,7 +164,7 @@ async fn drop_from_node(cluster: &Cluster) -> anyhow::Result<()> {
     expect_once(&roaming, &visitor, "two", SLACK).await?;
     cluster.network()?.cut(&[(Endpoint::Node(3), Endpoint::Harness)])?;
     let cut_at = Instant::now();
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, roaming.client.send(visitor.session, "three")).await;
+    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, roaming.client.send(visitor.session, "three")).await;
     let ack = sent.context("no ack in time")??;
     println!("from the node only: acked elsewhere after {:?}, dup {}", cut_at.elapsed(), ack.dup);
     ensure!(ack.dup, "the first copy was not stored: this proved nothing");
@@ -187,7 +188,7 @@ async fn drop_from_client(cluster: &Cluster) -> anyhow::Result<()> {
     let (chat, session) = (roaming.client.clone(), visitor.session);
     let mut sending = JoinSet::new();
     sending.spawn(async move { chat.send(session, "three").await });
-    let within = PING_EVERY * 2 + ANSWER_WITHIN + SLACK;
+    let within = PING_INTERVAL * 2 + RESPONSE_TIMEOUT + SLACK;
     let mut texts = BTreeSet::new();
     // Others write meanwhile, so that the client still has something to receive.
     loop {

@@ -95,8 +95,8 @@ async fn poll_response_repeats_on_any_node_until_the_next_poll() -> anyhow::Resu
         texts
     };
     ensure!(again[0] == again[1] && again[0].contains("\"c3\""), "{again:?}");
-    let gone = call(&first, "GET", "/v1/poll/n1-00000000000000000000000000000000?after=0", "").await?;
-    ensure!(gone.status == 404 && json_of(&gone)?["error"]["code"] == "not_found", "{}", gone.text());
+    let unknown = call(&first, "GET", "/v1/poll/n1-00000000000000000000000000000000?after=0", "").await?;
+    ensure!(unknown.status == 404 && json_of(&unknown)?["error"]["code"] == "not_found", "{}", unknown.text());
     Ok(())
 }
 

@@ -1,5 +1,5 @@
-//! Tests that a partial failure of seven nodes in three zones stays partial. `make zone-test` runs the test with
-//! HAProxy.
+//! Tests that a cluster of seven nodes in three zones keeps serving when some nodes fail. `make zone-test` runs the
+//! test with HAProxy.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, NodeProcess, SITE, ShardStatus, Status, free_port};
 use chaos_tests::history::EventKind as Stored;
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use chaos_tests::workload::{PASSWORD, Shape, Visitor, Workload};
 use chaos_tests::{http as plain, oracle, wait};
 use everdesk_client::{Config, ResumePoint, http};
@@ -21,13 +21,13 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::requests::{call, json_of};
-use crate::rest_api::{add_account, call_ok, create_key};
+use crate::rest_api::{self, add_account, call_ok, create_key};
 
-/// In this join order, the first five nodes have a majority in zone a.
+/// The zone of each node, in join order. Zone a has a majority of the first five nodes.
 const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
-const HEALTHY_WITHIN: Duration = Duration::from_secs(120);
+const HEALTHY_TIMEOUT: Duration = Duration::from_secs(120);
 /// Shorter than the timeout of a call to a shard that has no leader.
-const PROMPTLY: Duration = Duration::from_secs(2);
+const FAST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 const READY: &str = "/health/ready";
 const ALL_READY: &str = "/health/ready?all=1";
 const HAPROXY: &str = "/usr/sbin/haproxy";
@@ -79,7 +79,8 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
         let has_noticed = |status: &Status| {
             status.shards.iter().all(|shard| shard.leader.is_none() == stopped.contains(&shard.shard))
         };
-        wait_for_status(&cluster, number, &format!("only {stopped:?} have no leader"), SOON, has_noticed).await?;
+        wait_for_status(&cluster, number, &format!("only {stopped:?} have no leader"), DEFAULT_TIMEOUT, has_noticed)
+            .await?;
     }
     wait_for_health(&cluster, &survivors, ALL_READY, 503).await?;
     wait_for_health(&cluster, &survivors, READY, 200).await?;
@@ -87,12 +88,12 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
         check_widget_without_desk(&cluster.node(number).client).await.with_context(|| format!("node {number}"))?;
     }
     let addr = &cluster.node(survivors[0]).client;
-    let login = http::login(addr, SITE, &name, PASSWORD).await.context("signing in without the desk")?;
+    let login = http::login(addr, SITE, &name, rest_api::PASSWORD).await.context("signing in without the desk")?;
     let revoked = call(addr, &login.token, "DELETE", "/v1/keys/crm", None).await?;
     ensure!(revoked.status < 300, "{}", revoked.text());
     for site in [shop.as_str(), SITE] {
         for &number in survivors.iter().cycle().take(18) {
-            let sent = new_visitor_writes(&cluster.node(number).client, site, PROMPTLY).await;
+            let sent = new_visitor_writes(&cluster.node(number).client, site, FAST_RESPONSE_TIMEOUT).await;
             sent.with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
         }
     }
@@ -109,14 +110,14 @@ async fn administration_is_audited_while_the_audit_shard_is_down() -> anyhow::Re
     kill(&mut cluster, &victims);
     let has_noticed = |status: &Status| status.shards.iter().any(|one| one.shard == 0 && one.leader.is_some());
     wait_for_health(&cluster, &[1], ALL_READY, 503).await?;
-    wait_for_status(&cluster, 1, "the meta group has a leader", SOON, has_noticed).await?;
+    wait_for_status(&cluster, 1, "the meta group has a leader", DEFAULT_TIMEOUT, has_noticed).await?;
     let site = add_site(&cluster, 1, "first").await?;
     ensure!(add_site(&cluster, 1, "second").await? != site, "the second site was not created");
     let answered_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64;
 
     cluster.restart(&victims).await?;
     let (admin, token) = (cluster.node(1).admin.clone(), cluster.admin_token()?);
-    let relayed = wait::until("the chain has both actions", HEALTHY_WITHIN, async || {
+    let relayed = wait::until("the audit log has both actions", HEALTHY_TIMEOUT, async || {
         let page = json_of(&call(&admin, &token, "GET", "/admin/v1/audit", None).await.ok()?).ok()?;
         let entries = page["entries"].as_array()?.iter().filter(|entry| entry["route"] == "/admin/v1/sites");
         Some(entries.cloned().collect::<Vec<Value>>()).filter(|entries| entries.len() >= 4)
@@ -171,7 +172,7 @@ async fn an_agent_connects_and_searches_while_a_shard_is_down() -> anyhow::Resul
     let [resuming, fresh, stranger] = [connect(&ann, &resume), connect(&ann, &[]), connect(&stranger, &resume)];
     stranger.wait("the welcome", |received| received.seat.as_ref().map(drop)).await?;
     let both_receive = async |(session, visitor): &(SessionId, Person)| {
-        let seq = timeout(SOON, visitor.client.send(*session, QUESTION)).await??.seq;
+        let seq = timeout(DEFAULT_TIMEOUT, visitor.client.send(*session, QUESTION)).await??.seq;
         for agent in [&resuming, &fresh] {
             let is_sent = |event: &Event<'_>| (event.session, event.seq) == (*session, seq);
             agent.wait("the message", |received| received.events.iter().any(is_sent).then_some(())).await?;
@@ -209,7 +210,7 @@ async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Resu
         answered.push(served.await.with_context(|| format!("without zone {zone}"))?);
         ensure!(load.count(|stats| &stats.reconnects) > reconnects, "no client was connected to zone {zone}");
         cluster.restart(&nodes_in(zone)).await?;
-        wait_for_status(&cluster, 1, "the cluster is healthy", HEALTHY_WITHIN, is_healthy).await?;
+        wait_for_status(&cluster, 1, "the cluster is healthy", HEALTHY_TIMEOUT, is_healthy).await?;
     }
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
@@ -224,7 +225,7 @@ async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Resu
     Ok(())
 }
 
-/// Checks that a node that has cached nothing serves the widget with the site's settings, and promises no agent.
+/// Checks that a node that has cached nothing serves the widget with the site's settings, but no available agent.
 async fn check_widget_without_desk(addr: &str) -> anyhow::Result<()> {
     let page = plain::get(addr, &format!("/widget/?site={SITE}"), &[]).await?;
     ensure!(page.head.contains(&format!("frame-ancestors 'self' {SHOP_ORIGIN}")), "{}", page.head);
@@ -240,7 +241,7 @@ async fn check_partial_search(addr: &str, token: &str, available: SessionId) -> 
         let found = json_of(&search("&allow_partial=true").await.ok()?).ok()?;
         found["hits"][0].is_object().then_some(found)
     };
-    let found = wait::until("the search has hits", SOON, has_hits).await?;
+    let found = wait::until("the search has hits", DEFAULT_TIMEOUT, has_hits).await?;
     let mut hits = found["hits"].as_array().into_iter().flatten();
     ensure!(found["partial"] == true && hits.all(|hit| hit["session"] == available.to_string()), "{found}");
     let complete = search("").await?;
@@ -263,7 +264,7 @@ async fn start() -> anyhow::Result<Cluster> {
             && cluster.nodes().iter().all(|node| status.held_by(node.number) == shards / nodes_in(node.zone()).len())
     };
     let is_settled = |status: &Status| status.has_voters(ZONES.len()) && is_spread(status) && is_healthy(status);
-    wait_for_status(&cluster, 1, "every shard is in three zones", HEALTHY_WITHIN, is_settled).await?;
+    wait_for_status(&cluster, 1, "every shard is in three zones", HEALTHY_TIMEOUT, is_settled).await?;
     Ok(cluster)
 }
 
@@ -284,7 +285,7 @@ async fn start_haproxy(cluster: &Cluster) -> anyhow::Result<(String, NodeProcess
     std::fs::write(&file, config)?;
     let process = NodeProcess::start(Path::new(HAPROXY), &["-f".to_owned(), file.display().to_string()], &log)?;
     let is_ready = async || (plain::get(&address, READY, &[]).await.ok()?.status == 200).then_some(());
-    let ready = wait::until("HAProxy forwards requests", SOON, is_ready).await;
+    let ready = wait::until("HAProxy forwards requests", DEFAULT_TIMEOUT, is_ready).await;
     ready.with_context(|| std::fs::read_to_string(&log).unwrap_or_default())?;
     Ok((address, process))
 }
@@ -293,7 +294,7 @@ fn nodes_in(zone: &str) -> Vec<u64> {
     (1..).zip(ZONES).filter(|(_, other)| *other == zone).map(|(number, _)| number).collect()
 }
 
-/// Returns the survivors.
+/// Kills these nodes, and returns the others.
 fn kill(cluster: &mut Cluster, victims: &[u64]) -> Vec<u64> {
     victims.iter().for_each(|number| cluster.kill(*number));
     cluster.nodes().iter().map(|node| node.number).filter(|number| !victims.contains(number)).collect()
@@ -303,9 +304,9 @@ fn kill(cluster: &mut Cluster, victims: &[u64]) -> Vec<u64> {
 async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str) -> anyhow::Result<Visitor> {
     let login = add_agent(cluster, number, addr, site).await?;
     let agent = Person::start(Config::new(vec![addr.to_owned()], login.token, Party::Agent(login.agent)));
-    let (visitor, person) = new_visitor_writes(addr, site, SOON).await?;
+    let (visitor, person) = new_visitor_writes(addr, site, DEFAULT_TIMEOUT).await?;
     agent.wait("the assignment", |received| received.holder(visitor.session)).await?;
-    timeout(SOON, agent.client.send(visitor.session, ANSWER)).await.context("the answer timed out")??;
+    timeout(DEFAULT_TIMEOUT, agent.client.send(visitor.session, ANSWER)).await.context("the answer timed out")??;
     let is_answer = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text, .. } if text == ANSWER);
     person
         .wait("the answer", |received| received.events.iter().any(|event| is_answer(&event.kind)).then_some(()))
@@ -330,7 +331,7 @@ async fn new_visitor_writes(addr: &str, site: &str, within: Duration) -> anyhow:
     Ok((visitor, person))
 }
 
-/// Also returns the ID of a site that exists already.
+/// Creates a site if it does not exist, and returns its ID.
 async fn add_site(cluster: &Cluster, number: u64, name: &str) -> anyhow::Result<SiteId> {
     let created = admin_post(cluster, number, "/admin/v1/sites", &json!({ "name": name })).await?;
     Ok(serde_json::from_value(created["site"].clone())?)
@@ -345,7 +346,7 @@ async fn admin_post(cluster: &Cluster, number: u64, path: &str, body: &Value) ->
 /// Waits until every visitor of the load, and an agent, has sent another acknowledged message.
 async fn wait_for_everyone(load: &Workload) -> anyhow::Result<()> {
     let before = load.acks() as usize;
-    wait::until("every visitor writes and an agent answers", SOON, async || {
+    wait::until("every visitor writes and an agent answers", DEFAULT_TIMEOUT, async || {
         let acked = load.acked().split_off(before);
         let has_written = |visitor: &Visitor| acked.iter().any(|message| message.session == visitor.session);
         let has_answer = acked.iter().any(|message| message.text.starts_with("answer"));
@@ -358,7 +359,7 @@ async fn wait_for_health(cluster: &Cluster, numbers: &[u64], path: &str, wanted:
     for &number in numbers {
         let addr = &cluster.node(number).client;
         let is_wanted = async || (plain::get(addr, path, &[]).await.ok()?.status == wanted).then_some(());
-        wait::until(&format!("node {number} returns {wanted} at {path}"), SOON, is_wanted).await?;
+        wait::until(&format!("node {number} returns {wanted} at {path}"), DEFAULT_TIMEOUT, is_wanted).await?;
     }
     Ok(())
 }

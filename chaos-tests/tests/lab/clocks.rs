@@ -10,7 +10,7 @@ use chaos_tests::lab::net::Network;
 use crate::rig::{Rig, binary, pause, until};
 use crate::{exclusive, is_skipped};
 
-const ACK_WITHIN: Duration = Duration::from_secs(30);
+const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 const HOUR_MS: i64 = 3_600_000;
 
 fn now_ms() -> anyhow::Result<i64> {
@@ -28,30 +28,30 @@ fn a_node_whose_clock_jumps_keeps_serving() -> anyhow::Result<()> {
     rig.node(1).prefix = clock.vars().prefix();
     rig.start_all()?;
     println!("cluster is up, and node 1 has its own clock; leaders {:?}", rig.leaders(1)?);
-    let mut followed = 0;
+    let mut visible_jumps = 0;
     for jump_ms in [0, 100, -100, HOUR_MS, 0, -HOUR_MS, 0] {
         clock.set(jump_ms)?;
         let mut seen = Vec::new();
         for _ in 0..8 {
-            seen.push(rig.send_message(&[1], ACK_WITHIN)?.ts_ms - now_ms()?);
+            seen.push(rig.send_message(&[1], ACK_TIMEOUT)?.ts_ms - now_ms()?);
         }
         let logged = last_logged(&rig.log_tail(1));
         println!("clock of node 1 off by {jump_ms} ms: messages are off by {seen:?} ms; last log line {logged}");
         // A message gets its timestamp from the leader of its shard. Node 1 leads every shard at first, but some move
         // to other nodes.
         let moved = seen.iter().filter(|seen| (**seen - jump_ms).abs() < 1_000).count();
-        followed += usize::from(moved > 0);
+        visible_jumps += usize::from(moved > 0);
         ensure!(rig.exit_status(1).is_none() && rig.is_ready(1), "node 1 does not serve:\n{}", rig.log_tail(1));
     }
-    ensure!(followed >= 4, "the time of messages followed only {followed} jumps");
+    ensure!(visible_jumps >= 4, "message timestamps showed only {visible_jumps} jumps");
     let strobing = clock.strobe(HOUR_MS, Duration::from_millis(200))?;
     for _ in 0..5 {
-        rig.send_message(&[1], ACK_WITHIN)?;
+        rig.send_message(&[1], ACK_TIMEOUT)?;
     }
     pause(Duration::from_secs(1));
     println!("{} jumps; ready {:?}", strobing.stop()?, rig.ready_status(1));
     rig.wait_replicated()?;
-    rig.send_message(&[1, 2, 3], ACK_WITHIN).map(drop)
+    rig.send_message(&[1, 2, 3], ACK_TIMEOUT).map(drop)
 }
 
 /// The time allowed for three nodes to start and compare their clocks.

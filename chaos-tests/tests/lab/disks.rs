@@ -11,7 +11,7 @@ use chaos_tests::lab::preload::{DiskFaults, FOREVER, WriteError};
 use crate::rig::{Rig, binary, until};
 use crate::{exclusive, is_skipped};
 
-const ACK_WITHIN: Duration = Duration::from_secs(30);
+const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_DISK: i32 = 75;
 
@@ -55,7 +55,7 @@ fn lose_power(rig: &mut Rig, disks: &mut [PowerDisk], numbers: &[u64]) -> anyhow
 }
 
 #[test]
-fn nodes_come_back_after_a_power_loss_of_one_and_of_all() -> anyhow::Result<()> {
+fn nodes_recover_from_single_and_total_power_loss() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&[Network::available(), PowerDisk::available(), binary().map(drop)]) {
         return Ok(());
@@ -65,10 +65,13 @@ fn nodes_come_back_after_a_power_loss_of_one_and_of_all() -> anyhow::Result<()> 
     println!("3 nodes on their own disks replicated in {:?}", start.elapsed());
     for numbers in [vec![2], vec![1], vec![1, 2, 3], vec![1, 2, 3]] {
         for node in 1..=3 {
-            rig.send_message(&[node], ACK_WITHIN)?;
+            rig.send_message(&[node], ACK_TIMEOUT)?;
         }
-        let back = lose_power(&mut rig, &mut disks, &numbers)?;
-        println!("{numbers:?} recovered in {back:?}; then {:?}", rig.send_message(&[1, 2, 3], ACK_WITHIN)?.took);
+        let recovery_time = lose_power(&mut rig, &mut disks, &numbers)?;
+        println!(
+            "{numbers:?} recovered in {recovery_time:?}; then {:?}",
+            rig.send_message(&[1, 2, 3], ACK_TIMEOUT)?.took
+        );
     }
     // Stop the nodes before their disks are removed.
     drop(rig);
@@ -113,24 +116,24 @@ fn failed_sync_or_write_exits_the_node_with_75() -> anyhow::Result<()> {
     }
     let (mut rig, faults) = with_faults(&[2])?;
     let faults = faults.first().context("no faulty disk")?;
-    let set: [(&str, &dyn Fn() -> anyhow::Result<()>); 3] = [
+    let cases: [(&str, &dyn Fn() -> anyhow::Result<()>); 3] = [
         ("Input/output error", &|| faults.fail_syncs(1)),
         ("Input/output error", &|| faults.fail_writes(1, WriteError::Io)),
         ("No space left", &|| faults.fail_writes(FOREVER, WriteError::Full)),
     ];
-    for (reason, set) in set {
-        set()?;
-        // Node 2 also writes the next entry of any group.
+    for (reason, inject) in cases {
+        inject()?;
+        // Node 2 replicates every group, so any message makes it write.
         for _ in 0..3 {
-            rig.send_message(&[1, 3], ACK_WITHIN)?;
+            rig.send_message(&[1, 3], ACK_TIMEOUT)?;
         }
         expect_exit_75(&mut rig, reason)?;
-        println!("the others: {:?}; {:?}", rig.send_message(&[1, 3], ACK_WITHIN)?.took, faults.counts()?);
+        println!("the others: {:?}; {:?}", rig.send_message(&[1, 3], ACK_TIMEOUT)?.took, faults.counts()?);
         faults.heal()?;
         rig.start(2)?;
-        let back = rig.wait_ready(2)?;
+        let recovery_time = rig.wait_ready(2)?;
         rig.wait_replicated()?;
-        println!("ready again in {back:?}");
+        println!("ready again in {recovery_time:?}");
     }
     Ok(())
 }
@@ -148,13 +151,13 @@ fn slow_disks_slow_a_cluster_and_it_keeps_serving() -> anyhow::Result<()> {
         let leaders: std::collections::BTreeSet<_> = rig.leaders(1).ok()?.into_iter().collect();
         (leaders.len() == 3 && !leaders.contains(&None)).then_some(())
     })?;
-    let before = rig.send_message(&[1], ACK_WITHIN)?.took;
+    let before = rig.send_message(&[1], ACK_TIMEOUT)?.took;
     for slow_ms in [50, 200] {
         for (slow, what) in [(1, "the leader's syncs"), (2, "two nodes' syncs")] {
             faults.iter().take(slow).try_for_each(|faults| faults.delay_syncs(Duration::from_millis(slow_ms)))?;
             let mut took = Vec::new();
             for _ in 0..4 {
-                took.push(rig.send_message(&[1], ACK_WITHIN)?.took);
+                took.push(rig.send_message(&[1], ACK_TIMEOUT)?.took);
             }
             println!("{what} {slow_ms} ms slower: {took:?}, {before:?} before; ready {:?}", rig.ready_status(1));
             let is_slow = took.iter().any(|took| *took >= Duration::from_millis(slow_ms));
@@ -181,7 +184,7 @@ fn slow_disks_slow_a_cluster_and_it_keeps_serving() -> anyhow::Result<()> {
         ensure!(rig.exit_status(number).is_none(), "node {number} exited:\n{}", rig.log_tail(number));
     }
     rig.wait_replicated()?;
-    println!("then {:?}", rig.send_message(&[1], ACK_WITHIN)?.took);
+    println!("then {:?}", rig.send_message(&[1], ACK_TIMEOUT)?.took);
     Ok(())
 }
 
@@ -204,7 +207,7 @@ fn node_exits_on_a_full_disk_and_restarts_with_free_space() -> anyhow::Result<()
     let exited = until("node 2 exits", Duration::from_secs(60), || {
         // The messages are long because RocksDB preallocates space for its log, where short messages would still fit
         // for a while.
-        sent += rig.send_messages(&[1, 3], &[long.as_str(); 100], ACK_WITHIN).map_or(0, |_| 100);
+        sent += rig.send_messages(&[1, 3], &[long.as_str(); 100], ACK_TIMEOUT).map_or(0, |_| 100);
         rig.exit_status(2)
     });
     let status = exited.with_context(|| format!("{sent} messages; log:\n{}", rig.log_tail(2)))?;
@@ -212,11 +215,11 @@ fn node_exits_on_a_full_disk_and_restarts_with_free_space() -> anyhow::Result<()
     let last = log.lines().last().unwrap_or_default();
     println!("after {sent} messages node 2 exited with {status}: {last}");
     ensure!(status.code() == Some(EXIT_DISK), "exited with {status}; log:\n{log}");
-    disk.make_room()?;
+    disk.remove_filler()?;
     rig.start(2)?;
     println!("ready in {:?} after space was freed", rig.wait_ready(2)?);
     rig.wait_replicated()?;
-    rig.send_message(&[2], ACK_WITHIN)?;
+    rig.send_message(&[2], ACK_TIMEOUT)?;
     drop(rig);
     drop(disk);
     Ok(())
@@ -237,7 +240,7 @@ fn node_with_damaged_files_recovers_or_reports_the_cause() -> anyhow::Result<()>
         (1..).zip(kinds.into_iter().flat_map(|kind| damage_kinds.map(|damage_kind| (kind, damage_kind))))
     {
         for node in 1..=3 {
-            rig.send_message(&[node], ACK_WITHIN)?;
+            rig.send_message(&[node], ACK_TIMEOUT)?;
         }
         rig.kill(3);
         let _ = std::fs::remove_dir_all(&saved);

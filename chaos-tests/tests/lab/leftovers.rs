@@ -91,11 +91,11 @@ fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
     until("nothing is left", Duration::from_secs(5), || traces(pid).ok()?.is_empty().then_some(()))
         .with_context(|| format!("left: {:?}", traces(pid)))?;
     until("the stray process has exited", Duration::from_secs(5), || has_exited(&stray).then_some(()))?;
-    ensure!(devices()? <= before, "its device is left");
+    ensure!(devices()? <= before, "the killed lab's device was not removed");
     let own_pid = std::process::id();
     ensure!(!traces(own_pid)?.is_empty(), "our own network was swept");
     drop(own);
-    ensure!(devices()? < before, "our own device is left");
-    ensure!(traces(own_pid)?.is_empty(), "our own network is left: {:?}", traces(own_pid)?);
+    ensure!(devices()? < before, "our own device was not removed");
+    ensure!(traces(own_pid)?.is_empty(), "our own network was not removed: {:?}", traces(own_pid)?);
     Ok(())
 }

@@ -11,7 +11,7 @@ use chaos_tests::lab::shapes;
 use crate::rig::{Rig, binary, connect_time, pause, until};
 use crate::{exclusive, is_skipped};
 
-const ACK_WITHIN: Duration = Duration::from_secs(30);
+const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn needs() -> [Result<(), String>; 2] {
     [Network::available(), binary().map(drop)]
@@ -35,7 +35,7 @@ fn two_networks_have_separate_subnets_and_leave_nothing() -> anyhow::Result<()> 
     let start = Instant::now();
     let refused = std::net::TcpStream::connect(one.host_port(5, CLIENT_PORT));
     let is_refused = refused.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionRefused);
-    ensure!(is_refused, "node 5 of the first network is not reached");
+    ensure!(is_refused, "node 5 of the first network is unreachable");
     println!("networks of 5 and 3 nodes created in {setup_time:?}; first round trip in {:?}", start.elapsed());
     let start = Instant::now();
     drop((one, two));
@@ -44,7 +44,7 @@ fn two_networks_have_separate_subnets_and_leave_nothing() -> anyhow::Result<()> 
 }
 
 #[test]
-fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
+fn partitioned_leader_is_replaced_and_rejoins() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
@@ -63,9 +63,9 @@ fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
         let now = rig.leaders(other).ok()?;
         now.iter().all(|leader| leader.is_some_and(|leader| leader != victim)).then_some(())
     })?;
-    println!("other leaders of all groups after {:?}", start.elapsed());
+    println!("all groups have new leaders after {:?}", start.elapsed());
     let others: Vec<u64> = nodes.iter().copied().filter(|&node| node != victim).collect();
-    println!("without n{victim}: {:?}", rig.send_message(&others, ACK_WITHIN)?);
+    println!("without n{victim}: {:?}", rig.send_message(&others, ACK_TIMEOUT)?);
     // This client tries the isolated node first, and knows another one.
     let sent_at = Instant::now();
     let found = rig.send_message(&[victim, other], Duration::from_secs(60))?.took;
@@ -83,11 +83,11 @@ fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
     rig.wait_replicated()?;
     println!("replicated after {:?}; {:?}", start.elapsed(), rig.network.dropped()?);
     ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
-    rig.send_message(&[victim], ACK_WITHIN)?;
+    rig.send_message(&[victim], ACK_TIMEOUT)?;
     Ok(())
 }
 
-/// One node reaches all others, and the others reach only that node, so no other node can have a quorum. The old leader
+/// The hub node reaches all others, but they reach only the hub, so only the hub can have a quorum. The old leader
 /// still sends it heartbeats.
 #[test]
 fn leader_without_a_quorum_yields_to_the_only_node_with_one() -> anyhow::Result<()> {
@@ -102,14 +102,14 @@ fn leader_without_a_quorum_yields_to_the_only_node_with_one() -> anyhow::Result<
     let spokes: Vec<u64> = nodes.iter().copied().filter(|&node| node != hub).collect();
     rig.network.set_cuts(&shapes::all_links(&spokes))?;
     let start = Instant::now();
-    until("the node in the middle leads meta", Duration::from_secs(20), || {
+    until("the hub leads the meta group", Duration::from_secs(20), || {
         (rig.leaders(hub).ok()?.first() == Some(&Some(hub))).then_some(())
     })?;
     println!("n{hub} leads meta in place of n{leader} after {:?}", start.elapsed());
     rig.network.heal_all()?;
     rig.wait_replicated()?;
     ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
-    rig.send_message(&nodes, ACK_WITHIN).map(drop)
+    rig.send_message(&nodes, ACK_TIMEOUT).map(drop)
 }
 
 #[test]
@@ -139,13 +139,13 @@ fn cluster_recovers_from_every_partition_shape() -> anyhow::Result<()> {
         rig.network.heal_all()?;
         let start = Instant::now();
         rig.wait_replicated()?;
-        until("all ready", ACK_WITHIN, || nodes.iter().all(|&node| rig.is_ready(node)).then_some(()))?;
+        until("all ready", ACK_TIMEOUT, || nodes.iter().all(|&node| rig.is_ready(node)).then_some(()))?;
         let healed = start.elapsed();
         let dropped = rig.network.dropped()?.by_cuts - before;
         println!("{name}: ready {ready:?}, message {served:?}, {dropped} packets dropped, recovered in {healed:?}");
         ensure!(dropped > 0, "{name}: no packet was dropped");
         ensure!(administered == 3, "{name}: only {administered} nodes answered the administrator");
-        rig.send_message(&nodes, ACK_WITHIN)?;
+        rig.send_message(&nodes, ACK_TIMEOUT)?;
     }
     let flapping = rig.network.flap(&shapes::isolate(2, &nodes), Duration::from_millis(700))?;
     pause(Duration::from_secs(8));
@@ -153,24 +153,24 @@ fn cluster_recovers_from_every_partition_shape() -> anyhow::Result<()> {
     let start = Instant::now();
     rig.wait_replicated()?;
     println!("flapping: {turns} turns, recovered in {:?}", start.elapsed());
-    rig.send_message(&nodes, ACK_WITHIN).map(drop)
+    rig.send_message(&nodes, ACK_TIMEOUT).map(drop)
 }
 
 #[test]
-fn a_fifth_of_the_packets_lost_is_survived() -> anyhow::Result<()> {
+fn cluster_survives_20_percent_packet_loss() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
     let rig = Rig::started(3)?;
     let nodes = rig.network.numbers();
-    let before = rig.send_message(&nodes, ACK_WITHIN)?.took;
+    let before = rig.send_message(&nodes, ACK_TIMEOUT)?.took;
     let start = Instant::now();
     rig.network.lose(&shapes::all_links(&nodes), 20)?;
     println!("loss of 20 % set in {:?}; a message took {before:?} before", start.elapsed());
     let mut took = Vec::new();
     for _ in 0..5 {
-        took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
+        took.push(rig.send_message(&nodes, ACK_TIMEOUT)?.took);
     }
     let dropped = rig.network.dropped()?;
     rig.network.heal_all()?;
@@ -200,12 +200,12 @@ fn cluster_survives_a_50_ms_packet_delay() -> anyhow::Result<()> {
     let start = Instant::now();
     drop(clients);
     println!("undone in {:?}: a connection takes {:?}", start.elapsed(), connect_time(&target)?);
-    let before = rig.send_message(&nodes, ACK_WITHIN)?.took;
+    let before = rig.send_message(&nodes, ACK_TIMEOUT)?.took;
     let between = Delay { fixed: Duration::from_millis(50), jitter: Duration::from_millis(20), reorder: true };
     let peers = rig.network.delay(&shapes::all_links(&nodes), between)?;
     let mut took = Vec::new();
     for _ in 0..5 {
-        took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
+        took.push(rig.send_message(&nodes, ACK_TIMEOUT)?.took);
     }
     println!("50 to 70 ms out of order between nodes: messages took {took:?}, {before:?} before");
     ensure!(took.iter().all(|took| *took > Duration::from_millis(90)), "no message waited for a follower");
@@ -213,14 +213,14 @@ fn cluster_survives_a_50_ms_packet_delay() -> anyhow::Result<()> {
     println!("ready {ready:?}; the delayer used {:?} s of a core", cpu_s(peers.pid()));
     drop(peers);
     rig.wait_replicated()?;
-    println!("then {:?}", rig.send_message(&nodes, ACK_WITHIN)?.took);
+    println!("then {:?}", rig.send_message(&nodes, ACK_TIMEOUT)?.took);
     Ok(())
 }
 
 /// Tests round trips that take longer than a heartbeat. By default, openraft would drop such replies, and no read would
 /// reach its quorum.
 #[test]
-fn nodes_far_apart_serve_with_the_default_timings() -> anyhow::Result<()> {
+fn high_latency_cluster_serves_with_default_timeouts() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&[Network::can_delay(), binary().map(drop)]) {
         return Ok(());
@@ -231,14 +231,14 @@ fn nodes_far_apart_serve_with_the_default_timings() -> anyhow::Result<()> {
         let peers = rig.network.delay(&shapes::all_links(&nodes), Delay::fixed(Duration::from_millis(one_way_ms)))?;
         let mut took = Vec::new();
         for _ in 0..5 {
-            took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
+            took.push(rig.send_message(&nodes, ACK_TIMEOUT)?.took);
         }
         let ready: Vec<Option<u16>> = nodes.iter().map(|&node| rig.ready_status(node)).collect();
         println!("{one_way_ms} ms each way with the default timings: messages took {took:?}; ready {ready:?}");
         drop(peers);
         rig.wait_replicated()?;
     }
-    println!("without the delay: {:?}", rig.send_message(&nodes, ACK_WITHIN)?.took);
+    println!("without the delay: {:?}", rig.send_message(&nodes, ACK_TIMEOUT)?.took);
     Ok(())
 }
 
@@ -281,7 +281,7 @@ fn node_with_low_bandwidth_still_serves() -> anyhow::Result<()> {
             return Ok(());
         }
     };
-    println!("limited in {:?}; {:?}", start.elapsed(), rig.send_message(&[3], ACK_WITHIN)?);
+    println!("limited in {:?}; {:?}", start.elapsed(), rig.send_message(&[3], ACK_TIMEOUT)?);
     // Sending 250 kB, about the size of the demo page, must take as long as the limit implies.
     let start = Instant::now();
     let bytes = transfer(&rig.network)?;

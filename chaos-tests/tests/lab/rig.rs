@@ -15,7 +15,7 @@ use chaos_tests::lab::owner;
 use cluster::meta::REPLICATION;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-pub const READY_WITHIN: Duration = Duration::from_secs(60);
+pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Calls `poll` until it returns `Some`.
 pub fn until<T>(what: &str, within: Duration, mut poll: impl FnMut() -> Option<T>) -> anyhow::Result<T> {
@@ -109,7 +109,7 @@ impl Rig {
         for (flag, port) in [("--listen", CLIENT_PORT), ("--peer-listen", PEER_PORT), ("--admin-listen", ADMIN_PORT)] {
             args.extend([flag.to_owned(), self.network.host_port(number, port)]);
         }
-        // Tests write far faster than people.
+        // Tests send messages far faster than the rate limits allow.
         args.push("--rate-limits=off".to_owned());
         if number > 1 && !self.node(number).is_member {
             let token = self.command(1, &["token", "create"])?;
@@ -132,7 +132,7 @@ impl Rig {
     pub fn wait_ready(&mut self, number: u64) -> anyhow::Result<Duration> {
         let start = Instant::now();
         let what = format!("node {number} is ready");
-        let ready = until(&what, READY_WITHIN, || match self.exit_status(number) {
+        let ready = until(&what, READY_TIMEOUT, || match self.exit_status(number) {
             Some(status) => Some(Err(status)),
             None => self.is_ready(number).then_some(Ok(())),
         });
@@ -150,7 +150,7 @@ impl Rig {
         // The meta group comes first, and has a replica on every node of these clusters.
         let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(REPLICATION) };
         let mut last = String::new();
-        let replicated = until("every node sees a leader and all replicas of every group", READY_WITHIN, || {
+        let replicated = until("every node sees a leader and all replicas of every group", READY_TIMEOUT, || {
             let mut seen = None;
             for &number in &numbers {
                 last = self.command(number, &["status"]).unwrap_or_else(|error| format!("{error:#}"));

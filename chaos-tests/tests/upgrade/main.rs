@@ -15,7 +15,7 @@ use proto::version::{VERSION_MAX, VERSION_MIN};
 /// The version of the build that simulates the next release.
 const NEXT: u16 = VERSION_MAX + 1;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
-const STOP_WITHIN: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The value of `finalize_after_s` in its test. Sending messages after each switch of builds takes less time.
 const FINALIZE_AFTER: Duration = Duration::from_secs(20);
@@ -26,7 +26,7 @@ const SNAPSHOT_ENTRIES: u64 = 3_500;
 const PURGE_DELAY: Duration = Duration::from_secs(35);
 const LONG_LOG_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// Few messages are in flight, which gives many small entries, so that logs are purged soon.
+/// Few messages are in flight at once. This produces many small log entries, so logs are purged soon.
 const LOAD: Shape = Shape {
     visitors: 24,
     agents: 4,
@@ -68,7 +68,7 @@ impl Upgrade {
     /// Changes a node's binary as an operator does: stops the node, replaces the binary, and starts the node again.
     async fn switch_binary(&mut self, node: u64, to: &Path) -> anyhow::Result<()> {
         let process = self.cluster.process(node).context("not running")?;
-        let status = process.terminate(STOP_WITHIN).await?;
+        let status = process.terminate(STOP_TIMEOUT).await?;
         assert_eq!(status.code(), Some(0), "{}", self.cluster.log_tail(node));
         self.cluster.use_binary(node, to);
         self.cluster.run(node).await?;
@@ -167,7 +167,8 @@ impl Upgrade {
         let text = self.cluster.command(&["admin", "upgrade", "status", "--json"], "").await?;
         let status: serde_json::Value = serde_json::from_str(&text)?;
         let shards = status["shards"].as_array().context("no shards")?;
-        let version = |of: &serde_json::Value| of["version"].as_u64().and_then(|version| u16::try_from(version).ok());
+        let version =
+            |group: &serde_json::Value| group["version"].as_u64().and_then(|version| u16::try_from(version).ok());
         Ok((version(&status).context("no version")?, shards.iter().filter_map(version).collect()))
     }
 
@@ -182,7 +183,7 @@ impl Upgrade {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the binary of a release: run `make upgrade-release-test`"]
-async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow::Result<()> {
+async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<()> {
     let old = std::env::var_os("EVERDESK_RELEASE_BIN").context("EVERDESK_RELEASE_BIN is not set")?;
     let (old, new) = (PathBuf::from(old), binary()?);
     let mut up = Upgrade::between(old.clone(), new.clone()).await?;
@@ -217,7 +218,7 @@ async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Result<()> {
+async fn rolling_upgrade_succeeds_under_load() -> anyhow::Result<()> {
     let mut up = Upgrade::start().await?;
     let (old, new) = (up.old.clone(), up.new.clone());
     up.switch_binary(1, &new).await?;
@@ -228,7 +229,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     up.switch_binary(2, &new).await?;
     up.cluster.wait_settled().await?;
     let status = up.cluster.overview().await?;
-    assert!((1..=3).all(|node| !status.led_by(node).is_empty()), "leaders on both builds: {}", status.raw);
+    assert!((1..=3).all(|node| !status.led_by(node).is_empty()), "both builds must lead shards: {}", status.raw);
     up.send_load().await?;
 
     // Send snapshots in both directions: from leaders of the new build to a node of the old one, and then the reverse.
@@ -257,7 +258,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     // One node is down while the version is activated. Its directory has no record of that, so it must learn it from
     // its peers.
     let process = up.cluster.process(fifth).context("not running")?;
-    process.terminate(STOP_WITHIN).await?;
+    process.terminate(STOP_TIMEOUT).await?;
     up.finalize(NEXT).await?;
     up.send_load().await?;
     up.cluster.use_binary(fifth, &old);
@@ -267,12 +268,12 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     up.send_load().await?;
     for counter in ["chat_next_tally_total", "chat_next_tallied_total"] {
         let moved = async || (up.metric_total(counter).await.ok()? > 0).then_some(());
-        wait::until(&format!("{counter} moves"), TIMEOUT, moved).await?;
+        wait::until(&format!("{counter} increases"), TIMEOUT, moved).await?;
     }
 
     // The old build is refused twice: by the version file in the data directory, and when it tries to join.
     let process = up.cluster.process(2).context("not running")?;
-    process.terminate(STOP_WITHIN).await?;
+    process.terminate(STOP_TIMEOUT).await?;
     up.cluster.use_binary(2, &old);
     up.expect_start_refused(2, &format!("the data directory is {refused}")).await?;
     up.cluster.use_binary(2, &new);

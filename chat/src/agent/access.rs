@@ -4,7 +4,7 @@
 
 use crate::agent::{self, Agent};
 use crate::apply::Shard;
-use crate::limits::{DEVICE_NAME_BYTES_MAX, LOGIN_SEEN_EVERY_MS};
+use crate::limits::{DEVICE_NAME_BYTES_MAX, LOGIN_TOUCH_INTERVAL_MS};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::state::keys;
 use crate::state::rows::{self, AgentAccessRow, Changes, Rows};
@@ -35,9 +35,9 @@ impl Agent {
         self.access.get_or_insert_default()
     }
 
-    /// True if the agent may not have conversations.
-    pub(crate) fn is_barred(&self) -> bool {
-        self.access.as_ref().is_some_and(|access| access.is_barred)
+    /// True if the agent is not allowed to handle conversations.
+    pub(crate) fn is_access_revoked(&self) -> bool {
+        self.access.as_ref().is_some_and(|access| access.is_access_revoked)
     }
 
     /// True if the agent's last socket closed a moment ago.
@@ -93,33 +93,33 @@ impl Shard {
             return Ok(reply);
         }
         let now_ms = self.work.clock_ms;
-        let Some(mut held) = self.hold_agent(rows, id)? else { return Ok(reply) };
-        let agent = held.change();
+        let Some(mut guard) = self.hold_agent(rows, id)? else { return Ok(reply) };
+        let agent = guard.change();
         agent.prune_logins();
         let logins = &mut agent.access().logins;
         if !logins.iter().any(|login| login.token == token) {
             let end = device.floor_char_boundary(DEVICE_NAME_BYTES_MAX);
             let device = device[..end].to_owned();
-            logins.push(Login { token, made_ms: now_ms, seen_ms: now_ms, device });
+            logins.push(Login { token, created_at_ms: now_ms, seen_ms: now_ms, device });
         }
         let revoked = before.into_iter().filter(|known| !agent.tokens.contains(known)).collect();
-        drop(held);
+        drop(guard);
         self.emit_logged_out(id, revoked);
         Ok(reply)
     }
 
     /// Ends a login and closes its sockets.
     fn log_agent_out(&mut self, rows: &dyn Rows, id: AgentId, login: u64) -> Result<Reply, ApplyError> {
-        let Some(mut held) = self.hold_agent(rows, id)? else {
+        let Some(mut guard) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
-        let revoked: Vec<TokenHash> = held.tokens.iter().filter(|known| login_name(known) == login).copied().collect();
+        let revoked: Vec<TokenHash> = guard.tokens.iter().filter(|known| login_name(known) == login).copied().collect();
         if !revoked.is_empty() {
-            let agent = held.change();
+            let agent = guard.change();
             agent.tokens.retain(|known| !revoked.contains(known));
             agent.prune_logins();
         }
-        drop(held);
+        drop(guard);
         self.emit_logged_out(id, revoked);
         Ok(Reply::Done)
     }
@@ -134,7 +134,7 @@ impl Shard {
         self.work.effect(Effect::AgentLoggedOut { agent, gone: revoked });
     }
 
-    /// Updates when a login was last used. A login from version 1 gets its details here.
+    /// Updates when a login was last used. A login from version 1 has no details yet, so they are created here.
     fn touch_login(&mut self, rows: &dyn Rows, id: AgentId, token: TokenHash) -> Result<Reply, ApplyError> {
         let now_ms = self.work.clock_ms;
         let Some(mut agent) = self.hold_agent(rows, id)?.filter(|agent| agent.tokens.contains(&token)) else {
@@ -143,13 +143,13 @@ impl Shard {
         let known = agent.access.as_ref().and_then(|access| access.logins.iter().position(|one| one.token == token));
         let is_fresh = |at: usize| {
             let access = agent.access.as_ref();
-            access.is_some_and(|access| access.logins[at].seen_ms + LOGIN_SEEN_EVERY_MS > now_ms)
+            access.is_some_and(|access| access.logins[at].seen_ms + LOGIN_TOUCH_INTERVAL_MS > now_ms)
         };
         match known {
             Some(at) if is_fresh(at) => return Ok(Reply::Done),
             Some(at) => agent.change().access().logins[at].seen_ms = now_ms,
             None => {
-                let login = Login { token, made_ms: now_ms, seen_ms: now_ms, device: String::new() };
+                let login = Login { token, created_at_ms: now_ms, seen_ms: now_ms, device: String::new() };
                 agent.change().access().logins.push(login);
             }
         }
@@ -163,9 +163,9 @@ impl Shard {
         let Some(mut agent) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
-        let (has_changed, before) = (agent.is_barred() != barred, agent::seat_state(&agent));
+        let (has_changed, before) = (agent.is_access_revoked() != barred, agent::seat_state(&agent));
         if has_changed {
-            agent.change().access().is_barred = barred;
+            agent.change().access().is_access_revoked = barred;
         }
         // A repeated command also returns conversations that reached the agent in the meantime.
         let (site, state, open) = (agent.site, agent::seat_state(&agent), agent.open.clone());
@@ -178,7 +178,7 @@ impl Shard {
             self.work.mail(Mail::AgentState { site, agent: id, state });
         }
         for (session, conversation) in open.into_iter().filter(|_| barred) {
-            self.work.mail(Mail::Barred { session, conversation, agent: id });
+            self.work.mail(Mail::AgentBarred { session, conversation, agent: id });
         }
         Ok(Reply::Done)
     }

@@ -7,7 +7,7 @@ use crate::apply::Shard;
 use crate::limits::MENTIONS_PER_AGENT_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session::add_token;
-use crate::state::cache::{Hold, Weight};
+use crate::state::cache::{EntryGuard, MemorySize};
 use crate::state::keys;
 use crate::state::rows::{self, AgentAccessRow, AgentRow, Rows};
 use crate::state::state_hash::Note;
@@ -35,7 +35,7 @@ impl std::ops::DerefMut for Agent {
     }
 }
 
-impl Weight for Agent {
+impl MemorySize for Agent {
     fn bytes(&self) -> usize {
         let heap = self.name.capacity() + self.tokens.capacity() * 32;
         let heap = heap + self.open.capacity() * 32 + self.offers.capacity() * 32 + self.mentions.capacity() * 32;
@@ -61,7 +61,7 @@ pub(crate) fn new(site: SiteId, name: String) -> AgentRow {
 
 /// Returns the agent's state as the desk sees it.
 pub(crate) fn seat_state(agent: &Agent) -> SeatState {
-    match agent.online && !agent.is_barred() {
+    match agent.online && !agent.is_access_revoked() {
         false => SeatState::Offline,
         true if agent.is_unreachable() => SeatState::Unreachable,
         true => agent.state,
@@ -79,7 +79,7 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
-    ) -> Result<Option<Hold<'_, AgentId, Agent>>, ApplyError> {
+    ) -> Result<Option<EntryGuard<'_, AgentId, Agent>>, ApplyError> {
         self.agents.hold(id, self.work.tick, || load(rows, id))
     }
 
@@ -128,8 +128,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Sets the state that the agent chose. Setting the same state again also counts, because it reactivates an agent
-    /// who missed an offer.
+    /// Sets the state that the agent chose. The desk is notified even if it is unchanged, because that reactivates an
+    /// agent who missed an offer.
     pub(crate) fn agent_state(&mut self, rows: &dyn Rows, id: AgentId, state: SeatState) -> Result<Reply, ApplyError> {
         let Some(mut agent) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
@@ -191,7 +191,7 @@ impl Shard {
             drop(agent);
             if missed {
                 self.record_agent_activity(rows, id)?;
-                // The desk may know another state that the agent chose in the meantime, so send it the final one.
+                // The agent may have reported another state to the desk in the meantime, so send the final one.
                 self.work.mail(Mail::AgentState { site, agent: id, state });
             }
             return self.bump_version(rows, id, session, [offer, u64::from(missed)]);
@@ -278,19 +278,19 @@ impl Shard {
         conversation: u64,
         is_assigned: bool,
     ) -> Result<(), ApplyError> {
-        let Some(mut held) = self.hold_agent(rows, id)? else { return Ok(()) };
-        let position = held.open.binary_search(&(session, conversation));
+        let Some(mut guard) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let position = guard.open.binary_search(&(session, conversation));
         if position.is_ok() == is_assigned {
             return Ok(());
         }
-        let agent = held.change();
+        let agent = guard.change();
         match position {
             Err(at) => agent.open.insert(at, (session, conversation)),
             Ok(at) => {
                 agent.open.remove(at);
             }
         }
-        drop(held);
+        drop(guard);
         self.record_agent_activity(rows, id)?;
         self.bump_version(rows, id, session, [conversation, u64::from(is_assigned)])
     }

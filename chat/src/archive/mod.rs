@@ -6,13 +6,13 @@ pub(crate) mod orphans;
 pub(crate) mod read;
 
 use crate::apply::Shard;
-use crate::archive::orphans::note_object;
+use crate::archive::orphans::journal_object;
 use crate::limits::{ARCHIVE_EVENTS_MAX, ARCHIVE_RANGES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::event_log::event_bytes;
 use crate::session::history::{self, HistoryRange};
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, ArchivedRow, Changes, Rows};
 use crate::state::state_hash::Note;
@@ -33,19 +33,19 @@ pub enum Archived {
 
 /// The range of a session's events that can be archived: those after `after`, up to and including `upto`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Movable {
+pub struct ArchivableRange {
     pub after: u64,
     pub upto: u64,
 }
 
-/// A page of movable events, and its size in bytes.
-pub type MovablePage = (Vec<Arc<Event>>, usize);
+/// A page of archivable events, and its size in bytes.
+pub type ArchivablePage = (Vec<Arc<Event>>, usize);
 
 /// The archived events of one session.
 #[derive(Default)]
 pub(crate) struct ArchivedLog {
     row: ArchivedRow,
-    mark: Mark,
+    mark: DirtyState,
     /// The first seqs of archived blocks whose rows may still exist.
     stale_blocks: Vec<u64>,
     /// How many of those blocks the current checkpoint deletes.
@@ -127,21 +127,21 @@ impl ArchivedLog {
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        let now = std::mem::take(&mut self.deleting);
+        let deleted = std::mem::take(&mut self.deleting);
         if written {
-            self.stale_blocks.drain(..now);
+            self.stale_blocks.drain(..deleted);
         }
         self.mark.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        let of = |range: &ArchivedRange| {
+        let range_bytes = |range: &ArchivedRange| {
             size_of::<ArchivedRange>()
                 + 8 * range.marks.len()
                 + 24 * range.files.len()
                 + range.object.as_ref().map_or(0, |object| object.name.len())
         };
-        self.row.ranges.iter().map(of).sum::<usize>() + 8 * self.stale_blocks.len()
+        self.row.ranges.iter().map(range_bytes).sum::<usize>() + 8 * self.stale_blocks.len()
     }
 }
 
@@ -180,8 +180,8 @@ pub fn archived_range(events: &[Arc<Event>]) -> Option<ArchivedRange> {
         since_ms << 1 | u64::from(is_message(&event.body))
     };
     let marks = events.iter().map(mark).collect();
-    let named = |event: &Arc<Event>| files_of(&event.body).map(|file| (event.seq, file)).collect::<Vec<_>>();
-    Some(ArchivedRange { first, last, object: None, marks, files: events.iter().flat_map(named).collect() })
+    let event_files = |event: &Arc<Event>| files_of(&event.body).map(|file| (event.seq, file)).collect::<Vec<_>>();
+    Some(ArchivedRange { first, last, object: None, marks, files: events.iter().flat_map(event_files).collect() })
 }
 
 /// True if the events include a message. Other events hold no text and are not worth an object.
@@ -206,8 +206,8 @@ pub(crate) fn files_of(body: &EventBody) -> impl Iterator<Item = AttachmentId> {
 
 impl Session {
     /// Erases the next archived ranges up to `upto`. Returns the objects and files to delete, and the last erased seq.
-    /// A range that `upto` covers only partly is kept, along with everything after it, unless `whole` is set. In that
-    /// case the whole range is erased.
+    /// A range that `upto` covers only partly is erased entirely if `whole` is set. Otherwise it is kept, along with
+    /// everything after it.
     pub(crate) fn erase_archived(&mut self, upto: u64, whole: bool) -> (Vec<String>, Vec<AttachmentId>, u64) {
         let should_erase =
             |range: &&ArchivedRange| range.object.is_none() || upto >= if whole { range.first } else { range.last };
@@ -241,7 +241,7 @@ impl Shard {
         match change {
             ArchiveChange::Begin { objects } => self.archive_begin(rows, id, objects),
             ArchiveChange::Moved { ranges } => self.archive_moved(rows, id, ranges),
-            ArchiveChange::Cut { range } => self.archive_cut(rows, id, range),
+            ArchiveChange::Truncated { range } => self.archive_truncate(rows, id, range),
             ArchiveChange::Dropped { object } => {
                 if self.object(rows, id, &object)?.is_some() {
                     self.drop_object(id, object);
@@ -249,7 +249,7 @@ impl Shard {
                 Ok(Reply::Done)
             }
             ArchiveChange::Deleted { object } => {
-                note_object(&mut self.work, id, &object, 0);
+                journal_object(&mut self.work, id, &object, 0);
                 self.untrack_object(id, &object);
                 Ok(Reply::Done)
             }
@@ -260,11 +260,11 @@ impl Shard {
 
     fn archive_begin(&mut self, rows: &dyn Rows, id: SessionId, objects: Vec<String>) -> Result<Reply, ApplyError> {
         // An object that a range already uses must not be announced again.
-        let named = |session: &Session| {
+        let uses_any = |session: &Session| {
             let mut known = session.log.archived.ranges().iter().flat_map(|range| &range.object);
             known.any(|object| objects.contains(&object.name))
         };
-        let is_referenced = self.with_session(rows, id, named)?.unwrap_or(true);
+        let is_referenced = self.with_session(rows, id, uses_any)?.unwrap_or(true);
         if is_referenced { Ok(Reply::Rejected(Rejection::Changed)) } else { self.begin_objects(rows, id, objects) }
     }
 
@@ -317,30 +317,30 @@ impl Shard {
         Ok(!ranges.is_empty())
     }
 
-    fn archive_cut(&mut self, rows: &dyn Rows, id: SessionId, range: ArchivedRange) -> Result<Reply, ApplyError> {
+    fn archive_truncate(&mut self, rows: &dyn Rows, id: SessionId, range: ArchivedRange) -> Result<Reply, ApplyError> {
         if !self.are_objects_announced(rows, id, std::slice::from_ref(&range))? {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         let work = &mut self.work;
-        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let old = held.log.archived.ranges().iter().position(|old| old.last == range.last && old.object.is_some());
-        let Some(at) = old.filter(|_| held.open.is_none()) else { return Ok(Reply::Rejected(Rejection::Changed)) };
-        let before = &held.log.archived.ranges()[at];
+        let old = guard.log.archived.ranges().iter().position(|old| old.last == range.last && old.object.is_some());
+        let Some(at) = old.filter(|_| guard.open.is_none()) else { return Ok(Reply::Rejected(Rejection::Changed)) };
+        let before = &guard.log.archived.ranges()[at];
         let is_part = before.first < range.first && is_well_formed(std::slice::from_ref(&range), range.first - 1);
-        let is_full = held.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX;
+        let is_full = guard.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX;
         if !is_part || is_full {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
-        let session = held.change();
+        let session = guard.change();
         let (site, upto) = (session.site, range.first - 1);
-        let (old_object, files) = cut(session.log.archived.change(), at, range.clone());
+        let (old_object, files) = split_range(session.log.archived.change(), at, range.clone());
         session.erased = session.erased.max(upto);
         work.journal.note_session(Note::Archive, id, &[3, range.first, range.last]);
         let event = session.log.append(work.clock_ms, EventBody::Erased { upto });
         work.event(site, id, event);
-        drop(held);
+        drop(guard);
         for file in files {
             self.attachments.remove(rows, &mut self.work, &mut self.timers, &mut self.objects, (id, file))?;
         }
@@ -355,7 +355,7 @@ impl Shard {
 
     /// Returns the range of a session's events that can be archived. Returns `None` if a conversation is open, the last
     /// event is not older than `before_ms`, or there are more than `events_max` events. This reads only the last event.
-    /// Use `movable_page` to read them all.
+    /// Use `archivable_page` to read them all.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn movable(
@@ -364,7 +364,7 @@ impl Shard {
         id: SessionId,
         before_ms: u64,
         events_max: usize,
-    ) -> Result<Option<Movable>, ApplyError> {
+    ) -> Result<Option<ArchivableRange>, ApplyError> {
         let read = |session: &Session| {
             let (head, archived) = (session.log.head(), session.log.archived.last());
             let is_full = session.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX / 2;
@@ -375,26 +375,26 @@ impl Shard {
             if last.events.iter().any(|event| event.ts_ms >= before_ms) {
                 return Ok(None);
             }
-            Ok(Some(Movable { after: archived, upto: head }))
+            Ok(Some(ArchivableRange { after: archived, upto: head }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }
 
-    /// Reads the events of the range `of` that follow `seq`: about `bytes_max` bytes, but at least one event. Returns
+    /// Reads the events of `archivable` that follow `seq`: about `bytes_max` bytes, but at least one event. Returns
     /// `None` if the session has changed in the meantime.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn movable_page(
+    pub fn archivable_page(
         &self,
         rows: &dyn Rows,
         id: SessionId,
-        of: Movable,
+        archivable: ArchivableRange,
         seq: u64,
         bytes_max: usize,
-    ) -> Result<Option<MovablePage>, ApplyError> {
+    ) -> Result<Option<ArchivablePage>, ApplyError> {
         let read = |session: &Session| {
-            let is_same = session.log.head() == of.upto && session.log.archived.last() == of.after;
-            if session.open.is_some() || !is_same || seq < of.after {
+            let is_same = session.log.head() == archivable.upto && session.log.archived.last() == archivable.after;
+            if session.open.is_some() || !is_same || seq < archivable.after {
                 return Ok(None);
             }
             let page = history::read(rows, id, &session.log, HistoryRange::After(seq), usize::MAX, bytes_max)?;
@@ -408,7 +408,7 @@ impl Shard {
     /// part. Returns `None` while a conversation is open.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn cuttable(
+    pub fn range_to_truncate(
         &self,
         rows: &dyn Rows,
         id: SessionId,
@@ -423,8 +423,8 @@ impl Shard {
         Ok(self.with_session(rows, id, find)?.flatten())
     }
 
-    /// Returns the last seq of the unerased archived ranges that are entirely older than `before_ms`.
-    pub(crate) fn old_archived(session: &Session, before_ms: u64) -> Option<u64> {
+    /// Returns the last seq of the archived ranges that are entirely older than `before_ms` and not yet erased.
+    pub(crate) fn last_expired_archived_seq(session: &Session, before_ms: u64) -> Option<u64> {
         let is_old = |range: &&ArchivedRange| times(range).last().is_some_and(|(_, ts_ms)| ts_ms < before_ms);
         let old = session.log.archived.ranges().iter().take_while(is_old).filter(|range| range.object.is_some());
         old.map(|range| range.last).last()
@@ -440,11 +440,15 @@ impl Shard {
 
 /// Replaces the end of the range at index `at` with `range`, and erases the rest. Returns the object and the files to
 /// delete.
-fn cut(ranges: &mut Vec<ArchivedRange>, at: usize, range: ArchivedRange) -> (Option<String>, Vec<AttachmentId>) {
+fn split_range(
+    ranges: &mut Vec<ArchivedRange>,
+    at: usize,
+    range: ArchivedRange,
+) -> (Option<String>, Vec<AttachmentId>) {
     let old = &mut ranges[at];
     let object = old.object.take().map(|object| object.name);
     old.last = range.first - 1;
-    old.marks.truncate(usize::try_from(range.first - old.first).expect("it is a part of the range"));
+    old.marks.truncate(usize::try_from(range.first - old.first).expect("the new range lies within the old one"));
     let files = std::mem::take(&mut old.files).into_iter().filter(|(seq, _)| *seq < range.first);
     let files = files.map(|(_, file)| file).collect();
     ranges.insert(at + 1, range);

@@ -5,7 +5,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::ARCHIVE_RANGES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, ObjectRow, Rows};
 use crate::state::state_hash::Note;
@@ -29,7 +29,7 @@ pub struct OrphanObject {
     pub is_dropped: bool,
 }
 
-impl Weight for ObjectRow {
+impl MemorySize for ObjectRow {
     fn bytes(&self) -> usize {
         size_of::<ObjectRow>() + self.name.len()
     }
@@ -53,7 +53,7 @@ impl Shard {
             }
         }
         for name in objects {
-            note_object(&mut self.work, id, &name, 1);
+            journal_object(&mut self.work, id, &name, 1);
             let row = ObjectRow { since_ms: self.work.clock_ms, is_dropped: false, name };
             self.objects.put((id, xxh3_128(row.name.as_bytes())), self.work.tick, Some(row));
         }
@@ -123,11 +123,11 @@ impl Shard {
 
 /// Marks an object for deletion, because it is no longer referenced.
 pub(crate) fn drop_object(objects: &mut Objects, work: &mut Work, id: SessionId, name: String) {
-    note_object(work, id, &name, 4);
+    journal_object(work, id, &name, 4);
     let row = ObjectRow { since_ms: work.clock_ms, is_dropped: true, name };
     objects.put((id, xxh3_128(row.name.as_bytes())), work.tick, Some(row));
 }
 
-pub(crate) fn note_object(work: &mut Work, id: SessionId, name: &str, operation: u64) {
+pub(crate) fn journal_object(work: &mut Work, id: SessionId, name: &str, operation: u64) {
     work.journal.note_session(Note::Archive, id, &[operation, xxh3_64(name.as_bytes())]);
 }

@@ -40,10 +40,10 @@ impl Rows for WithObjects<'_> {
     }
 
     fn archived(&self, object: &str) -> Option<Archived> {
-        let held = self.objects.get(object).cloned();
-        if matches!(held, Some(Archived::Lost)) {
+        let loaded = self.objects.get(object).cloned();
+        if matches!(loaded, Some(Archived::Lost)) {
             self.lost.borrow_mut().insert(object.to_owned());
         }
-        held
+        loaded
     }
 }

@@ -4,10 +4,10 @@
 //! outdated move changes nothing.
 
 use crate::apply::Shard;
-use crate::archive::orphans::note_object;
+use crate::archive::orphans::journal_object;
 use crate::attachments::{AttachmentKey, Attachments};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::Weight;
+use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, AttachmentRow, Rows, StoredFileRow, UsageRow};
 use crate::state::state_hash::Note;
@@ -27,7 +27,7 @@ pub struct LocalFile {
     pub bytes: u64,
 }
 
-impl Weight for StoredFileRow {
+impl MemorySize for StoredFileRow {
     fn bytes(&self) -> usize {
         size_of::<StoredFileRow>()
     }
@@ -40,8 +40,8 @@ impl AttachmentRow {
     }
 
     pub(crate) fn objects_bytes(&self) -> usize {
-        let of = |object: &FileObject| size_of::<FileObject>() + object.name.len() + 32 * object.parts.len();
-        self.objects.iter().map(of).sum()
+        let object_bytes = |object: &FileObject| size_of::<FileObject>() + object.name.len() + 32 * object.parts.len();
+        self.objects.iter().map(object_bytes).sum()
     }
 
     /// True if the file was sent in a message and its bytes are in the shard.
@@ -50,7 +50,7 @@ impl AttachmentRow {
     }
 
     /// True if the objects match the file and its thumbnail, in this order.
-    fn is_held_by(&self, objects: &[FileObject]) -> bool {
+    fn matches_objects(&self, objects: &[FileObject]) -> bool {
         let Some(done) = &self.done else { return false };
         let sizes = [done.attachment.bytes, u64::from(done.attachment.thumbnail)];
         let sizes: Vec<u64> = sizes.into_iter().filter(|bytes| *bytes > 0).collect();
@@ -64,7 +64,7 @@ impl AttachmentRow {
 
 impl Attachments {
     /// Deletes the rows of the file's chunks.
-    pub(crate) fn forget_pieces(&mut self, tick: u64, (session, id): AttachmentKey, row: &AttachmentRow) {
+    pub(crate) fn delete_chunks(&mut self, tick: u64, (session, id): AttachmentKey, row: &AttachmentRow) {
         for piece in &row.pieces {
             self.put_chunk(tick, (session, id, piece.variant, piece.number), None);
         }
@@ -112,7 +112,7 @@ impl Shard {
         objects: Vec<FileObject>,
     ) -> Result<Reply, ApplyError> {
         let key = (id, file);
-        let row = self.attachments.row(rows, key)?.filter(|row| row.is_movable() && row.is_held_by(&objects));
+        let row = self.attachments.row(rows, key)?.filter(|row| row.is_movable() && row.matches_objects(&objects));
         let Some(mut row) = row else { return Ok(Reply::Rejected(Rejection::Changed)) };
         for object in &objects {
             if self.object(rows, id, &object.name)?.is_none_or(|known| known.is_dropped) {
@@ -124,10 +124,10 @@ impl Shard {
         let tick = self.work.tick;
         self.work.journal.note_session(Note::Archive, id, &[5, (file.0 >> 64) as u64, file.0 as u64]);
         for object in &objects {
-            note_object(&mut self.work, id, &object.name, 6);
+            journal_object(&mut self.work, id, &object.name, 6);
             self.untrack_object(id, &object.name);
         }
-        self.attachments.forget_pieces(tick, key, &row);
+        self.attachments.delete_chunks(tick, key, &row);
         self.attachments.usage.put(row.site, tick, usage);
         self.attachments.local.put(row.local_key(key), tick, None);
         row.objects = objects;
@@ -167,8 +167,8 @@ impl Shard {
             return Err(error);
         }
         let first = (site, 0, SessionId(0), AttachmentId(0));
-        let of_site = local.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
-        found.extend(of_site.filter_map(|(key, row)| Some((*key, (*row)?))).take(limit));
+        let in_memory = local.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
+        found.extend(in_memory.filter_map(|(key, row)| Some((*key, (*row)?))).take(limit));
         let file =
             |((.., session, file), row): (LocalFileKey, StoredFileRow)| LocalFile { session, file, bytes: row.bytes };
         Ok(found.into_iter().take(limit).map(file).collect())

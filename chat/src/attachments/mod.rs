@@ -15,10 +15,11 @@ use crate::limits::{
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session;
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{
-    self, AttachmentRow, Changes, ChunkRow, DayRow, DoneRow, PieceRow, Rows, StoredFileRow, TimerRow, UsageRow,
+    self, AttachmentRow, Changes, ChunkRow, CompletedUploadRow, DailyUsageRow, PieceRow, Rows, StoredFileRow, TimerRow,
+    UsageRow,
 };
 use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
@@ -42,7 +43,7 @@ const DAY_MS: u64 = 86_400_000;
 #[derive(Default)]
 pub(crate) struct Chunk(Option<ChunkRow>);
 
-impl Weight for Chunk {
+impl MemorySize for Chunk {
     fn bytes(&self) -> usize {
         self.0.as_ref().map_or(0, |row| row.bytes.len())
     }
@@ -51,20 +52,20 @@ impl Weight for Chunk {
     }
 }
 
-impl Weight for AttachmentRow {
+impl MemorySize for AttachmentRow {
     fn bytes(&self) -> usize {
         let done = self.done.as_ref().map_or(0, |done| attachment_bytes(&done.attachment));
         size_of::<AttachmentRow>() + done + self.pieces.len() * size_of::<PieceRow>() + self.objects_bytes()
     }
 }
 
-impl Weight for DayRow {
+impl MemorySize for DailyUsageRow {
     fn bytes(&self) -> usize {
-        size_of::<DayRow>()
+        size_of::<DailyUsageRow>()
     }
 }
 
-impl Weight for UsageRow {
+impl MemorySize for UsageRow {
     fn bytes(&self) -> usize {
         size_of::<UsageRow>()
     }
@@ -84,7 +85,7 @@ pub(crate) struct Attachments {
     pub(crate) metadata: Table<AttachmentKey, Option<AttachmentRow>>,
     chunks: Table<ChunkKey, Chunk>,
     /// The daily upload totals of each session.
-    days: Table<SessionId, DayRow>,
+    days: Table<SessionId, DailyUsageRow>,
     /// The number and size of each site's files in this shard.
     pub(crate) usage: Table<SiteId, UsageRow>,
     /// Sent files whose bytes are stored in the shard. `None` marks a deleted or archived file.
@@ -95,7 +96,7 @@ pub(crate) struct Attachments {
 struct UploadedChunk {
     site: SiteId,
     by: Party,
-    of: (Variant, u32),
+    position: (Variant, u32),
     bytes: Vec<u8>,
 }
 
@@ -117,14 +118,14 @@ impl Attachments {
         }
     }
 
-    fn day(&self, rows: &dyn Rows, session: SessionId, day: u64) -> Result<DayRow, ApplyError> {
+    fn day(&self, rows: &dyn Rows, session: SessionId, day: u64) -> Result<DailyUsageRow, ApplyError> {
         let row = match self.days.peek(&session) {
             Some(known) => Some(*known),
             None => rows::read(rows, "attachment day", &keys::attachment_day(session))?,
         };
         let row = row.unwrap_or_default();
         rows::check_counters("attachment day", &[row.files, row.bytes])?;
-        Ok(if row.day == day { row } else { DayRow { day, files: 0, bytes: 0 } })
+        Ok(if row.day == day { row } else { DailyUsageRow { day, files: 0, bytes: 0 } })
     }
 
     pub(crate) fn usage(&self, rows: &dyn Rows, site: SiteId) -> Result<UsageRow, ApplyError> {
@@ -146,12 +147,12 @@ impl Attachments {
         key: AttachmentKey,
         piece: UploadedChunk,
     ) -> Result<Reply, ApplyError> {
-        let UploadedChunk { site, by, of: (variant, number), bytes } = piece;
+        let UploadedChunk { site, by, position: (variant, number), bytes } = piece;
         let (len, hash) = (bytes.len(), xxh3_64(&bytes));
         let before = self.row(rows, key)?;
         let is_new = before.is_none();
-        let made_ms = work.clock_ms;
-        let mut row = before.unwrap_or_else(|| AttachmentRow::new(site, by, made_ms));
+        let created_at_ms = work.clock_ms;
+        let mut row = before.unwrap_or_else(|| AttachmentRow::new(site, by, created_at_ms));
         if let Some(known) = row.pieces.iter().find(|piece| (piece.variant, piece.number) == (variant, number)) {
             let is_same = row.by == by && (known.bytes as usize, known.hash) == (len, hash);
             return Ok(if is_same { Reply::Done } else { Reply::Rejected(Rejection::AttachmentInvalid) });
@@ -164,16 +165,16 @@ impl Attachments {
         day.files += u64::from(is_new);
         day.bytes += len as u64;
         if day.files > ATTACHMENT_DAY_FILES_MAX || day.bytes > ATTACHMENT_DAY_BYTES_MAX {
-            return Ok(Reply::Rejected(Rejection::DayFull));
+            return Ok(Reply::Rejected(Rejection::DailyUploadLimit));
         }
         let mut usage = self.usage(rows, site)?;
         usage.files += u64::from(is_new);
         usage.bytes += len as u64;
         if usage.files > work.share(ATTACHMENT_SITE_FILES_MAX) || usage.bytes > work.share(ATTACHMENT_SITE_BYTES_MAX) {
-            return Ok(Reply::Rejected(Rejection::SiteFull));
+            return Ok(Reply::Rejected(Rejection::SiteStorageFull));
         }
         if is_new {
-            timers.put(unsent_timer(&row, key), work.tick, TimerRow::Unsent { session: key.0 });
+            timers.put(unsent_timer(&row, key), work.tick, TimerRow::UploadExpired { session: key.0 });
         }
         row.pieces.push(PieceRow { variant, number, bytes: len as u32, hash });
         let tick = work.tick;
@@ -185,10 +186,10 @@ impl Attachments {
         Ok(Reply::Done)
     }
 
-    /// Avoids `Table::put`, which would not count the bytes toward the next checkpoint.
+    /// Stores or deletes a chunk without `Table::put`, which would not count the bytes toward the next checkpoint.
     pub(crate) fn put_chunk(&mut self, tick: u64, key: ChunkKey, row: Option<ChunkRow>) {
-        let Ok(held) = self.chunks.hold::<std::convert::Infallible>(key, tick, || Ok(Some(Chunk::default())));
-        if let Some(mut chunk) = held {
+        let Ok(guard) = self.chunks.hold::<std::convert::Infallible>(key, tick, || Ok(Some(Chunk::default())));
+        if let Some(mut chunk) = guard {
             chunk.change().0 = row;
         }
     }
@@ -200,7 +201,7 @@ impl Attachments {
         work: &mut Work,
         session: SessionId,
         by: Party,
-        done: DoneRow,
+        done: CompletedUploadRow,
     ) -> Result<Reply, ApplyError> {
         let key = (session, done.attachment.id);
         let invalid = Ok(Reply::Rejected(Rejection::AttachmentInvalid));
@@ -284,7 +285,7 @@ impl Attachments {
         usage.moved = usage.moved.saturating_sub(u64::from(!row.objects.is_empty()));
         usage.bytes = usage.bytes.saturating_sub(row.bytes());
         if row.objects.is_empty() {
-            self.forget_pieces(work.tick, key, &row);
+            self.delete_chunks(work.tick, key, &row);
         }
         note(work, key, &[3]);
         for object in row.objects {
@@ -296,15 +297,15 @@ impl Attachments {
     }
 
     /// Deletes an upload that was not sent in time.
-    pub(crate) fn unsent_due(
+    pub(crate) fn expire_unsent_upload(
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
         (timers, objects): (&mut TimerQueue, &mut Objects),
         due: TimerKey,
-        of: SessionId,
+        session: SessionId,
     ) -> Result<(), ApplyError> {
-        let key = (of, AttachmentId(due.session.0));
+        let key = (session, AttachmentId(due.session.0));
         match self.row(rows, key)? {
             Some(row) if row.seq.is_none() => self.remove(rows, work, timers, objects, key),
             _ => Ok(()),
@@ -363,7 +364,7 @@ impl Attachments {
 }
 
 fn unsent_timer(row: &AttachmentRow, (_, id): AttachmentKey) -> TimerKey {
-    TimerKey { due_ms: row.made_ms + ATTACHMENT_UNSENT_MS, site: ATTACHMENT_SITE, session: SessionId(id.0) }
+    TimerKey { due_ms: row.created_at_ms + ATTACHMENT_UNSENT_MS, site: ATTACHMENT_SITE, session: SessionId(id.0) }
 }
 
 fn note(work: &mut Work, (session, id): AttachmentKey, numbers: &[u64]) {
@@ -377,14 +378,14 @@ impl Shard {
         rows: &dyn Rows,
         key: AttachmentKey,
         by: Party,
-        of: (Variant, u32),
+        position: (Variant, u32),
         bytes: Vec<u8>,
     ) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(site) = session::hold(&mut self.sessions, rows, key.0, work.tick)?.map(|session| session.site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        self.attachments.store_chunk(rows, work, &mut self.timers, key, UploadedChunk { site, by, of, bytes })
+        self.attachments.store_chunk(rows, work, &mut self.timers, key, UploadedChunk { site, by, position, bytes })
     }
 
     pub(crate) fn attachment_done(
@@ -395,7 +396,7 @@ impl Shard {
         attachment: Attachment,
         (source, sha256): (TokenHash, TokenHash),
     ) -> Result<Reply, ApplyError> {
-        self.attachments.finish(rows, &mut self.work, session, by, DoneRow { attachment, source, sha256 })
+        self.attachments.finish(rows, &mut self.work, session, by, CompletedUploadRow { attachment, source, sha256 })
     }
 
     /// Returns a finished attachment, or `None` if it does not exist or is not finished.
@@ -409,7 +410,7 @@ impl Shard {
     ) -> Result<Option<AttachmentState>, ApplyError> {
         let Some(row) = self.attachments.row(rows, (session, id))? else { return Ok(None) };
         let AttachmentRow { site, by, seq, done, objects, .. } = row;
-        let state = |DoneRow { attachment, source, sha256 }| AttachmentState {
+        let state = |CompletedUploadRow { attachment, source, sha256 }| AttachmentState {
             attachment,
             site,
             by,
@@ -432,7 +433,7 @@ impl Shard {
     /// The bytes of one chunk of an attachment.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn attachment_piece(
+    pub fn read_attachment_chunk(
         &self,
         rows: &dyn Rows,
         session: SessionId,

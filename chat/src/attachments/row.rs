@@ -1,15 +1,15 @@
 //! Computes the size of an attachment from its rows, and checks that all chunks have arrived.
 
 use crate::limits::{ATTACHMENT_BYTES_MAX, ATTACHMENT_NAME_BYTES_MAX, ATTACHMENT_THUMBNAIL_BYTES_MAX};
-use crate::state::rows::{AttachmentRow, DoneRow, PieceRow};
+use crate::state::rows::{AttachmentRow, CompletedUploadRow, PieceRow};
 use proto::ids::SiteId;
 use proto::log::command::Party;
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, Variant};
 
 impl AttachmentRow {
-    pub(super) fn new(site: SiteId, by: Party, made_ms: u64) -> AttachmentRow {
+    pub(super) fn new(site: SiteId, by: Party, created_at_ms: u64) -> AttachmentRow {
         let (pieces, objects) = (Vec::new(), Vec::new());
-        AttachmentRow { site, by, made_ms, pieces, done: None, seq: None, sent_ms: 0, objects }
+        AttachmentRow { site, by, created_at_ms, pieces, done: None, seq: None, sent_ms: 0, objects }
     }
 
     /// The combined size of the file and its thumbnail, wherever they are stored.
@@ -35,10 +35,10 @@ impl AttachmentRow {
     }
 }
 
-impl DoneRow {
-    pub(super) fn is_same(&self, other: &DoneRow) -> bool {
+impl CompletedUploadRow {
+    pub(super) fn is_same(&self, other: &CompletedUploadRow) -> bool {
         let attachment = Attachment { secret: self.attachment.secret, ..other.attachment.clone() };
-        *self == DoneRow { attachment, ..*other }
+        *self == CompletedUploadRow { attachment, ..*other }
     }
 }
 

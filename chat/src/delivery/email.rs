@@ -5,28 +5,28 @@
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
-    EMAIL_ADDRESS_BYTES_MAX, EMAIL_ASKS_PER_HOUR_MAX, EMAIL_ASKS_UNLIMITED_MAX, EMAIL_FOUND_MAX, EMAIL_WHY_BYTES_MAX,
-    EMAILS_MAX, EMAILS_OF_SITE_MAX,
+    EMAIL_ADDRESS_BYTES_MAX, EMAIL_CANDIDATES_MAX, EMAIL_ERROR_BYTES_MAX, EMAILS_MAX, EMAILS_PER_SITE_MAX,
+    TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, EmailKeyRow, EmailProgressRow, EmailRow, LegacyEmailRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::SecretBytes;
 use proto::model::email::{
-    AWAITING_CONFIRMATION_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailStage,
+    AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailStage,
     EmailStep,
 };
 use std::collections::BTreeMap;
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// Session, kind and number.
+/// The session, kind and number of an email.
 pub(crate) type EmailKey = (SessionId, EmailKind, u64);
 
-/// How far a shard has searched its feed for events to email.
+/// How far a shard has scanned its feed for events to email.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EmailProgress {
     /// The number of the last step and its position in the feed, or `None` before the first step.
@@ -36,13 +36,13 @@ pub struct EmailProgress {
     pub missed: u64,
 }
 
-impl Weight for EmailRow {
+impl MemorySize for EmailRow {
     fn bytes(&self) -> usize {
         size_of::<EmailRow>() + self.email.to.len() + self.email.why.len()
     }
 }
 
-impl Weight for EmailProgressRow {
+impl MemorySize for EmailProgressRow {
     fn bytes(&self) -> usize {
         size_of::<EmailProgressRow>()
     }
@@ -102,7 +102,7 @@ impl Emails {
         self.waiting.range(from).filter_map(|(_, row)| row.as_ref().map(|row| &row.email))
     }
 
-    fn of_session(&self, session: SessionId) -> impl Iterator<Item = &Email> {
+    fn for_session(&self, session: SessionId) -> impl Iterator<Item = &Email> {
         let rows = self.waiting.range((session, EmailKind::Missed, 0)).take_while(move |(key, _)| key.0 == session);
         rows.filter_map(|(_, row)| row.as_ref().map(|row| &row.email))
     }
@@ -131,8 +131,8 @@ impl Emails {
 
     /// True if the site cannot queue another email. The per-site limit leaves room for other sites.
     fn is_full(&self, site: SiteId) -> bool {
-        let of_site = self.counts.get(&site).copied().unwrap_or(0);
-        of_site >= EMAILS_OF_SITE_MAX || self.count >= EMAILS_MAX
+        let site_count = self.counts.get(&site).copied().unwrap_or(0);
+        site_count >= EMAILS_PER_SITE_MAX || self.count >= EMAILS_MAX
     }
 
     pub(super) fn progress(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
@@ -156,7 +156,7 @@ impl Emails {
     /// Deletes the visitor's emails and settings.
     pub(crate) fn forget(&mut self, rows: &dyn Rows, work: &mut Work, session: SessionId) -> Result<(), ApplyError> {
         self.load(rows, work.tick)?;
-        let keys: Vec<EmailKey> = self.of_session(session).map(|email| (session, email.kind, email.number)).collect();
+        let keys: Vec<EmailKey> = self.for_session(session).map(|email| (session, email.kind, email.number)).collect();
         for key in keys {
             work.journal.note_session(Note::Email, session, &[key.2]);
             self.remove(work.tick, key);
@@ -214,16 +214,16 @@ impl Shard {
         self.emails.load(rows, tick)?;
         match change {
             EmailChange::Step(step) => self.email_step(rows, *step),
-            EmailChange::Told(results) => {
+            EmailChange::Results(results) => {
                 for result in results {
                     self.record_email_result(rows, result)?;
                 }
                 Ok(Reply::Done)
             }
-            EmailChange::Ask { session, id, to, limited } => {
+            EmailChange::RequestTranscript { session, id, to, limited } => {
                 self.request_transcript(rows, session, id, (to, None), limited)
             }
-            EmailChange::AskPart { session, id, to, limited, first, upto } => {
+            EmailChange::RequestPartialTranscript { session, id, to, limited, first, upto } => {
                 self.request_transcript(rows, session, id, (to, Some((first, upto))), limited)
             }
             EmailChange::Unsubscribe { session, secret } => {
@@ -236,8 +236,8 @@ impl Shard {
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
-            EmailChange::Again { session, number } => self.resolve_dead_email(session, number, true),
-            EmailChange::Forget { session, number } => self.resolve_dead_email(session, number, false),
+            EmailChange::Retry { session, number } => self.resolve_dead_email(session, number, true),
+            EmailChange::Discard { session, number } => self.resolve_dead_email(session, number, false),
         }
     }
 
@@ -265,17 +265,17 @@ impl Shard {
         }
         let is_well_formed = (progress.after..=head).contains(&step.after)
             && step.missed <= head
-            && step.found.len() <= EMAIL_FOUND_MAX
+            && step.found.len() <= EMAIL_CANDIDATES_MAX
             && step.found.iter().all(|found| found.kind != EmailKind::Transcript && found.seq > 0);
         if !is_well_formed {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid("a step of e-mails")));
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("an email change")));
         }
         progress.version += 1;
         progress.after = step.after;
         progress.missed += step.missed;
-        for EmailFound { site, session, kind, seq, due_ms } in step.found {
-            let is_gathering = |email: &&Email| email.kind == kind && email.stage == EmailStage::Gathers;
-            let known = self.emails.of_session(session).find(is_gathering).cloned();
+        for EmailCandidate { site, session, kind, seq, due_ms } in step.found {
+            let is_collecting = |email: &&Email| email.kind == kind && email.stage == EmailStage::Collecting;
+            let known = self.emails.for_session(session).find(is_collecting).cloned();
             if let Some(known) = known {
                 self.put_email(Email { upto: known.upto.max(seq), ..known });
                 continue;
@@ -285,7 +285,7 @@ impl Shard {
                 continue;
             }
             progress.numbers += 1;
-            let stage = EmailStage::Gathers;
+            let stage = EmailStage::Collecting;
             self.put_email(Email { stage, due_ms, ..new(site, session, kind, progress.numbers, (seq, seq)) });
         }
         self.put_progress(progress);
@@ -299,9 +299,9 @@ impl Shard {
         let Some(email) = known.filter(|email| email.tries == result.tries) else { return Ok(()) };
         let since_ms = if email.since_ms == 0 { self.work.clock_ms } else { email.since_ms };
         let (tries, sanitize) = (email.tries.saturating_add(1), sanitize_reason);
-        match result.fate {
-            EmailOutcome::Over => self.remove_email(key),
-            EmailOutcome::Later { due_ms } => self.put_email(Email { due_ms, ..email }),
+        match result.delivery_outcome {
+            EmailOutcome::Finished => self.remove_email(key),
+            EmailOutcome::Postponed { due_ms } => self.put_email(Email { due_ms, ..email }),
             EmailOutcome::Failed { why, due_ms } => {
                 self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), ..email });
             }
@@ -309,13 +309,13 @@ impl Shard {
                 let stage = EmailStage::Dead;
                 self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), stage, ..email });
             }
-            EmailOutcome::Asked { due_ms } => {
-                let (stage, why) = (EmailStage::Gathers, AWAITING_CONFIRMATION_TEXT.to_owned());
+            EmailOutcome::ConfirmationRequested { due_ms } => {
+                let (stage, why) = (EmailStage::Collecting, AWAITING_CONFIRMATION_TEXT.to_owned());
                 self.put_email(Email { stage, due_ms, why, ..email });
             }
             EmailOutcome::Sealed { secret } => {
                 self.offer_email_key(rows, result.session, secret)?;
-                if email.stage == EmailStage::Gathers {
+                if email.stage == EmailStage::Collecting {
                     self.put_email(Email { stage: EmailStage::Sealed, ..email });
                 }
             }
@@ -337,21 +337,21 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an e-mail address")));
         }
         let mut settings = self.emails.settings(rows, session)?;
-        let asked = &mut settings.preferences.asked;
-        if asked.iter().any(|(_, known)| *known == id) {
+        let recent_requests = &mut settings.preferences.asked;
+        if recent_requests.iter().any(|(_, known)| *known == id) {
             return Ok(Reply::Done);
         }
         let now_ms = self.work.clock_ms;
-        asked.retain(|(at_ms, _)| now_ms.saturating_sub(*at_ms) < HOUR_MS);
-        let max = if limited { EMAIL_ASKS_PER_HOUR_MAX } else { EMAIL_ASKS_UNLIMITED_MAX };
-        if asked.len() >= max || self.emails.is_full(site) {
+        recent_requests.retain(|(at_ms, _)| now_ms.saturating_sub(*at_ms) < HOUR_MS);
+        let max = if limited { TRANSCRIPTS_PER_HOUR_MAX } else { TRANSCRIPTS_UNLIMITED_MAX };
+        if recent_requests.len() >= max || self.emails.is_full(site) {
             return Ok(Reply::Rejected(Rejection::LimitReached("transcripts by e-mail")));
         }
         let (first, upto) = part.unwrap_or((1, head));
         if first == 0 || first > upto || upto > head {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
-        asked.push((now_ms, id));
+        recent_requests.push((now_ms, id));
         self.put_preferences(session, settings);
         let mut progress = self.emails.progress(rows)?.unwrap_or_default();
         progress.numbers += 1;
@@ -372,9 +372,9 @@ impl Shard {
         if !self.is_email_signature(rows, session, address, proof)? {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
-        let asked = self.emails.of_session(session).filter(|email| email.why == AWAITING_CONFIRMATION_TEXT);
+        let awaiting = self.emails.for_session(session).filter(|email| email.why == AWAITING_CONFIRMATION_TEXT);
         let due_ms = self.work.clock_ms;
-        for email in asked.cloned().collect::<Vec<_>>() {
+        for email in awaiting.cloned().collect::<Vec<_>>() {
             self.put_email(Email { due_ms, why: String::new(), ..email });
         }
         Ok(Reply::Done)
@@ -382,7 +382,7 @@ impl Shard {
 
     fn resolve_dead_email(&mut self, session: SessionId, number: u64, retry: bool) -> Result<Reply, ApplyError> {
         let is_match = |email: &&Email| email.number == number && email.stage == EmailStage::Dead;
-        let Some(email) = self.emails.of_session(session).find(is_match).cloned() else { return Ok(Reply::Done) };
+        let Some(email) = self.emails.for_session(session).find(is_match).cloned() else { return Ok(Reply::Done) };
         if retry {
             let due_ms = self.work.clock_ms;
             // Keep the attempt count, so that late results of earlier attempts are ignored.
@@ -422,7 +422,7 @@ impl Shard {
         Ok((self.emails.count - dead, dead))
     }
 
-    /// How far the shard has searched its feed for events to email.
+    /// How far the shard has scanned its feed for events to email.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn email_progress(&self, rows: &dyn Rows) -> Result<EmailProgress, ApplyError> {
@@ -439,7 +439,7 @@ fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, u
 
 fn sanitize_reason(mut why: String) -> String {
     why.retain(|c| !c.is_control());
-    let mut end = why.len().min(EMAIL_WHY_BYTES_MAX);
+    let mut end = why.len().min(EMAIL_ERROR_BYTES_MAX);
     while !why.is_char_boundary(end) {
         end -= 1;
     }

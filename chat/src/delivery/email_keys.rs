@@ -3,9 +3,9 @@
 //! reply address of the session.
 
 use crate::apply::Shard;
-use crate::limits::{EMAIL_ASKS_UNLIMITED_MAX, EMAIL_SECRET_BYTES};
+use crate::limits::{EMAIL_SECRET_BYTES, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::ApplyError;
-use crate::state::cache::Weight;
+use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, EmailKeyRow, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};
 use crate::state::state_hash::Note;
@@ -14,7 +14,7 @@ use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
 use sha2::{Digest, Sha256};
 
-/// The first version with signing keys, and in which logouts and merges affect emails.
+/// The first version that has signing keys. From this version on, logouts and merges also affect emails.
 pub(crate) const KEYS_SINCE: u16 = 4;
 /// The length of a signature in bytes. A reply address has room for 14 bytes in addition to its expiry date.
 pub const EMAIL_SIGNATURE_BYTES: usize = 14;
@@ -65,7 +65,7 @@ impl EmailKeyRow {
             true => rows::decode("email stand", bytes)?,
             false => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None },
         };
-        if row.preferences.asked.len() > EMAIL_ASKS_UNLIMITED_MAX {
+        if row.preferences.asked.len() > TRANSCRIPTS_UNLIMITED_MAX {
             return Err(corrupt("email stand", "the request count exceeds the limit"));
         }
         Ok(row)
@@ -96,14 +96,14 @@ impl EmailKeyRow {
     }
 }
 
-impl Weight for EmailKeyRow {
+impl MemorySize for EmailKeyRow {
     fn bytes(&self) -> usize {
         let keys = self.preferences.secret.0.len() + self.key.as_ref().map_or(0, |key| key.0.len());
         size_of::<EmailKeyRow>() + keys + self.preferences.asked.len() * 24
     }
 }
 
-impl Weight for LegacyEmailRow {
+impl MemorySize for LegacyEmailRow {
     fn bytes(&self) -> usize {
         size_of::<LegacyEmailRow>()
     }

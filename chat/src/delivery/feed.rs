@@ -1,9 +1,9 @@
 //! The feed records the order of the events across all sessions of a shard. Webhooks, email and search read it. The
 //! events themselves are stored in the sessions.
-//! Invariant: entries are numbered from 1 without gaps. An entry is kept until `FEED_KEPT` newer ones exist.
+//! Invariant: entries are numbered from 1 without gaps. The newest `FEED_ENTRIES_RETAINED` entries are always kept.
 
 use crate::apply::Shard;
-use crate::limits::{FEED_BLOCK, FEED_KEPT, FEED_SCAN_MAX};
+use crate::limits::{FEED_BLOCK, FEED_ENTRIES_RETAINED, FEED_SCAN_MAX};
 use crate::outcome::ApplyError;
 use crate::session::history::HistoryRange;
 use crate::state::keys;
@@ -44,8 +44,8 @@ struct ReadAhead {
 }
 
 /// The read-ahead limits per session: a number of events, and an approximate number of bytes.
-const AHEAD_EVENTS: usize = 64;
-const AHEAD_BYTES: usize = 8 << 10;
+const READ_AHEAD_EVENTS: usize = 64;
+const READ_AHEAD_BYTES: usize = 8 << 10;
 
 /// The newest entries are in memory. The rest are in rows of `FEED_BLOCK` entries each.
 pub(crate) struct Feed {
@@ -108,7 +108,7 @@ impl Feed {
             next = found.last().map_or(next, |(number, _)| number + 1);
         }
         while next <= self.head && found.len() < scan_max {
-            let index = usize::try_from(next - self.memory_first()).expect("entries in memory are countable");
+            let index = usize::try_from(next - self.memory_first()).expect("an index into memory fits in usize");
             found.push((next, self.entries[index]));
             next += 1;
         }
@@ -159,7 +159,7 @@ impl Feed {
 
 /// The first block that still has entries to keep.
 fn first_block(head: u64) -> u64 {
-    head.saturating_sub(FEED_KEPT) / FEED_BLOCK
+    head.saturating_sub(FEED_ENTRIES_RETAINED) / FEED_BLOCK
 }
 
 fn read_block(rows: &dyn Rows, block: u64) -> Result<Vec<FeedEntryRow>, ApplyError> {
@@ -224,7 +224,7 @@ impl Shard {
                 return Ok((known.visitor, event));
             }
         }
-        let found = self.history(rows, session, HistoryRange::After(seq - 1), AHEAD_EVENTS, AHEAD_BYTES)?;
+        let found = self.history(rows, session, HistoryRange::After(seq - 1), READ_AHEAD_EVENTS, READ_AHEAD_BYTES)?;
         let mut events: VecDeque<Arc<Event>> = found.into_iter().flat_map(|page| page.events).collect();
         let event = events.pop_front_if(|event| event.seq == seq);
         let event = event.ok_or_else(|| corrupt("feed", "it refers to a missing event"))?;
@@ -255,11 +255,11 @@ impl Shard {
     /// state, so reading an entry again returns the current form of its event.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn feed_of_all(&self, rows: &dyn Rows, after: u64, limit: usize) -> Result<ShardEvents, ApplyError> {
+    pub fn feed_for_all_sites(&self, rows: &dyn Rows, after: u64, limit: usize) -> Result<ShardEvents, ApplyError> {
         self.feed_of(rows, after, limit, |_| true)
     }
 
-    /// Like `feed_of_all`, but only for some sites. Reads `limit` entries.
+    /// Like `feed_for_all_sites`, but only for some sites. Reads `limit` entries.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed_of(
@@ -294,6 +294,6 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn event(&self, rows: &dyn Rows, session: SessionId, seq: u64) -> Result<Option<Arc<Event>>, ApplyError> {
-        self.with_session(rows, session, |held| held.log.find(rows, session, seq))?.map_or(Ok(None), |found| found)
+        self.with_session(rows, session, |stored| stored.log.find(rows, session, seq))?.map_or(Ok(None), |found| found)
     }
 }

@@ -129,7 +129,7 @@ impl Outbox {
             return Err(corrupt("mail", "waiting mails are missing"));
         }
         while mails.len() < limit && next <= lane.head {
-            let index = usize::try_from(next - lane.memory_first()).expect("mails in memory are countable");
+            let index = usize::try_from(next - lane.memory_first()).expect("an index into memory fits in usize");
             mails.push((next, lane.mails[index].clone()));
             next += 1;
         }

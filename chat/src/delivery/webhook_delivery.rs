@@ -1,10 +1,10 @@
 //! Decides what a shard's leader delivers to a webhook, when it retries, and when it gives up.
 //! Invariant: the events of a session are delivered in seq order. A failed delivery delays only its own session.
 
-use crate::limits::{WEBHOOK_LAGS_MAX, WEBHOOK_WHY_BYTES_MAX};
+use crate::limits::{WEBHOOK_BACKLOGS_MAX, WEBHOOK_ERROR_BYTES_MAX};
 use proto::ids::{SessionId, VisitorId};
 use proto::log::command::Event;
-use proto::model::webhook::{AbandonedDelivery, Lag, WebhookState, WebhookStep};
+use proto::model::webhook::{AbandonedDelivery, SessionBacklog, WebhookState, WebhookStep};
 use proto::peer::feed::FeedPage;
 use std::collections::BTreeMap;
 
@@ -54,13 +54,13 @@ pub struct DeliveryResult {
     pub wait_ms: u64,
 }
 
-/// The deliveries of one shard to one webhook. The queue can be discarded at any time, because unlogged events are
-/// delivered again.
+/// The deliveries of one shard to one webhook. The queue can be discarded at any time, because events whose delivery
+/// was not logged are delivered again.
 #[derive(Debug)]
 pub struct DeliveryQueue {
     state: WebhookState,
-    /// The lags of `state`, updated with later results.
-    lags: Vec<Lag>,
+    /// The session backlogs from `state`, updated with later results.
+    lags: Vec<SessionBacklog>,
     give_up_ms: u64,
     /// How far the feed was read. The entries after `state.after` held nothing for this webhook.
     read: u64,
@@ -91,7 +91,7 @@ impl DeliveryQueue {
     /// Returns the feed position to read from and the number of events to read, or `None` if too many sessions are
     /// lagging.
     pub fn next_read(&self) -> Option<(u64, usize)> {
-        let room = WEBHOOK_LAGS_MAX.saturating_sub(self.lags.len());
+        let room = WEBHOOK_BACKLOGS_MAX.saturating_sub(self.lags.len());
         (room > 0).then_some((self.read, room.min(EVENTS_MAX)))
     }
 
@@ -118,7 +118,7 @@ impl DeliveryQueue {
 
     /// Returns the lagging sessions that are due for a retry, each with its first and last pending seq.
     pub fn due_retries(&self, now_ms: u64) -> Vec<(SessionId, u64, u64)> {
-        let is_due = |lag: &&Lag| self.due.get(&lag.session).is_none_or(|due_ms| *due_ms <= now_ms);
+        let is_due = |lag: &&SessionBacklog| self.due.get(&lag.session).is_none_or(|due_ms| *due_ms <= now_ms);
         self.lags.iter().filter(is_due).map(|lag| (lag.session, lag.next, lag.upto)).collect()
     }
 
@@ -164,13 +164,13 @@ impl DeliveryQueue {
             Ok(at) => at,
             Err(_) if next > upto => return None,
             Err(at) => {
-                self.lags.insert(at, untried(session, next, upto));
+                self.lags.insert(at, new_backlog(session, next, upto));
                 at
             }
         };
         let lag = &mut self.lags[at];
         if next > lag.next {
-            *lag = untried(session, next, lag.upto);
+            *lag = new_backlog(session, next, lag.upto);
         }
         let mut given_up = None;
         self.due.remove(&session);
@@ -179,7 +179,7 @@ impl DeliveryQueue {
             lag.since_ms = if lag.since_ms == 0 { now_ms } else { lag.since_ms };
             if now_ms.saturating_sub(lag.since_ms) >= self.give_up_ms {
                 given_up = Some(AbandonedDelivery { session, seq: lag.next, why });
-                *lag = untried(session, lag.next + 1, lag.upto);
+                *lag = new_backlog(session, lag.next + 1, lag.upto);
             } else {
                 lag.why = why;
                 self.due.insert(session, now_ms + wait_ms.max(pause_ms(lag)));
@@ -193,24 +193,24 @@ impl DeliveryQueue {
     }
 }
 
-fn untried(session: SessionId, next: u64, upto: u64) -> Lag {
-    Lag { session, next, upto, tries: 0, since_ms: 0, why: String::new() }
+fn new_backlog(session: SessionId, next: u64, upto: u64) -> SessionBacklog {
+    SessionBacklog { session, next, upto, tries: 0, since_ms: 0, why: String::new() }
 }
 
-fn find(lags: &[Lag], session: SessionId) -> Result<usize, usize> {
+fn find(lags: &[SessionBacklog], session: SessionId) -> Result<usize, usize> {
     lags.binary_search_by_key(&session, |lag| lag.session)
 }
 
 /// Returns the backoff, which doubles with each attempt. Up to 25% of jitter is added, so that sessions that failed
 /// together are not retried together.
-fn pause_ms(lag: &Lag) -> u64 {
+fn pause_ms(lag: &SessionBacklog) -> u64 {
     let pause = PAUSE_MS_MIN.saturating_mul(1 << lag.tries.saturating_sub(1).min(20)).min(PAUSE_MS_MAX);
     pause + pause / 4 * (lag.session.0 % 16) as u64 / 16
 }
 
 fn sanitize_reason(mut why: String) -> String {
     why.retain(|c| !c.is_control());
-    let mut end = why.len().min(WEBHOOK_WHY_BYTES_MAX);
+    let mut end = why.len().min(WEBHOOK_ERROR_BYTES_MAX);
     while !why.is_char_boundary(end) {
         end -= 1;
     }

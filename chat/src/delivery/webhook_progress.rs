@@ -1,23 +1,24 @@
 //! Records how far a shard has delivered its events to each webhook. The leader delivers them and logs each step.
-//! Invariant: every feed event up to `after` was delivered, is pending in a lag, is a dead letter, or was dropped and
-//! counted.
+//! Invariant: every feed event up to `after` was delivered, is in a session's backlog, is a dead letter, or was dropped
+//! and counted.
 
 use crate::apply::Shard;
-use crate::limits::{WEBHOOK_DEAD_MAX, WEBHOOK_LAGS_MAX, WEBHOOK_WHY_BYTES_MAX};
+use crate::limits::{WEBHOOK_BACKLOGS_MAX, WEBHOOK_DEAD_LETTERS_MAX, WEBHOOK_ERROR_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::Weight;
+use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, Rows, WebhookRow};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, VisitorId, WebhookId};
 use proto::log::command::Event;
-use proto::model::webhook::{DeadLetter, Lag, WebhookChange, WebhookState, WebhookStep};
+use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookState, WebhookStep};
 
-impl Weight for WebhookRow {
+impl MemorySize for WebhookRow {
     fn bytes(&self) -> usize {
-        let of_lags: usize = self.state.lags.iter().map(|lag| size_of::<Lag>() + lag.why.len()).sum();
-        let of_dead: usize = self.state.dead.iter().map(|letter| size_of::<DeadLetter>() + letter.why.len()).sum();
-        size_of::<WebhookRow>() + of_lags + of_dead
+        let backlog_bytes: usize = self.state.lags.iter().map(|lag| size_of::<SessionBacklog>() + lag.why.len()).sum();
+        let dead_letter_bytes: usize =
+            self.state.dead.iter().map(|letter| size_of::<DeadLetter>() + letter.why.len()).sum();
+        size_of::<WebhookRow>() + backlog_bytes + dead_letter_bytes
     }
 }
 
@@ -48,13 +49,13 @@ impl Shard {
                 state.dead.iter_mut().filter(wanted).for_each(|one| one.again = true);
                 Some(state)
             }
-            (WebhookChange::Forget { letter }, Some(mut state)) => {
+            (WebhookChange::Discard { letter }, Some(mut state)) => {
                 state.dead.retain(|one| one.number != letter);
                 Some(state)
             }
         };
-        let noted = state.as_ref().map(proto::codec::encode_bare).unwrap_or_default();
-        self.work.journal.note_bytes(Note::Webhook, id.0, &noted);
+        let encoded = state.as_ref().map(proto::codec::encode_bare).unwrap_or_default();
+        self.work.journal.note_bytes(Note::Webhook, id.0, &encoded);
         self.webhooks.put(id, self.work.tick, state.map(|state| WebhookRow { state }));
         Ok(Reply::Done)
     }
@@ -120,18 +121,18 @@ fn check_step(step: &WebhookStep, state: &WebhookState, head: u64) -> Option<Rej
     if step.version != state.version {
         return Some(Rejection::Changed);
     }
-    let is_text = |why: &str| why.len() <= WEBHOOK_WHY_BYTES_MAX && !why.chars().any(char::is_control);
+    let is_text = |why: &str| why.len() <= WEBHOOK_ERROR_BYTES_MAX && !why.chars().any(char::is_control);
     let is_strictly_ascending = step.lags.windows(2).all(|pair| pair[0].session < pair[1].session);
-    let is_lag = |lag: &Lag| (1..=lag.upto).contains(&lag.next) && is_text(&lag.why);
+    let is_lag = |lag: &SessionBacklog| (1..=lag.upto).contains(&lag.next) && is_text(&lag.why);
     let is_well_formed = (state.after..=head).contains(&step.after)
         && is_strictly_ascending
-        && step.lags.len() <= WEBHOOK_LAGS_MAX
+        && step.lags.len() <= WEBHOOK_BACKLOGS_MAX
         && step.lags.iter().all(is_lag)
-        && step.given_up.len() <= WEBHOOK_LAGS_MAX
+        && step.given_up.len() <= WEBHOOK_BACKLOGS_MAX
         && step.given_up.iter().all(|one| is_text(&one.why))
         && step.missed <= head
         && step.again.iter().flat_map(|(_, why)| why).all(|why| is_text(why));
-    (!is_well_formed).then_some(Rejection::RulesInvalid("a step of a webhook"))
+    (!is_well_formed).then_some(Rejection::RulesInvalid("a webhook change"))
 }
 
 fn apply_step(state: &mut WebhookState, step: WebhookStep, now_ms: u64) {
@@ -154,7 +155,7 @@ fn apply_step(state: &mut WebhookState, step: WebhookStep, now_ms: u64) {
         let (number, session, seq, why) = (state.letters, one.session, one.seq, one.why);
         state.dead.push(DeadLetter { number, session, seq, at_ms: now_ms, why, again: false });
     }
-    let over = state.dead.len().saturating_sub(WEBHOOK_DEAD_MAX);
-    state.dead.drain(..over);
-    state.dropped += over as u64;
+    let excess = state.dead.len().saturating_sub(WEBHOOK_DEAD_LETTERS_MAX);
+    state.dead.drain(..excess);
+    state.dropped += excess as u64;
 }

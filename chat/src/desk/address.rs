@@ -4,13 +4,13 @@
 
 use crate::host_names::{PUNYCODE, with_unicode_names};
 use crate::percent;
-use proto::model::desk::Test;
+use proto::model::desk::Predicate;
 
 /// The first version in which routes decode URLs.
 pub(super) const VERSION: u16 = 3;
 
-/// Whether a URL passes a route's test. Returns false if the value is not a URL.
-pub(super) fn passes(address: &str, test: &Test) -> bool {
+/// Whether a URL matches a route's predicate. Returns false if the value is not a URL.
+pub(super) fn url_matches(address: &str, test: &Predicate) -> bool {
     let is_address = address.starts_with('/') || address.contains("://");
     if !is_address {
         return false;
@@ -18,13 +18,13 @@ pub(super) fn passes(address: &str, test: &Test) -> bool {
     // If neither side is encoded, the caller has already compared them.
     let needs_decoding = |wanted: &str| is_encoded(address) || is_encoded(wanted);
     match test {
-        Test::Is(any) => any.iter().any(|one| needs_decoding(one) && decode(one) == decode(address)),
-        Test::StartsWith(start) => needs_decoding(start) && decode(address).starts_with(&decode(start)),
-        Test::Contains(part) if needs_decoding(part) => {
+        Predicate::Is(any) => any.iter().any(|one| needs_decoding(one) && decode(one) == decode(address)),
+        Predicate::StartsWith(start) => needs_decoding(start) && decode(address).starts_with(&decode(start)),
+        Predicate::Contains(part) if needs_decoding(part) => {
             let part = decode(part);
             !part.is_empty() && decode(address).windows(part.len()).any(|at| at == part)
         }
-        Test::Contains(_) => false,
+        Predicate::Contains(_) => false,
     }
 }
 
@@ -43,9 +43,9 @@ mod tests {
 
     #[test]
     fn urls_match_whether_or_not_they_are_encoded() {
-        let starts = |start: &str| Test::StartsWith(start.to_owned());
-        let contains = |part: &str| Test::Contains(part.to_owned());
-        let is = |one: &str| Test::Is(vec![one.to_owned()]);
+        let starts = |start: &str| Predicate::StartsWith(start.to_owned());
+        let contains = |part: &str| Predicate::Contains(part.to_owned());
+        let is = |one: &str| Predicate::Is(vec![one.to_owned()]);
         for (address, test, expected) in [
             ("https://shop.example/%E9%9E%8B/1", starts("https://shop.example/鞋"), true),
             ("https://shop.example/%e9%9e%8b/1", starts("https://shop.example/%E9%9E%8B"), true),
@@ -60,7 +60,7 @@ mod tests {
             ("https://xn--99999999.example/", starts("https://xn--99999999.example/"), true),
             ("100%25", is("100%"), false),
         ] {
-            assert_eq!(passes(address, &test), expected, "{address} {test:?}");
+            assert_eq!(url_matches(address, &test), expected, "{address} {test:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Moves conversations through a desk as they are requested, assigned, queued and closed. `ranking` chooses the agent.
-//! Invariant: when a command ends and no `Onward` mail is in flight, no queued conversation could go to a seat with
-//! spare capacity.
+//! Invariant: when a command ends and no `ContinueMatching` mail is in flight, no queued conversation could go to a
+//! seat with spare capacity.
 
 use super::{Desk, Lane, Part, Seat};
 use crate::apply::{Shard, Work};
@@ -9,26 +9,26 @@ use crate::desk::queue_position::TicketCounts;
 use crate::limits::LANES_PER_SITE_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::reports::rollup::{Scope, Tally};
-use crate::state::cache::{Hold, Table, Weight};
+use crate::state::cache::{EntryGuard, MemorySize, Table};
 use crate::state::keys;
-use crate::state::rows::{self, NeedRow, PlaceRow, QueuedRow, RequestRow, Rows, corrupt};
+use crate::state::rows::{self, QueuedRow, RequestRow, RequestStateRow, RequirementsRow, Rows, corrupt};
 use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
-use proto::model::desk::{Ask, SeatState};
+use proto::model::desk::{RoutingRequest, SeatState};
 use std::cmp::Reverse;
 
 pub(crate) type Requests = Table<(SiteId, SessionId), Option<RequestRow>>;
 
 impl RequestRow {
     /// Creates the request for a conversation that the desk has not placed yet.
-    fn new(conversation: u64, part: u64, need: NeedRow, ticket: u64) -> RequestRow {
-        RequestRow { conversation, need, ticket, since_ms: 0, part, place: PlaceRow::Queued { lane: 0 } }
+    fn new(conversation: u64, part: u64, need: RequirementsRow, ticket: u64) -> RequestRow {
+        RequestRow { conversation, need, ticket, since_ms: 0, part, place: RequestStateRow::Queued { lane: 0 } }
     }
 }
 
-impl Weight for RequestRow {
+impl MemorySize for RequestRow {
     fn bytes(&self) -> usize {
         size_of::<RequestRow>() + self.need.skills.len() * 32
     }
@@ -37,7 +37,7 @@ impl Weight for RequestRow {
 /// A desk that a command is using, together with everything else that the command may change.
 pub(super) struct DeskContext<'a> {
     pub site: SiteId,
-    pub desk: Hold<'a, SiteId, Desk>,
+    pub desk: EntryGuard<'a, SiteId, Desk>,
     pub queue: &'a mut Queue,
     pub requests: &'a mut Requests,
     pub timers: &'a mut TimerQueue,
@@ -58,13 +58,13 @@ impl Shard {
     }
 
     /// Handles a new conversation's request for an agent.
-    pub(crate) fn desk_want(
+    pub(crate) fn desk_request_assignment(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
         session: SessionId,
         conversation: u64,
-        ask: &Ask,
+        routing: &RoutingRequest,
     ) -> Result<(), ApplyError> {
         let mut ctx = self.desk_context(rows, site)?;
         let before = ctx.find(session)?;
@@ -74,11 +74,11 @@ impl Shard {
             None => {}
         }
         let ticket = ctx.desk.change().allocate_ticket();
-        let need = ctx.desk.need(ask, session, ctx.work.version);
+        let need = ctx.desk.need(routing, session, ctx.work.version);
         ctx.work.tally(Scope::of_team(site, need.team), Tally::Opened);
-        ctx.work.report_route(session, conversation, ask, need.team);
-        ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), ask);
-        before.map_or(Ok(()), |request| ctx.serve_freed(&request))
+        ctx.work.report_route(session, conversation, routing, need.team);
+        ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), routing);
+        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))
     }
 
     /// Returns a conversation to the queue. It keeps its ticket, and therefore its position.
@@ -88,27 +88,27 @@ impl Shard {
         site: SiteId,
         session: SessionId,
         (conversation, part): (u64, u64),
-        ask: &Ask,
+        routing: &RoutingRequest,
     ) -> Result<(), ApplyError> {
         let mut ctx = self.desk_context(rows, site)?;
         let before = ctx.find(session)?;
-        let asked = ctx.desk.need(ask, session, ctx.work.version);
+        let requested_need = ctx.desk.need(routing, session, ctx.work.version);
         let (ticket, need) = match &before {
             Some(request) if request.conversation > conversation => return Ok(()),
             Some(request) => {
                 ctx.forget(session, request)?;
                 // The conversation moves to another team only if the request names one.
-                let is_named = ask.team.is_some_and(|team| ctx.desk.teams.contains_key(&team));
-                (request.ticket, if is_named { asked } else { request.need.clone() })
+                let names_team = routing.team.is_some_and(|team| ctx.desk.teams.contains_key(&team));
+                (request.ticket, if names_team { requested_need } else { request.need.clone() })
             }
-            None => (ctx.desk.change().allocate_ticket(), asked),
+            None => (ctx.desk.change().allocate_ticket(), requested_need),
         };
-        ctx.begin(session, RequestRow::new(conversation, part, need, ticket), ask);
-        before.map_or(Ok(()), |request| ctx.serve_freed(&request))
+        ctx.begin(session, RequestRow::new(conversation, part, need, ticket), routing);
+        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))
     }
 
     /// Transfers a conversation from its current agent to another one.
-    pub(crate) fn desk_hand(
+    pub(crate) fn desk_transfer(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
@@ -121,41 +121,44 @@ impl Shard {
         let request = ctx.find(session)?.filter(|request| request.conversation == conversation);
         let Some(request) = request else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
         match request.place {
-            PlaceRow::Assigned { agent, .. } if agent == to && (from == to || request.part == part + 1) => {
+            RequestStateRow::Assigned { agent, .. } if agent == to && (from == to || request.part == part + 1) => {
                 return Ok(Reply::Done);
             }
-            PlaceRow::Assigned { agent, .. } if agent == from && request.part == part => {}
+            RequestStateRow::Assigned { agent, .. } if agent == from && request.part == part => {}
             _ => return Ok(Reply::Rejected(Rejection::OfferGone)),
         }
-        if let Some(refusal) = ctx.desk.take_refusal(to, request.need.channel) {
+        if let Some(refusal) = ctx.desk.assignment_rejection(to, request.need.channel) {
             return Ok(Reply::Rejected(refusal));
         }
         ctx.leave(session, &request, false)?;
         let (turn, part) = (ctx.desk.turn + 1, part + 1);
-        ctx.seat(session, RequestRow { part, place: PlaceRow::Assigned { agent: to, offer: 0, turn }, ..request }, to);
-        ctx.work.mail(Mail::Handed { session, conversation, part, from, agent: to, turn });
+        ctx.seat(
+            session,
+            RequestRow { part, place: RequestStateRow::Assigned { agent: to, offer: 0, turn }, ..request },
+            to,
+        );
+        ctx.work.mail(Mail::Transferred { session, conversation, part, from, agent: to, turn });
         ctx.serve(from)?;
         Ok(Reply::Done)
     }
 
     /// Frees the seat after an assignment reached its session too late.
-    pub(crate) fn desk_returned(
+    pub(crate) fn desk_assignment_rejected(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
         session: SessionId,
-        returned: u64,
+        rejected_turn: u64,
     ) -> Result<(), ApplyError> {
         let mut ctx = self.desk_context(rows, site)?;
-        let is_match =
-            |request: &RequestRow| matches!(request.place, PlaceRow::Assigned { turn, .. } if turn == returned);
+        let is_match = |request: &RequestRow| matches!(request.place, RequestStateRow::Assigned { turn, .. } if turn == rejected_turn);
         let Some(request) = ctx.find(session)?.filter(is_match) else { return Ok(()) };
         ctx.forget(session, &request)?;
-        ctx.serve_freed(&request)
+        ctx.fill_freed_seat(&request)
     }
 
     /// Frees the seat of a closed conversation.
-    pub(crate) fn desk_done(
+    pub(crate) fn desk_conversation_closed(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
@@ -173,9 +176,9 @@ impl Shard {
             ctx.work.tally(scope, Tally::Closed);
             ctx.work.tally(scope, Tally::Abandoned(waited_ms));
         }
-        // If an assignment is still in flight, the session will return it, and the desk will ignore the return.
+        // If an assignment is still in flight, the session will reject it, and the desk will ignore the rejection.
         ctx.forget(session, &request)?;
-        ctx.serve_freed(&request)
+        ctx.fill_freed_seat(&request)
     }
 
     /// Handles an operator's assignment to `agent`. The conversation leaves the queue and counts toward that agent's
@@ -195,11 +198,11 @@ impl Shard {
         ctx.forget(session, &request)?;
         ctx.seat(
             session,
-            RequestRow { part, place: PlaceRow::Assigned { agent, offer: 0, turn: 0 }, ..request.clone() },
+            RequestRow { part, place: RequestStateRow::Assigned { agent, offer: 0, turn: 0 }, ..request.clone() },
             agent,
         );
         ctx.schedule_offline_timeout(agent);
-        ctx.serve_freed(&request)
+        ctx.fill_freed_seat(&request)
     }
 
     /// Updates an agent's state. An agent who goes offline keeps their conversations, but loses their offers.
@@ -227,7 +230,7 @@ impl Shard {
         });
         ctx.work.journal.note(Note::Roster, &[u64::from(site.0), agent.0, state as u64]);
         if state == SeatState::Offline && previous_ms == 0 {
-            ctx.watch_absence(agent);
+            ctx.start_absence_timer(agent);
         }
         match state {
             SeatState::Online => ctx.serve(agent),
@@ -238,7 +241,7 @@ impl Shard {
     }
 
     /// Resumes matching at the lane where an earlier command had to stop.
-    pub(crate) fn desk_onward(
+    pub(crate) fn desk_continue_matching(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
@@ -275,23 +278,25 @@ impl DeskContext<'_> {
         let (site, tick) = (self.site, self.work.tick);
         let desk = self.desk.change();
         match request.place {
-            PlaceRow::Queued { lane } => {
+            RequestStateRow::Queued { lane } => {
                 desk.take_from(lane, request.ticket)?;
                 self.queue.put((site, lane, request.ticket), tick, None);
             }
-            PlaceRow::Aside { until_ms } => {
+            RequestStateRow::Deferred { until_ms } => {
                 desk.aside = desk.aside.saturating_sub(1);
                 self.timers.remove(TimerKey { due_ms: until_ms, site, session }, tick);
             }
-            PlaceRow::Offered { agent, offer, until_ms } => {
+            RequestStateRow::Offered { agent, offer, until_ms } => {
                 desk.change_seat(agent, |seat| {
                     seat.count(request.need.channel, -1);
                     seat.offers.remove(&session);
                 });
                 self.timers.remove(TimerKey { due_ms: until_ms, site, session }, tick);
-                self.work.mail(Mail::Withdrawn { agent, session, offer, missed });
+                self.work.mail(Mail::OfferWithdrawn { agent, session, offer, missed });
             }
-            PlaceRow::Assigned { agent, .. } => desk.change_seat(agent, |seat| seat.count(request.need.channel, -1)),
+            RequestStateRow::Assigned { agent, .. } => {
+                desk.change_seat(agent, |seat| seat.count(request.need.channel, -1))
+            }
         }
         Ok(())
     }
@@ -299,19 +304,19 @@ impl DeskContext<'_> {
     /// Adds a conversation to the lane for its requirements, in ticket order.
     pub(super) fn enqueue(&mut self, session: SessionId, request: RequestRow) {
         let desk = self.desk.change();
-        desk.queue_begins(request.need.team, self.work.clock_ms);
+        desk.start_drain_clock(request.need.team, self.work.clock_ms);
         let (lane, need) = desk.put_into_lane(request.need, request.ticket);
         let queued =
             QueuedRow { session, conversation: request.conversation, since_ms: request.since_ms, part: request.part };
         self.queue.put((self.site, lane, request.ticket), self.work.tick, Some(queued));
         self.note(session, request.conversation, request.ticket);
         self.work.journal.note_bytes(Note::Lane, u64::from(lane), &proto::codec::encode_bare(&need));
-        let request = RequestRow { need, place: PlaceRow::Queued { lane }, ..request };
+        let request = RequestRow { need, place: RequestStateRow::Queued { lane }, ..request };
         self.requests.put((self.site, session), self.work.tick, Some(request));
     }
 
     /// Offers a conversation to the agent if the team's rules require it, and otherwise assigns it immediately.
-    pub(super) fn give(&mut self, session: SessionId, request: RequestRow, agent: AgentId) {
+    pub(super) fn offer_or_assign(&mut self, session: SessionId, request: RequestRow, agent: AgentId) {
         match self.desk.accept_ms(&request.need) {
             0 => self.assign(session, request, agent, 0),
             accept_ms => self.offer(session, request, agent, accept_ms),
@@ -322,22 +327,22 @@ impl DeskContext<'_> {
     pub(super) fn assign(&mut self, session: SessionId, request: RequestRow, agent: AgentId, offer: u64) {
         let (conversation, part, team) = (request.conversation, request.part, request.need.team);
         let turn = self.desk.turn + 1;
-        self.seat(session, RequestRow { place: PlaceRow::Assigned { agent, offer, turn }, ..request }, agent);
+        self.seat(session, RequestRow { place: RequestStateRow::Assigned { agent, offer, turn }, ..request }, agent);
         self.work.mail(Mail::Assign { session, conversation, part, agent, turn, team });
     }
 
     /// Routes an unassigned conversation to the agent that the desk chooses, or queues it.
-    fn begin(&mut self, session: SessionId, request: RequestRow, ask: &Ask) {
+    fn begin(&mut self, session: SessionId, request: RequestRow, routing: &RoutingRequest) {
         let request = RequestRow { since_ms: self.work.clock_ms, ..request };
-        let sticky = self.desk.sticky(ask, self.work.clock_ms);
+        let sticky_agent = self.desk.sticky_agent(routing, self.work.clock_ms);
         // While the desk is draining its queue in batches, new conversations must join the end of the queue.
         if self.desk.scan_pending {
             self.desk.change().needs_rescan = true;
             return self.enqueue(session, request);
         }
-        match self.desk.choose(&request.need, sticky, ask.but) {
-            Some(agent) => self.give(session, request, agent),
-            None if ask.but.is_some() => self.enqueue_or_defer(session, request),
+        match self.desk.choose(&request.need, sticky_agent, routing.avoid_agent) {
+            Some(agent) => self.offer_or_assign(session, request, agent),
+            None if routing.avoid_agent.is_some() => self.enqueue_or_defer(session, request),
             None => self.enqueue(session, request),
         }
     }
@@ -375,7 +380,7 @@ impl Desk {
     }
 
     /// Counts a conversation toward an agent's seat, even if the seat is full.
-    pub(crate) fn restore_assignment(&mut self, agent: AgentId, need: &NeedRow) {
+    pub(crate) fn restore_assignment(&mut self, agent: AgentId, need: &RequirementsRow) {
         self.change_seat(agent, |seat| seat.count(need.channel, 1));
     }
 
@@ -386,7 +391,7 @@ impl Desk {
     }
 
     /// Adds a conversation to the end of the queue. Returns its lane, its requirements in that lane, and its ticket.
-    pub(crate) fn append_to_queue(&mut self, need: NeedRow) -> (u32, NeedRow, u64) {
+    pub(crate) fn append_to_queue(&mut self, need: RequirementsRow) -> (u32, RequirementsRow, u64) {
         let ticket = self.allocate_ticket();
         let (lane, need) = self.put_into_lane(need, ticket);
         (lane, need, ticket)
@@ -396,10 +401,10 @@ impl Desk {
 impl Desk {
     /// Counts a ticket in the lane for `need`, creating the lane if necessary. If the desk has too many lanes, the
     /// skills and priority are dropped, because an agent without the right skills is better than no agent.
-    fn put_into_lane(&mut self, need: NeedRow, ticket: u64) -> (u32, NeedRow) {
+    fn put_into_lane(&mut self, need: RequirementsRow, ticket: u64) -> (u32, RequirementsRow) {
         let is_full = self.lanes.len() >= LANES_PER_SITE_MAX && !self.lane_of.contains_key(&need);
         let need = match is_full {
-            true => NeedRow { priority: 0, skills: Vec::new(), ..need },
+            true => RequirementsRow { priority: 0, skills: Vec::new(), ..need },
             false => need,
         };
         let lane = self.lane_of.get(&need).copied().unwrap_or_else(|| {
@@ -410,7 +415,7 @@ impl Desk {
             self.lanes.insert(number, Lane { need: need.clone(), waiting, buckets });
             number
         });
-        let known = self.lanes.get_mut(&lane).expect("found or made above");
+        let known = self.lanes.get_mut(&lane).expect("the lane was found or created above");
         known.waiting.push(ticket);
         known.buckets.add(ticket);
         self.queued += 1;

@@ -1,13 +1,13 @@
 //! Predicts who would get a conversation, without creating one.
 //! Invariant: the prediction uses the same functions as real assignment, so the two always agree.
 
-use super::ranking::need_in;
+use super::ranking::requirements_for;
 use super::{ALL_AGENTS, Desk, Seat};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
-use crate::state::rows::{NeedRow, Rows};
+use crate::state::rows::{RequirementsRow, Rows};
 use proto::ids::{AgentId, SiteId, TeamId};
-use proto::model::desk::Ask;
+use proto::model::desk::RoutingRequest;
 
 /// What would happen to a conversation that started now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,24 +36,24 @@ impl Shard {
     /// Predicts who would get a new conversation of this site now.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn dry_run(&self, rows: &dyn Rows, site: SiteId, ask: &Ask) -> Result<DryRun, ApplyError> {
-        self.read_desk(rows, site, |desk| Ok(desk.dry_run(ask, self.work.version)))
+    pub fn dry_run(&self, rows: &dyn Rows, site: SiteId, routing: &RoutingRequest) -> Result<DryRun, ApplyError> {
+        self.read_desk(rows, site, |desk| Ok(desk.dry_run(routing, self.work.version)))
     }
 }
 
 impl Desk {
-    fn dry_run(&self, ask: &Ask, version: u16) -> DryRun {
-        let found = self.route(ask, version);
+    fn dry_run(&self, routing: &RoutingRequest, version: u16) -> DryRun {
+        let found = self.route(routing, version);
         let route = found.map(|(_, route)| route);
-        let mut teams: Vec<TeamId> = match self.team_for(ask, route) {
+        let mut teams: Vec<TeamId> = match self.team_for(routing, route) {
             Some(team) => vec![team],
-            None => self.sharing().collect(),
+            None => self.hashed_teams().collect(),
         };
         if teams.is_empty() {
             teams.push(ALL_AGENTS);
         }
         let in_team = |team: TeamId| {
-            let need = need_in(team, ask, route);
+            let need = requirements_for(team, routing, route);
             TeamDryRun {
                 team: (team != ALL_AGENTS).then_some(team),
                 agent: self.choose(&need, None, None),
@@ -65,7 +65,7 @@ impl Desk {
 
     /// True if some agent could take such a conversation once they are free. An agent who has not logged in yet has no
     /// team and no skills.
-    fn has_eligible_agent(&self, need: &NeedRow) -> bool {
+    fn has_eligible_agent(&self, need: &RequirementsRow) -> bool {
         let could_take = |seat: &Seat| {
             let mut free = seat.clone();
             free.clear();

@@ -7,7 +7,7 @@ use crate::desk::assignment::DeskContext;
 use crate::desk::ranking::Rank;
 use crate::limits::ASSIGN_PER_COMMAND_MAX;
 use crate::outcome::ApplyError;
-use crate::state::rows::{PlaceRow, QueuedRow, RequestRow};
+use crate::state::rows::{QueuedRow, RequestRow, RequestStateRow};
 use proto::ids::AgentId;
 use proto::log::command::Mail;
 use std::cmp::Reverse;
@@ -15,20 +15,20 @@ use std::collections::BTreeSet;
 
 impl DeskContext<'_> {
     /// Fills the seat that this conversation has just freed, if any.
-    pub(super) fn serve_freed(&mut self, request: &RequestRow) -> Result<(), ApplyError> {
+    pub(super) fn fill_freed_seat(&mut self, request: &RequestRow) -> Result<(), ApplyError> {
         match request.place {
-            PlaceRow::Offered { agent, .. } | PlaceRow::Assigned { agent, .. } => self.serve(agent),
-            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => Ok(()),
+            RequestStateRow::Offered { agent, .. } | RequestStateRow::Assigned { agent, .. } => self.serve(agent),
+            RequestStateRow::Queued { .. } | RequestStateRow::Deferred { .. } => Ok(()),
         }
     }
 
     /// Assigns queued conversations to the agent while their seat has capacity. At the per-command limit, the desk
     /// sends itself a mail to continue. This keeps each command short and lets other commands run in between.
     pub(super) fn serve(&mut self, agent: AgentId) -> Result<(), ApplyError> {
-        let mut heads = Heads::new();
-        for given in 0.. {
+        let mut heads = LaneHeads::new();
+        for assigned in 0.. {
             let Some(next) = self.next_for(agent, &mut heads)? else { return Ok(()) };
-            if given == ASSIGN_PER_COMMAND_MAX {
+            if assigned == ASSIGN_PER_COMMAND_MAX {
                 self.schedule_scan((Reverse(u8::MAX), 0));
                 return Ok(());
             }
@@ -69,10 +69,11 @@ impl DeskContext<'_> {
         let (lane, ticket, QueuedRow { session, conversation, since_ms, part }) = next;
         // The conversation's own row has the same requirements, but may not be in memory.
         let need = self.desk.lanes[&lane].need.clone();
-        let request = RequestRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } };
+        let request =
+            RequestRow { conversation, need, ticket, since_ms, part, place: RequestStateRow::Queued { lane } };
         self.leave(session, &request, false)?;
-        self.desk.change().served(request.need.team, self.work.clock_ms);
-        self.give(session, request, agent);
+        self.desk.change().record_dequeue(request.need.team, self.work.clock_ms);
+        self.offer_or_assign(session, request, agent);
         Ok(())
     }
 
@@ -89,28 +90,29 @@ impl DeskContext<'_> {
             self.desk.change().needs_rescan = true;
         } else if self.desk.queued > 0 {
             self.desk.change().scan_pending = true;
-            self.work.mail(Mail::Onward { site: self.site, urgency, lane });
+            self.work.mail(Mail::ContinueMatching { site: self.site, urgency, lane });
         }
     }
 
     /// The first conversation in a lane.
     fn head(&mut self, lane: u32) -> Result<(u64, QueuedRow), ApplyError> {
-        let known = self.desk.change().lanes.get_mut(&lane).expect("a lane that was just listed");
+        let known = self.desk.change().lanes.get_mut(&lane).expect("the caller has just found this lane");
         known.waiting.first(self.queue, self.rows, (self.site, lane), self.work.tick)
     }
 
     /// Returns the agent's next conversation, which is the best of all lane heads. `heads` caches what earlier calls in
     /// this command found.
-    fn next_for(&mut self, agent: AgentId, heads: &mut Heads) -> Result<Option<(u32, u64, QueuedRow)>, ApplyError> {
+    fn next_for(&mut self, agent: AgentId, heads: &mut LaneHeads) -> Result<Option<(u32, u64, QueuedRow)>, ApplyError> {
         let is_accepting = |seat: &&Seat| seat.is_accepting() && self.desk.closed.is_none();
         let Some(seat) = self.desk.seats.get(&agent).filter(is_accepting) else { return Ok(None) };
         if heads.is_unread {
             heads.is_unread = false;
-            let ranks = self.desk.lanes.iter().filter_map(|(lane, of)| Some((self.desk.rank(seat, &of.need)?, *lane)));
+            let ranks =
+                self.desk.lanes.iter().filter_map(|(number, lane)| Some((self.desk.rank(seat, &lane.need)?, *number)));
             heads.unseen = ranks.collect();
         }
         loop {
-            // Only lanes of the best rank must be read.
+            // Only the lanes with the best rank need to be read.
             while let Some((rank, lane)) = heads.unseen.first().copied() {
                 if heads.seen.first().is_some_and(|(best, ..)| *best < rank) {
                     break;
@@ -121,10 +123,12 @@ impl DeskContext<'_> {
             let Some((rank, ticket, lane)) = heads.seen.pop_first() else { return Ok(None) };
             // Conversations that the agent got in the meantime may have filled a channel.
             let Some(seat) = self.desk.seats.get(&agent) else { return Ok(None) };
-            let Some(of) = self.desk.lanes.get(&lane).filter(|of| self.desk.rank(seat, &of.need).is_some()) else {
+            let Some(candidate) =
+                self.desk.lanes.get(&lane).filter(|candidate| self.desk.rank(seat, &candidate.need).is_some())
+            else {
                 continue;
             };
-            let more = of.waiting.queued > 1;
+            let more = candidate.waiting.queued > 1;
             let (_, queued) = self.head(lane)?;
             if more {
                 heads.unseen.insert((rank, lane));
@@ -135,15 +139,15 @@ impl DeskContext<'_> {
 }
 
 /// The lanes that an agent can take from. Their heads are read lazily.
-struct Heads {
+struct LaneHeads {
     is_unread: bool,
     unseen: BTreeSet<(Rank, u32)>,
     /// The lanes that were read, each with its first ticket.
     seen: BTreeSet<(Rank, u64, u32)>,
 }
 
-impl Heads {
-    fn new() -> Heads {
-        Heads { is_unread: true, unseen: BTreeSet::new(), seen: BTreeSet::new() }
+impl LaneHeads {
+    fn new() -> LaneHeads {
+        LaneHeads { is_unread: true, unseen: BTreeSet::new(), seen: BTreeSet::new() }
     }
 }

@@ -29,12 +29,12 @@ pub(crate) use rules::SEAT_DEFAULT;
 pub use rules::{invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
 
 use crate::limits::{AGENTS_PER_SITE_MAX, OFFERS_PER_SEAT_MAX};
-use crate::state::cache::{Mark, Weight};
-use crate::state::rows::NeedRow;
+use crate::state::cache::{DirtyState, MemorySize};
+use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
 use queue::Waiting;
-use queue_position::{Pace, TicketCounts};
+use queue_position::{DrainRate, TicketCounts};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The implicit team that contains every agent of a site.
@@ -50,7 +50,7 @@ pub(crate) struct Desk {
     pub rules: SiteRules,
     /// Lanes with waiting conversations.
     pub lanes: BTreeMap<u32, Lane>,
-    lane_of: BTreeMap<NeedRow, u32>,
+    lane_of: BTreeMap<RequirementsRow, u32>,
     /// The seats with spare capacity, by team. They are sorted by load, then by the time of their last assignment
     /// (oldest first), then by ID.
     idle: BTreeMap<TeamId, BTreeSet<Turn>>,
@@ -60,18 +60,18 @@ pub(crate) struct Desk {
     pub aside: u64,
     turn: u64,
     next_ticket: u64,
-    /// True while the desk's `Onward` mail to itself is in flight.
+    /// True while the desk's `ContinueMatching` mail to itself is in flight.
     scan_pending: bool,
     /// True if something changed while `scan_pending` was set. The desk then restarts at the first lane after finishing
     /// the last one.
     needs_rescan: bool,
-    /// How fast each team drains its queue, for teams that have had one.
-    paces: BTreeMap<TeamId, Pace>,
+    /// How fast each team drains its queue, for teams that have ever had a queue.
+    drain_rates: BTreeMap<TeamId, DrainRate>,
     /// `None` while the site is open. Otherwise the time when it opens in milliseconds since 1970, or 0 if that is
     /// unknown.
     pub closed: Option<u64>,
     /// The parts whose rows the next checkpoint must write, or the current checkpoint is writing.
-    changed: BTreeMap<Part, Mark>,
+    changed: BTreeMap<Part, DirtyState>,
 }
 
 /// A part of the desk that has a separate row.
@@ -101,7 +101,7 @@ pub(crate) struct Seat {
 
 /// Queued conversations with the same requirements. A seat that can take one of them can take any of them.
 pub(crate) struct Lane {
-    pub need: NeedRow,
+    pub need: RequirementsRow,
     pub waiting: Waiting,
     buckets: TicketCounts,
 }
@@ -140,7 +140,7 @@ impl Seat {
 
     /// True if the seat has the capacity and skills for `need`. The team is not checked. `is_offer` is true if the
     /// conversation would be offered instead of assigned.
-    fn fits(&self, need: &NeedRow, is_offer: bool) -> bool {
+    fn fits(&self, need: &RequirementsRow, is_offer: bool) -> bool {
         self.has_room(need.channel)
             && (!is_offer || self.offers.len() < OFFERS_PER_SEAT_MAX)
             && need.skills.iter().all(|skill| self.rules.skills.binary_search(skill).is_ok())
@@ -164,7 +164,7 @@ impl Seat {
     }
 }
 
-impl Weight for Desk {
+impl MemorySize for Desk {
     fn bytes(&self) -> usize {
         size_of::<Desk>() + self.seats.len() * 512 + self.teams.len() * 256 + self.lanes.len() * 512
     }

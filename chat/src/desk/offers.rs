@@ -5,9 +5,9 @@
 use super::{Desk, Seat};
 use crate::apply::Shard;
 use crate::desk::assignment::DeskContext;
-use crate::limits::ASIDE_MS_MAX;
+use crate::limits::REOFFER_DELAY_MS_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::rows::{PlaceRow, RequestRow, Rows, TimerRow};
+use crate::state::rows::{RequestRow, RequestStateRow, Rows, TimerRow};
 use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
@@ -65,11 +65,13 @@ impl Shard {
         let request = ctx.find(session)?.filter(|request| request.conversation == conversation);
         let Some(request) = request else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
         let offer = match request.place {
-            PlaceRow::Assigned { agent: holder, .. } if holder == agent => return Ok(Reply::Done),
-            PlaceRow::Offered { agent: asked, offer, .. } if asked == agent => offer,
-            PlaceRow::Assigned { .. } | PlaceRow::Offered { .. } => return Ok(Reply::Rejected(Rejection::OfferGone)),
-            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => {
-                match ctx.desk.take_refusal(agent, request.need.channel) {
+            RequestStateRow::Assigned { agent: holder, .. } if holder == agent => return Ok(Reply::Done),
+            RequestStateRow::Offered { agent: offered_to, offer, .. } if offered_to == agent => offer,
+            RequestStateRow::Assigned { .. } | RequestStateRow::Offered { .. } => {
+                return Ok(Reply::Rejected(Rejection::OfferGone));
+            }
+            RequestStateRow::Queued { .. } | RequestStateRow::Deferred { .. } => {
+                match ctx.desk.assignment_rejection(agent, request.need.channel) {
                     Some(refusal) => return Ok(Reply::Rejected(refusal)),
                     None => 0,
                 }
@@ -89,22 +91,24 @@ impl Shard {
         timer: TimerRow,
     ) -> Result<(), ApplyError> {
         let mut ctx = self.desk_context(rows, site)?;
-        if let TimerRow::Absent { since_ms } = timer {
+        if let TimerRow::OfflineTimeout { since_ms } = timer {
             ctx.check_absence(AgentId(session.0 as u64), since_ms);
             return Ok(());
         }
         let Some(request) = ctx.find(session)? else { return Ok(()) };
         match (timer, request.place) {
-            (TimerRow::Missed { offer: missed }, PlaceRow::Offered { agent, offer, .. }) if missed == offer => {
+            (TimerRow::OfferExpired { offer: missed }, RequestStateRow::Offered { agent, offer, .. })
+                if missed == offer =>
+            {
                 // Set the agent to away first, or they would miss the next offers too.
                 ctx.desk.change().change_seat(agent, |seat| seat.state = SeatState::Away);
                 ctx.offer_to_next(session, request, agent, true)?;
                 ctx.withdraw_all(agent)
             }
-            (TimerRow::Again, PlaceRow::Aside { until_ms }) if until_ms == due_ms => {
+            (TimerRow::RetryOffer, RequestStateRow::Deferred { until_ms }) if until_ms == due_ms => {
                 ctx.leave(session, &request, false)?;
                 match ctx.desk.choose(&request.need, None, None) {
-                    Some(agent) => ctx.give(session, request, agent),
+                    Some(agent) => ctx.offer_or_assign(session, request, agent),
                     None => ctx.enqueue(session, request),
                 }
                 Ok(())
@@ -124,18 +128,19 @@ impl Desk {
             self.change_seat(*agent, |seat| seat.offline_since_ms = since_ms);
         }
         let requeue_ms = self.rules.requeue_ms;
-        let due = |agent| (since_ms.saturating_add(requeue_ms), agent, TimerRow::Absent { since_ms });
+        let due = |agent| (since_ms.saturating_add(requeue_ms), agent, TimerRow::OfflineTimeout { since_ms });
         busy.into_iter().filter(|_| requeue_ms > 0).map(due).collect()
     }
 }
 
 impl RequestRow {
     fn is_accepted_by(&self, agent: AgentId, offer: u64) -> bool {
-        offer > 0 && matches!(self.place, PlaceRow::Assigned { agent: by, offer: of, .. } if (by, of) == (agent, offer))
+        offer > 0
+            && matches!(self.place, RequestStateRow::Assigned { agent: by, offer: number, .. } if (by, number) == (agent, offer))
     }
 
     fn is_offered_to(&self, agent: AgentId, offer: u64) -> bool {
-        matches!(self.place, PlaceRow::Offered { agent: asked, offer: of, .. } if (asked, of) == (agent, offer))
+        matches!(self.place, RequestStateRow::Offered { agent: offered_to, offer: number, .. } if (offered_to, number) == (agent, offer))
     }
 }
 
@@ -143,18 +148,18 @@ impl DeskContext<'_> {
     /// Offers a conversation to the agent for `accept_ms` milliseconds.
     pub(super) fn offer(&mut self, session: SessionId, request: RequestRow, agent: AgentId, accept_ms: u64) {
         let (offer, until_ms) = (self.desk.turn + 1, self.work.clock_ms.saturating_add(accept_ms));
-        self.seat(session, RequestRow { place: PlaceRow::Offered { agent, offer, until_ms }, ..request }, agent);
+        self.seat(session, RequestRow { place: RequestStateRow::Offered { agent, offer, until_ms }, ..request }, agent);
         self.desk.change().change_seat(agent, |seat| seat.offers.insert(session));
         self.timers.put(
             TimerKey { due_ms: until_ms, site: self.site, session },
             self.work.tick,
-            TimerRow::Missed { offer },
+            TimerRow::OfferExpired { offer },
         );
         self.work.mail(Mail::Offered { agent, session, offer, until_ms });
     }
 
     /// Offers a conversation to another agent. If no other agent has capacity, sets it aside briefly so that later
-    /// conversations are served. If even the declining agent could not take it, it is queued as usual.
+    /// conversations are served. If the declining agent has no capacity either, it is queued as usual.
     fn offer_to_next(
         &mut self,
         session: SessionId,
@@ -164,7 +169,7 @@ impl DeskContext<'_> {
     ) -> Result<(), ApplyError> {
         self.leave(session, &request, missed)?;
         if let Some(agent) = self.desk.choose(&request.need, None, Some(by)) {
-            self.give(session, request, agent);
+            self.offer_or_assign(session, request, agent);
             return Ok(());
         }
         self.enqueue_or_defer(session, request);
@@ -177,31 +182,35 @@ impl DeskContext<'_> {
         if self.desk.choose(&request.need, None, None).is_none() {
             return self.enqueue(session, request);
         }
-        let aside_ms = match self.desk.accept_ms(&request.need) {
-            0 => ASIDE_MS_MAX,
-            accept_ms => accept_ms.min(ASIDE_MS_MAX),
+        let delay_ms = match self.desk.accept_ms(&request.need) {
+            0 => REOFFER_DELAY_MS_MAX,
+            accept_ms => accept_ms.min(REOFFER_DELAY_MS_MAX),
         };
-        let until_ms = self.work.clock_ms.saturating_add(aside_ms);
+        let until_ms = self.work.clock_ms.saturating_add(delay_ms);
         self.desk.change().aside += 1;
-        self.timers.put(TimerKey { due_ms: until_ms, site: self.site, session }, self.work.tick, TimerRow::Again);
+        self.timers.put(TimerKey { due_ms: until_ms, site: self.site, session }, self.work.tick, TimerRow::RetryOffer);
         self.note(session, request.conversation, until_ms);
-        let request = RequestRow { place: PlaceRow::Aside { until_ms }, ..request };
+        let request = RequestRow { place: RequestStateRow::Deferred { until_ms }, ..request };
         self.requests.put((self.site, session), self.work.tick, Some(request));
     }
 
     /// Sets a timer for when the agent will have been offline for as long as the site's rules allow. Later calls set it
     /// for the next such interval.
-    pub(super) fn watch_absence(&mut self, agent: AgentId) {
+    pub(super) fn start_absence_timer(&mut self, agent: AgentId) {
         let (requeue_ms, now_ms) = (self.desk.rules.requeue_ms, self.work.clock_ms);
         let Some(since_ms) = self.desk.seats.get(&agent).map(|seat| seat.offline_since_ms).filter(|_| requeue_ms > 0)
         else {
             return;
         };
         // The due time is a whole number of intervals after `since_ms`, so repeated calls set the same timer.
-        let times = now_ms.saturating_sub(since_ms) / requeue_ms + 1;
-        let due_ms = since_ms.saturating_add(requeue_ms.saturating_mul(times));
+        let intervals = now_ms.saturating_sub(since_ms) / requeue_ms + 1;
+        let due_ms = since_ms.saturating_add(requeue_ms.saturating_mul(intervals));
         let session = SessionId(agent.0.into());
-        self.timers.put(TimerKey { due_ms, site: self.site, session }, self.work.tick, TimerRow::Absent { since_ms });
+        self.timers.put(
+            TimerKey { due_ms, site: self.site, session },
+            self.work.tick,
+            TimerRow::OfflineTimeout { since_ms },
+        );
     }
 
     /// Starts the absence timer for an agent who got a conversation while offline. They lose it unless they connect in
@@ -215,7 +224,7 @@ impl DeskContext<'_> {
                     seat.offline_since_ms = now_ms;
                 }
             });
-            self.watch_absence(agent);
+            self.start_absence_timer(agent);
         }
     }
 
@@ -223,16 +232,16 @@ impl DeskContext<'_> {
     /// any conversations, because in-flight assignments can arrive later.
     fn check_absence(&mut self, agent: AgentId, since_ms: u64) {
         let requeue_ms = self.desk.rules.requeue_ms;
-        let is_away =
+        let is_still_offline =
             |seat: &Seat| seat.state == SeatState::Offline && seat.offline_since_ms == since_ms && seat.open > 0;
-        if requeue_ms == 0 || !self.desk.seats.get(&agent).is_some_and(is_away) {
+        if requeue_ms == 0 || !self.desk.seats.get(&agent).is_some_and(is_still_offline) {
             return;
         }
         // The site's rules may have changed since the timer was set.
         if self.work.clock_ms.saturating_sub(since_ms) >= requeue_ms {
-            self.work.mail(Mail::Absent { agent });
+            self.work.mail(Mail::OfflineTimeout { agent });
         }
-        self.watch_absence(agent);
+        self.start_absence_timer(agent);
     }
 
     /// Passes all offers of an unavailable agent on to other agents.
@@ -241,7 +250,7 @@ impl DeskContext<'_> {
         for session in offers {
             let request = self.find(session)?;
             if let Some(request) = request
-                .filter(|request| matches!(request.place, PlaceRow::Offered { agent: asked, .. } if asked == agent))
+                .filter(|request| matches!(request.place, RequestStateRow::Offered { agent: offered_to, .. } if offered_to == agent))
             {
                 self.offer_to_next(session, request, agent, false)?;
             }

@@ -3,7 +3,7 @@
 
 use crate::limits::QUEUE_ROWS_PER_READ;
 use crate::outcome::ApplyError;
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, QueuedRow, Rows, corrupt};
 use proto::ids::SiteId;
@@ -12,7 +12,7 @@ use proto::ids::SiteId;
 pub(crate) type QueueKey = (SiteId, u32, u64);
 pub(crate) type Queue = Table<QueueKey, Option<QueuedRow>>;
 
-impl Weight for QueuedRow {
+impl MemorySize for QueuedRow {
     fn bytes(&self) -> usize {
         size_of::<QueuedRow>()
     }

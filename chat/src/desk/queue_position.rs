@@ -6,7 +6,7 @@ use super::{Desk, Lane};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::keys;
-use crate::state::rows::{self, PaceRow, PlaceRow, QueuedRow, RequestRow, Rows};
+use crate::state::rows::{self, DrainRateRow, QueuedRow, RequestRow, RequestStateRow, Rows};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::model::desk::Hours;
 use proto::peer::{QueuedPosition, Waiting};
@@ -17,17 +17,17 @@ use std::collections::BTreeMap;
 const BUCKET_TICKETS: u64 = 256;
 /// How many of the first tickets are counted exactly when a lane is not in memory.
 const EXACT_TICKETS: usize = 32;
-/// The smoothing of the moving average: a new interval has the weight `1 / PACE_SMOOTHING`.
-const PACE_SMOOTHING: u64 = 8;
-/// Intervals are capped at this many milliseconds, so that a night without agents does not distort the pace.
-const PACE_MS_MAX: u64 = 3_600_000;
+/// The smoothing of the moving average: a new interval has the weight `1 / DRAIN_RATE_SMOOTHING`.
+const DRAIN_RATE_SMOOTHING: u64 = 8;
+/// Intervals are capped at this many milliseconds, so that a night without agents does not distort the rate.
+const DRAIN_INTERVAL_MS_MAX: u64 = 3_600_000;
 
 /// How many conversations wait in each bucket of tickets. Empty buckets are left out.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TicketCounts(BTreeMap<u64, u32>);
 
 impl TicketCounts {
-    pub(super) fn of_row(buckets: Vec<(u64, u32)>) -> TicketCounts {
+    pub(super) fn from_row(buckets: Vec<(u64, u32)>) -> TicketCounts {
         TicketCounts(buckets.into_iter().collect())
     }
 
@@ -63,20 +63,20 @@ impl TicketCounts {
 
 /// How fast a team drains its queue.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Pace {
+pub(crate) struct DrainRate {
     /// When the team last took a conversation, or when its queue started, in milliseconds since 1970.
     last_ms: u64,
     /// The average time between two conversations, in milliseconds, or 0 if unknown.
     every_ms: u64,
 }
 
-impl Pace {
-    pub(super) fn of_row(row: PaceRow) -> Pace {
-        Pace { last_ms: row.last_ms, every_ms: row.every_ms }
+impl DrainRate {
+    pub(super) fn from_row(row: DrainRateRow) -> DrainRate {
+        DrainRate { last_ms: row.last_ms, every_ms: row.every_ms }
     }
 
-    pub(super) fn row(self, team: TeamId) -> PaceRow {
-        PaceRow { team, last_ms: self.last_ms, every_ms: self.every_ms }
+    pub(super) fn row(self, team: TeamId) -> DrainRateRow {
+        DrainRateRow { team, last_ms: self.last_ms, every_ms: self.every_ms }
     }
 }
 
@@ -86,22 +86,22 @@ impl Desk {
     }
 
     /// Starts the clock if the team had no queue. Call this before queuing a conversation.
-    pub(super) fn queue_begins(&mut self, team: TeamId, now_ms: u64) {
+    pub(super) fn start_drain_clock(&mut self, team: TeamId, now_ms: u64) {
         if self.in_team(team).next().is_none() {
-            self.paces.entry(team).or_default().last_ms = now_ms;
+            self.drain_rates.entry(team).or_default().last_ms = now_ms;
         }
     }
 
     /// Records that the team took a conversation from its queue.
-    pub(super) fn served(&mut self, team: TeamId, now_ms: u64) {
-        let pace = self.paces.entry(team).or_default();
-        let took = now_ms.saturating_sub(pace.last_ms).clamp(1, PACE_MS_MAX);
-        pace.every_ms = match pace.every_ms {
+    pub(super) fn record_dequeue(&mut self, team: TeamId, now_ms: u64) {
+        let rate = self.drain_rates.entry(team).or_default();
+        let took = now_ms.saturating_sub(rate.last_ms).clamp(1, DRAIN_INTERVAL_MS_MAX);
+        rate.every_ms = match rate.every_ms {
             0 => took,
-            every => (every * (PACE_SMOOTHING - 1) + took) / PACE_SMOOTHING,
+            every => (every * (DRAIN_RATE_SMOOTHING - 1) + took) / DRAIN_RATE_SMOOTHING,
         }
         .max(1);
-        pace.last_ms = now_ms;
+        rate.last_ms = now_ms;
     }
 }
 
@@ -145,12 +145,12 @@ impl Shard {
             for session in sessions {
                 let Some(request) = self.read_request(rows, site, *session)? else { continue };
                 let position = match request.place {
-                    PlaceRow::Queued { .. } => 1 + self.before(rows, site, desk, &request)?,
-                    PlaceRow::Aside { .. } => 1,
-                    PlaceRow::Offered { .. } => 0,
-                    PlaceRow::Assigned { .. } => continue,
+                    RequestStateRow::Queued { .. } => 1 + self.before(rows, site, desk, &request)?,
+                    RequestStateRow::Deferred { .. } => 1,
+                    RequestStateRow::Offered { .. } => 0,
+                    RequestStateRow::Assigned { .. } => continue,
                 };
-                let every_ms = desk.paces.get(&request.need.team).map_or(0, |pace| pace.every_ms);
+                let every_ms = desk.drain_rates.get(&request.need.team).map_or(0, |rate| rate.every_ms);
                 let wait_ms = (every_ms > 0).then(|| position.saturating_mul(every_ms));
                 positions.push(QueuedPosition { session: *session, position, wait_ms, opens_ms: desk.closed });
             }

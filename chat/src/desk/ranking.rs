@@ -5,42 +5,42 @@
 use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat, address};
 use crate::limits::{CHANNEL_MAX, FACTS_MAX, NAME_BYTES_MAX, SKILLS_MAX};
 use crate::outcome::Rejection;
-use crate::state::rows::NeedRow;
+use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
-use proto::model::desk::{Ask, Channel, Condition, Route, SeatState, Test};
+use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest, SeatState};
 use std::cmp::Reverse;
 
 /// The order in which an agent takes from lanes: their own teams first, then by priority. Tickets break ties.
 pub(super) type Rank = (bool, Reverse<u8>);
 
 impl Desk {
-    /// Computes a conversation's requirements from its `Ask` and the site's routes. The shard's `version` determines
-    /// how routes are evaluated.
-    pub(crate) fn need(&self, ask: &Ask, session: SessionId, version: u16) -> NeedRow {
-        let route = self.route(ask, version).map(|(_, route)| route);
-        let team = self.team_for(ask, route).unwrap_or_else(|| self.hashed(session));
-        need_in(team, ask, route)
+    /// Computes a conversation's requirements from its `RoutingRequest` and the site's routes. The shard's `version`
+    /// determines how routes are evaluated.
+    pub(crate) fn need(&self, routing: &RoutingRequest, session: SessionId, version: u16) -> RequirementsRow {
+        let route = self.route(routing, version).map(|(_, route)| route);
+        let team = self.team_for(routing, route).unwrap_or_else(|| self.hashed(session));
+        requirements_for(team, routing, route)
     }
 
     /// Returns the team that the visitor chose, or else the route's team. `None` means that the team is chosen by
     /// hashing.
-    pub(super) fn team_for(&self, ask: &Ask, route: Option<&Route>) -> Option<TeamId> {
-        ask.team.filter(|team| self.teams.contains_key(team)).or_else(|| route?.team)
+    pub(super) fn team_for(&self, routing: &RoutingRequest, route: Option<&Route>) -> Option<TeamId> {
+        routing.team.filter(|team| self.teams.contains_key(team)).or_else(|| route?.team)
     }
 
     /// Returns the first matching route and its index in the rules.
-    pub(super) fn route(&self, ask: &Ask, version: u16) -> Option<(usize, &Route)> {
+    pub(super) fn route(&self, routing: &RoutingRequest, version: u16) -> Option<(usize, &Route)> {
         let has_valid_team = |route: &Route| route.team.is_none_or(|team| self.teams.contains_key(&team));
-        let holds = |route: &Route| has_valid_team(route) && matches_all(&route.when, ask, version);
-        self.rules.routes.iter().enumerate().find(|(_, route)| holds(route))
+        let route_matches = |route: &Route| has_valid_team(route) && matches_all(&route.when, routing, version);
+        self.rules.routes.iter().enumerate().find(|(_, route)| route_matches(route))
     }
 
     /// The teams that share the conversations for which no team was chosen.
-    pub(super) fn sharing(&self) -> impl Iterator<Item = TeamId> {
+    pub(super) fn hashed_teams(&self) -> impl Iterator<Item = TeamId> {
         self.teams.iter().filter(|(_, rules)| rules.hashed).map(|(team, _)| *team)
     }
 
-    /// Chooses one of the sharing teams by hashing. A visitor always gets the same team.
+    /// Chooses one of `hashed_teams` by hashing the session ID. A visitor always gets the same team.
     fn hashed(&self, session: SessionId) -> TeamId {
         let weight = |team: &TeamId| {
             let mut bytes = [0; 20];
@@ -49,58 +49,64 @@ impl Desk {
             xxhash_rust::xxh3::xxh3_64(&bytes)
         };
         // Rendezvous hashing: when a team is added or removed, only the visitors of that team move.
-        self.sharing().max_by_key(|team| (weight(team), *team)).unwrap_or(ALL_AGENTS)
+        self.hashed_teams().max_by_key(|team| (weight(team), *team)).unwrap_or(ALL_AGENTS)
     }
 
     /// Returns the team that serves `need`, or all agents if that team was removed.
-    fn serving(&self, need: &NeedRow) -> TeamId {
+    fn serving_team(&self, need: &RequirementsRow) -> TeamId {
         if self.teams.contains_key(&need.team) { need.team } else { ALL_AGENTS }
     }
 
     /// How long an agent may take to accept a conversation, in milliseconds, or 0 if it is assigned without an offer.
-    pub(super) fn accept_ms(&self, need: &NeedRow) -> u64 {
+    pub(super) fn accept_ms(&self, need: &RequirementsRow) -> u64 {
         self.teams.get(&need.team).map_or(0, |rules| u64::from(rules.accept_ms))
     }
 
-    /// Chooses the agent for a conversation, excluding `excluded`. While the site is closed, only the `sticky` agent is
+    /// Chooses the agent for a conversation, never `excluded`. While the site is closed, only `sticky_agent` is
     /// eligible.
-    pub(super) fn choose(&self, need: &NeedRow, sticky: Option<AgentId>, excluded: Option<AgentId>) -> Option<AgentId> {
+    pub(super) fn choose(
+        &self,
+        need: &RequirementsRow,
+        sticky_agent: Option<AgentId>,
+        excluded: Option<AgentId>,
+    ) -> Option<AgentId> {
         let is_offer = self.accept_ms(need) > 0;
         let is_eligible = |agent: &AgentId| Some(*agent) != excluded && self.seats[agent].fits(need, is_offer);
-        let sticky = sticky.filter(|agent| self.seats.get(agent).is_some_and(Seat::is_accepting) && is_eligible(agent));
+        let sticky_agent =
+            sticky_agent.filter(|agent| self.seats.get(agent).is_some_and(Seat::is_accepting) && is_eligible(agent));
         let first = |team: TeamId| {
             let idle = self.idle.get(&team)?;
             idle.iter().map(|(.., agent)| *agent).find(is_eligible)
         };
         if self.closed.is_some() {
-            return sticky;
+            return sticky_agent;
         }
-        sticky.or_else(|| first(self.serving(need))).or_else(|| first(OVERFLOW_AGENTS))
+        sticky_agent.or_else(|| first(self.serving_team(need))).or_else(|| first(OVERFLOW_AGENTS))
     }
 
     /// Returns why an agent cannot manually take another conversation on this channel. Busy and away agents can take
     /// one.
-    pub(super) fn take_refusal(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
+    pub(super) fn assignment_rejection(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
         match self.seats.get(&agent).filter(|seat| seat.state != SeatState::Offline) {
-            None => Some(Rejection::NotThere),
+            None => Some(Rejection::AgentNotOnline),
             Some(seat) => (!seat.has_room(channel)).then_some(Rejection::SeatFull),
         }
     }
 
     /// Returns the preferred agent: the one who snoozed or reopened this conversation, or who recently had the
     /// visitor's last one.
-    pub(super) fn sticky(&self, ask: &Ask, now_ms: u64) -> Option<AgentId> {
-        if ask.back.is_some() || self.closed.is_some() {
-            return ask.back;
+    pub(super) fn sticky_agent(&self, routing: &RoutingRequest, now_ms: u64) -> Option<AgentId> {
+        if routing.preferred_agent.is_some() || self.closed.is_some() {
+            return routing.preferred_agent;
         }
-        let (agent, closed_ms) = ask.last?;
+        let (agent, closed_ms) = routing.last?;
         (now_ms.saturating_sub(closed_ms) < self.rules.sticky_ms).then_some(agent)
     }
 
     /// Returns this seat's rank for conversations with `need`, or `None` if the seat cannot take them. The caller
     /// checks whether the agent is online.
-    pub(super) fn rank(&self, seat: &Seat, need: &NeedRow) -> Option<Rank> {
-        let team = self.serving(need);
+    pub(super) fn rank(&self, seat: &Seat, need: &RequirementsRow) -> Option<Rank> {
+        let team = self.serving_team(need);
         let own = team == ALL_AGENTS || seat.rules.teams.binary_search(&team).is_ok();
         let can_take = (own || self.helps(seat)) && seat.fits(need, self.accept_ms(need) > 0);
         can_take.then_some((!own, Reverse(need.priority)))
@@ -108,36 +114,36 @@ impl Desk {
 }
 
 /// Computes a conversation's requirements for the given team and route.
-pub(super) fn need_in(team: TeamId, ask: &Ask, route: Option<&Route>) -> NeedRow {
-    let of_route = route.map_or(&[][..], |route| &route.skills);
+pub(super) fn requirements_for(team: TeamId, routing: &RoutingRequest, route: Option<&Route>) -> RequirementsRow {
+    let route_skills = route.map_or(&[][..], |route| &route.skills);
     // Skills with invalid names are ignored, because no seat could ever have them.
     let is_name = |skill: &&String| !skill.is_empty() && skill.len() <= NAME_BYTES_MAX;
     let mut skills: Vec<String> =
-        of_route.iter().chain(&ask.skills).filter(is_name).take(SKILLS_MAX).cloned().collect();
+        route_skills.iter().chain(&routing.skills).filter(is_name).take(SKILLS_MAX).cloned().collect();
     skills.sort_unstable();
     skills.dedup();
-    let priority = ask.priority.max(route.map_or(0, |route| route.priority));
+    let priority = routing.priority.max(route.map_or(0, |route| route.priority));
     // As elsewhere, an unknown channel counts as the web.
-    let channel = if ask.channel.0 <= CHANNEL_MAX { ask.channel } else { Channel::WEB };
-    NeedRow { team, priority, channel, skills }
+    let channel = if routing.channel.0 <= CHANNEL_MAX { routing.channel } else { Channel::WEB };
+    RequirementsRow { team, priority, channel, skills }
 }
 
-pub(crate) fn matches_all(conditions: &[Condition], ask: &Ask, version: u16) -> bool {
-    conditions.iter().all(|when| holds(when, ask, version))
+pub(crate) fn matches_all(conditions: &[Condition], routing: &RoutingRequest, version: u16) -> bool {
+    conditions.iter().all(|when| condition_matches(when, routing, version))
 }
 
-fn holds(when: &Condition, ask: &Ask, version: u16) -> bool {
-    let facts = ask.facts.iter().take(FACTS_MAX);
-    let holds = |value: &str| match &when.test {
-        Test::Is(any) => any.binary_search_by(|one| one.as_str().cmp(value)).is_ok(),
-        Test::StartsWith(start) => value.starts_with(start.as_str()),
-        Test::Contains(part) => value.contains(part.as_str()),
+fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -> bool {
+    let facts = routing.facts.iter().take(FACTS_MAX);
+    let value_matches = |value: &str| match &when.test {
+        Predicate::Is(any) => any.binary_search_by(|one| one.as_str().cmp(value)).is_ok(),
+        Predicate::StartsWith(start) => value.starts_with(start.as_str()),
+        Predicate::Contains(part) => value.contains(part.as_str()),
     };
     // Ignore a page fact named `channel`, and use the real channel.
     if when.fact == "channel" {
-        return holds(ask.channel.name());
+        return value_matches(routing.channel.name());
     }
     let mut values = facts.filter(|(name, _)| *name == when.fact);
     let decodes_urls = version >= address::VERSION;
-    values.any(|(_, value)| holds(value) || (decodes_urls && address::passes(value, &when.test)))
+    values.any(|(_, value)| value_matches(value) || (decodes_urls && address::url_matches(value, &when.test)))
 }

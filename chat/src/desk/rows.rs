@@ -3,7 +3,7 @@
 
 use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat};
 use crate::desk::queue::{Gap, Waiting};
-use crate::desk::queue_position::{Pace, TicketCounts};
+use crate::desk::queue_position::{DrainRate, TicketCounts};
 use crate::limits::{LANES_PER_SITE_MAX, REQUEUE_MS, TEAMS_PER_SITE_MAX};
 use crate::outcome::ApplyError;
 use crate::state::keys;
@@ -29,7 +29,7 @@ impl Desk {
             scan_pending: row.scan_pending,
             needs_rescan: row.needs_rescan,
             closed: row.closed,
-            paces: row.paces.into_iter().map(|pace| (pace.team, Pace::of_row(pace))).collect(),
+            drain_rates: row.drain_rates.into_iter().map(|rate| (rate.team, DrainRate::from_row(rate))).collect(),
             changed: BTreeMap::new(),
         };
         rows::each(rows, "team", &keys::teams(site), TEAMS_PER_SITE_MAX, |key, row: TeamRow| {
@@ -44,7 +44,7 @@ impl Desk {
         // desk.
         rows::each(rows, "seat", &keys::seats(site), usize::MAX, |key, row: SeatRow| {
             rows::check_counters("seat", &[row.last_turn])?;
-            desk.seats.insert(AgentId(keys::last_number(key).unwrap_or(0)), Seat::of_row(row));
+            desk.seats.insert(AgentId(keys::last_number(key).unwrap_or(0)), Seat::from_row(row));
             Ok(())
         })?;
         // Allow for the lanes with skills or priorities, plus a plain lane for each team and channel.
@@ -56,7 +56,7 @@ impl Desk {
                 Waiting { front: row.front, queued: row.queued, gap: Gap { from: row.front, to: desk.next_ticket } };
             desk.queued = desk.queued.saturating_add(row.queued);
             let is_new = desk.lane_of.insert(row.need.clone(), number).is_none();
-            let buckets = TicketCounts::of_row(row.buckets);
+            let buckets = TicketCounts::from_row(row.buckets);
             let is_complete = buckets.total() == row.queued;
             desk.lanes.insert(number, Lane { need: row.need, waiting, buckets });
             if is_new && row.queued > 0 && is_complete {
@@ -86,7 +86,7 @@ impl Desk {
             next_ticket: 1,
             scan_pending: false,
             needs_rescan: false,
-            paces: Vec::new(),
+            drain_rates: Vec::new(),
             closed: None,
         }
     }
@@ -100,7 +100,7 @@ impl Desk {
             scan_pending: self.scan_pending,
             needs_rescan: self.needs_rescan,
             closed: self.closed,
-            paces: self.paces.iter().map(|(team, pace)| pace.row(*team)).collect(),
+            drain_rates: self.drain_rates.iter().map(|(team, rate)| rate.row(*team)).collect(),
         };
         rows::save(out, keys::desk(site), &row);
         for (part, mark) in &mut self.changed {
@@ -138,7 +138,7 @@ impl Desk {
 }
 
 impl Seat {
-    fn of_row(row: SeatRow) -> Seat {
+    fn from_row(row: SeatRow) -> Seat {
         let SeatRow { state, open, channels, last_turn, rules, offers, offline_since_ms } = row;
         let (channels, offers) = (channels.into_iter().collect(), offers.into_iter().collect());
         Seat { state, open, channels, last_turn, rules, offers, offline_since_ms }

@@ -12,7 +12,7 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId, TeamId};
-use proto::model::desk::{Day, Hours, SeatRules, SiteRules, Stretch, TeamRules, Test};
+use proto::model::desk::{Day, Hours, Predicate, SeatRules, SiteRules, TeamRules, TimeRange};
 
 /// The default rules of a seat.
 pub(crate) const SEAT_DEFAULT: SeatRules =
@@ -38,12 +38,12 @@ impl Shard {
         if rules.is_some() && !ctx.desk.teams.contains_key(&team) && ctx.desk.teams.len() >= TEAMS_PER_SITE_MAX {
             return Ok(Reply::Rejected(Rejection::LimitReached("TEAMS_PER_SITE_MAX")));
         }
-        ctx.note_rules(&(0_u8, team, &rules));
+        ctx.hash_rules_change(&(0_u8, team, &rules));
         let desk = ctx.desk.change();
         match rules {
             Some(rules) => desk.teams.insert(team, rules),
             None => {
-                desk.paces.remove(&team);
+                desk.drain_rates.remove(&team);
                 desk.teams.remove(&team)
             }
         };
@@ -68,7 +68,7 @@ impl Shard {
         if !ctx.desk.seats.contains_key(&agent) && !ctx.desk.change().make_room() {
             return Ok(Reply::Rejected(Rejection::LimitReached("AGENTS_PER_SITE_MAX")));
         }
-        ctx.note_rules(&(1_u8, agent, &rules));
+        ctx.hash_rules_change(&(1_u8, agent, &rules));
         ctx.desk.change().change_seat(agent, |seat| seat.rules = rules);
         ctx.serve(agent)?;
         Ok(Reply::Done)
@@ -101,7 +101,7 @@ impl Shard {
         if let Some(field) = invalid_site_field(&rules) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));
         }
-        ctx.note_rules(&(2_u8, &rules));
+        ctx.hash_rules_change(&(2_u8, &rules));
         let has_hours = rules.hours.is_some();
         ctx.desk.change().rules = rules;
         let offline: Vec<AgentId> = ctx
@@ -111,7 +111,7 @@ impl Shard {
             .filter(|(_, seat)| seat.offline_since_ms > 0 && seat.open > 0)
             .map(|(agent, _)| *agent)
             .collect();
-        offline.into_iter().for_each(|agent| ctx.watch_absence(agent));
+        offline.into_iter().for_each(|agent| ctx.start_absence_timer(agent));
         // If the site has opening hours, the leader will evaluate them shortly.
         if has_hours { Ok(Reply::Done) } else { ctx.open_or_close(None) }
     }
@@ -141,7 +141,7 @@ impl DeskContext<'_> {
         Ok(Reply::Done)
     }
 
-    fn note_rules(&mut self, rules: &impl bincode::Encode) {
+    fn hash_rules_change(&mut self, rules: &impl bincode::Encode) {
         self.work.journal.note_bytes(Note::Rules, u64::from(self.site.0), &proto::codec::encode_bare(rules));
     }
 }
@@ -164,7 +164,7 @@ pub fn invalid_seat_field(rules: &SeatRules) -> Option<&'static str> {
         return Some("the agent's capacity");
     }
     if !is_strictly_ascending(&rules.channels, |(channel, _)| *channel)
-        || rules.channels.iter().any(|(of, _)| of.0 > CHANNEL_MAX)
+        || rules.channels.iter().any(|(channel, _)| channel.0 > CHANNEL_MAX)
     {
         return Some("the agent's channel list");
     }
@@ -185,19 +185,19 @@ pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
     }
     for when in rules.routes.iter().flat_map(|route| &route.when) {
         let is_valid = match &when.test {
-            Test::Is(any) => {
+            Predicate::Is(any) => {
                 is_strictly_ascending(any, String::as_str)
                     && any.len() <= FACTS_MAX
                     && any.iter().all(|value| is_name(value))
             }
-            Test::StartsWith(part) | Test::Contains(part) => is_name(part),
+            Predicate::StartsWith(part) | Predicate::Contains(part) => is_name(part),
         };
         if !is_valid || !is_name(&when.fact) {
             return Some("a routing rule's condition");
         }
     }
-    if let Some(fault) = rules.hours.as_ref().and_then(invalid_hours_field) {
-        return Some(fault);
+    if let Some(field) = rules.hours.as_ref().and_then(invalid_hours_field) {
+        return Some(field);
     }
     if rules.routes.iter().any(|route| route.when.len() > FACTS_MAX) {
         return Some("a routing rule's condition list");
@@ -207,12 +207,12 @@ pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
 
 /// Returns the name of the invalid field in a site's opening hours, if any. The time zone name is validated elsewhere.
 fn invalid_hours_field(hours: &Hours) -> Option<&'static str> {
-    let are_ordered = |stretches: &[Stretch]| {
-        stretches.iter().all(|one| one.from < one.to && one.to <= DAY_MINUTES)
-            && stretches.windows(2).all(|pair| pair[0].to < pair[1].from)
+    let are_ordered = |ranges: &[TimeRange]| {
+        ranges.iter().all(|one| one.from < one.to && one.to <= DAY_MINUTES)
+            && ranges.windows(2).all(|pair| pair[0].to < pair[1].from)
     };
-    let of_day = |day: u8| -> Vec<Stretch> {
-        hours.week.iter().filter(|(of, _)| of.0 == day).map(|(_, stretch)| *stretch).collect()
+    let ranges_on = |day: u8| -> Vec<TimeRange> {
+        hours.week.iter().filter(|(weekday, _)| weekday.0 == day).map(|(_, range)| *range).collect()
     };
     let is_date = |date: u32| (1..=12).contains(&(date / 100 % 100)) && (1..=31).contains(&(date % 100));
     match () {
@@ -223,7 +223,7 @@ fn invalid_hours_field(hours: &Hours) -> Option<&'static str> {
         () if !is_strictly_ascending(&hours.week, |entry| *entry) || hours.week.iter().any(|(day, _)| day.0 > 6) => {
             Some("the weekly schedule of the business hours")
         }
-        () if !(0..7).all(|day| are_ordered(&of_day(day))) => Some("the weekly schedule of the business hours"),
+        () if !(0..7).all(|day| are_ordered(&ranges_on(day))) => Some("the weekly schedule of the business hours"),
         () if !is_strictly_ascending(&hours.days, |day| day.date) => Some("the date list of the business hours"),
         () => {
             let is_valid = |day: &Day| is_date(day.date) && day.date <= DATE_MAX && are_ordered(&day.open);

@@ -120,7 +120,7 @@ impl Session {
         let standing = self.standing();
         InboxRow {
             last_ms: self.log.last_ms(),
-            waits_ms: self.waits_since_ms(standing),
+            waiting_since_ms: self.waits_since_ms(standing),
             standing,
             agent: self.open.map_or(self.last_agent, |open| open.current_or_snoozing_agent()),
             team: self.team(),
@@ -131,12 +131,13 @@ impl Session {
         }
     }
 
-    /// Builds the text by which lists find a visitor: contact details, attributes and form fields.
+    /// Builds the text that inbox searches match: contact details, attributes and form fields.
     fn search_text(&self) -> String {
-        let set = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
+        let attributes =
+            self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
         let reported = self.about.facts.iter().map(|(name, value)| (name, value));
         let mut values: Vec<_> =
-            set.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
+            attributes.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
         values.sort_by_key(|(name, _)| !CONTACT_DETAILS.contains(&name.as_str()));
         let mut search_text = values.iter().map(|(_, value)| value.to_lowercase()).collect::<Vec<_>>().join("\n");
         search_text.truncate(search_text.floor_char_boundary(INBOX_SEARCH_BYTES_MAX));
@@ -160,14 +161,14 @@ impl Session {
         }
     }
 
-    /// Returns when the visitor started waiting for an agent or a reply in milliseconds since 1970, or 0 if they are
-    /// not waiting.
+    /// Returns the time (in milliseconds since 1970) when the visitor started waiting for an agent or a reply, or 0 if
+    /// they are not waiting.
     pub(crate) fn waits_since_ms(&self, standing: Standing) -> u64 {
-        let (asked_ms, queued_ms) = self.stats.waits();
+        let (unanswered_since_ms, queued_ms) = self.stats.waits();
         match standing {
-            Standing::Open => asked_ms,
-            Standing::Waiting if asked_ms > 0 && queued_ms > 0 => asked_ms.min(queued_ms),
-            Standing::Waiting => asked_ms.max(queued_ms),
+            Standing::Open => unanswered_since_ms,
+            Standing::Waiting if unanswered_since_ms > 0 && queued_ms > 0 => unanswered_since_ms.min(queued_ms),
+            Standing::Waiting => unanswered_since_ms.max(queued_ms),
             Standing::Snoozed | Standing::Closed | Standing::Bot => 0,
         }
     }

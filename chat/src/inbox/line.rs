@@ -75,7 +75,7 @@ fn line(
             _ => None,
         },
         at_ms: row.last_ms,
-        waits_since_ms: (row.waits_ms > 0).then_some(row.waits_ms),
+        waits_since_ms: (row.waiting_since_ms > 0).then_some(row.waiting_since_ms),
         unread: last.unread,
         score: session.rating.map(|rating| rating.score),
         comment: last.comment,
@@ -89,9 +89,9 @@ impl Session {
     /// Looks up a detail of the visitor. Attributes, which are verified or set by agents, take precedence over page
     /// facts.
     pub(crate) fn detail(&self, name: &str) -> Option<String> {
-        let set = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
+        let attribute = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
         let reported = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
-        set.map(|row| &row.value).or_else(reported).filter(|value| !value.is_empty()).cloned()
+        attribute.map(|row| &row.value).or_else(reported).filter(|value| !value.is_empty()).cloned()
     }
 }
 

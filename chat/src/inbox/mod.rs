@@ -89,12 +89,12 @@ impl InboxFilter {
         !self.contacts && (self.standings.is_empty() || has_open)
     }
 
-    fn matches_visitor(&self, known: &str) -> bool {
+    fn matches_visitor(&self, search_text: &str) -> bool {
         if self.search_terms.is_empty() {
             return true;
         }
-        let known = folded_with_whole_numbers(known);
-        self.search_terms.iter().all(|word| known.contains(&folded_with_whole_numbers(word)))
+        let search_text = folded_with_whole_numbers(search_text);
+        self.search_terms.iter().all(|word| search_text.contains(&folded_with_whole_numbers(word)))
     }
 
     fn matches(&self, row: &InboxRow) -> bool {
@@ -120,15 +120,15 @@ impl InboxOrder {
     }
 
     fn position(self, session: SessionId, row: &InboxRow) -> InboxPosition {
-        if self == InboxOrder::Wait && row.waits_ms > 0 {
-            return InboxPosition { group: 0, ms: row.waits_ms, session };
+        if self == InboxOrder::Wait && row.waiting_since_ms > 0 {
+            return InboxPosition { group: 0, ms: row.waiting_since_ms, session };
         }
         InboxPosition { group: self.last_group(), ms: !row.last_ms, session }
     }
 }
 
 /// Index entries that are newer in memory than in rows. `None` means that the session is no longer in any list.
-type Unwritten = BTreeMap<SessionId, Option<InboxRow>>;
+type UnflushedEntries = BTreeMap<SessionId, Option<InboxRow>>;
 
 impl Shard {
     /// True if lists can be read: version 2 is active, and the index is complete.
@@ -136,21 +136,21 @@ impl Shard {
         self.inbox_index.is_complete()
     }
 
-    fn unwritten(&self, site: SiteId) -> Unwritten {
+    fn unwritten(&self, site: SiteId) -> UnflushedEntries {
         self.unwritten_by(site, Session::inbox_row)
     }
 
-    fn unwritten_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> Unwritten {
+    fn unwritten_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> UnflushedEntries {
         let unwritten = self.sessions.unwritten().filter(|(_, session)| session.site == site);
         unwritten.map(|(id, session)| (*id, row(session))).collect()
     }
 
     /// Visits every conversation of a site that is not closed.
-    fn each_open(
+    fn for_each_open(
         &self,
         rows: &dyn Rows,
         site: SiteId,
-        unwritten: &Unwritten,
+        unwritten: &UnflushedEntries,
         visit: &mut dyn FnMut(SessionId, &InboxRow),
     ) -> Result<(), ApplyError> {
         let in_rows = |key: &[u8], row: InboxRow| {
@@ -187,7 +187,7 @@ impl Shard {
         let mut positions: Vec<InboxPosition> = Vec::new();
         let mut open = 0;
         if filter.includes_open() {
-            self.each_open(rows, filter.site, &unwritten, &mut |session, row| {
+            self.for_each_open(rows, filter.site, &unwritten, &mut |session, row| {
                 if filter.matches(row) {
                     open += 1;
                     positions.push(order.position(session, row));
@@ -199,7 +199,7 @@ impl Shard {
             let closed = unwritten.iter().filter_map(|(session, row)| Some((*session, row.as_ref()?)));
             let closed = closed.filter(|(_, row)| row.standing == Standing::Closed && filter.matches(row));
             positions.extend(closed.map(|(session, row)| order.position(session, row)));
-            stopped = closed_in_rows(rows, filter, order, after, (limit, &unwritten), &mut positions)?;
+            stopped = scan_closed_rows(rows, filter, order, after, (limit, &unwritten), &mut positions)?;
         }
         positions.retain(|position| after.is_none_or(|after| *position > after));
         // Drop everything after the row where the scan stopped, because the list would have gaps there.
@@ -215,7 +215,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_counts(&self, rows: &dyn Rows, site: SiteId) -> Result<Vec<InboxCount>, ApplyError> {
         let mut counts: Vec<InboxCount> = Vec::new();
-        self.each_open(rows, site, &self.unwritten(site), &mut |_, row| {
+        self.for_each_open(rows, site, &self.unwritten(site), &mut |_, row| {
             let is_same = |known: &&mut InboxCount| {
                 (known.standing, known.agent, known.team) == (row.standing, row.agent, row.team)
             };
@@ -233,12 +233,12 @@ impl Shard {
 
 /// Adds closed conversations after `after` until it has found one more than `limit`. Returns where the scan stopped, or
 /// `None` if it reached the end.
-fn closed_in_rows(
+fn scan_closed_rows(
     rows: &dyn Rows,
     filter: &InboxFilter,
     order: InboxOrder,
     after: Option<InboxPosition>,
-    (limit, unwritten): (usize, &Unwritten),
+    (limit, unwritten): (usize, &UnflushedEntries),
     positions: &mut Vec<InboxPosition>,
 ) -> Result<Option<InboxPosition>, ApplyError> {
     let section = if filter.contacts { Dated::Contact } else { Dated::Closed };

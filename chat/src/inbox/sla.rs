@@ -20,16 +20,16 @@ impl Shard {
     ) -> Result<Vec<(SessionId, InboxRow, SlaClock)>, ApplyError> {
         let Some(schedule) = self.work.sla(site) else { return Ok(Vec::new()) };
         let is_late = |clock: &SlaClock| clock.is_in(state, now_ms);
-        // No message is older than the row's wait, so most rows are ruled out without another read.
+        // No unanswered message is older than `waiting_since_ms`, so most rows are ruled out without another read.
         let may_be_late = |row: &InboxRow| match row.standing {
             Standing::Snoozed => true,
-            _ if row.waits_ms == 0 => false,
+            _ if row.waiting_since_ms == 0 => false,
             _ => [SlaTarget::FirstResponse, SlaTarget::NextResponse]
                 .into_iter()
-                .any(|target| schedule.clock(target, row.team, row.waits_ms).as_ref().is_some_and(is_late)),
+                .any(|target| schedule.clock(target, row.team, row.waiting_since_ms).as_ref().is_some_and(is_late)),
         };
         let mut candidates = Vec::new();
-        self.each_open(rows, site, &self.unwritten(site), &mut |id, row| {
+        self.for_each_open(rows, site, &self.unwritten(site), &mut |id, row| {
             if may_be_late(row) {
                 candidates.push((id, row.clone()));
             }

@@ -6,15 +6,15 @@ use crate::apply::Shard;
 use crate::limits::AGENT_TIME_MS_MAX;
 use crate::outcome::ApplyError;
 use crate::reports::rollup::RollupKey;
-use crate::state::cache::Weight;
+use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, AgentTimeRow, Rows, TimerRow};
 use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::model::desk::SeatState;
-use proto::peer::report::{Figures, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
+use proto::peer::report::{Metrics, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
 
-impl Weight for AgentTimeRow {
+impl MemorySize for AgentTimeRow {
     fn bytes(&self) -> usize {
         size_of::<AgentTimeRow>()
     }
@@ -26,7 +26,7 @@ fn timer_key(agent: AgentId, site: SiteId, due_ms: u64) -> TimerKey {
     TimerKey { due_ms, site, session: SessionId(1 << 127 | u128::from(agent.0)) }
 }
 
-/// Returns the agent that such a timer belongs to.
+/// Returns the agent of a key that `timer_key` built.
 pub(crate) fn agent_of(due: TimerKey) -> AgentId {
     AgentId(due.session.0 as u64)
 }
@@ -51,22 +51,22 @@ impl AgentTimeRow {
         })
     }
 
-    /// Caps the time that is counted at once.
+    /// Returns the end of the span to count: `now_ms`, capped so that one command never counts too long a span.
     fn until_ms(self, now_ms: u64) -> u64 {
         now_ms.min(self.since_ms.saturating_add(2 * AGENT_TIME_MS_MAX))
     }
 
     /// Adds `ms` milliseconds in this state to the statistics.
-    pub(crate) fn count(self, ms: u64, to: &mut Figures, kind: ReportKind) {
+    pub(crate) fn count(self, ms: u64, to: &mut Metrics, kind: ReportKind) {
         match self.state {
             SeatState::Online | SeatState::Unreachable => to.online_ms += ms,
             SeatState::Busy => to.busy_ms += ms,
             SeatState::Away => to.away_ms += ms,
             SeatState::Offline => {}
         }
-        to.held_ms += self.held * ms;
+        to.load_ms += self.held * ms;
         if kind == ReportKind::Agent {
-            to.held_max = to.held_max.max(self.held);
+            to.concurrent_max = to.concurrent_max.max(self.held);
         }
     }
 }
@@ -127,8 +127,8 @@ impl Shard {
     }
 
     fn agent_time(&mut self, rows: &dyn Rows, agent: AgentId) -> Result<Option<AgentTimeRow>, ApplyError> {
-        let held = self.agent_times.hold(agent, self.work.tick, || load(rows, agent).map(Some))?;
-        Ok(held.and_then(|agent_time| *agent_time))
+        let entry = self.agent_times.hold(agent, self.work.tick, || load(rows, agent).map(Some))?;
+        Ok(entry.and_then(|agent_time| *agent_time))
     }
 
     fn count_agent_time(
@@ -142,7 +142,7 @@ impl Shard {
             for (kind, id) in [(ReportKind::Agent, u128::from(agent.0)), (ReportKind::Site, 0)] {
                 let key = RollupKey { site: agent_time.site, kind, hour, id };
                 self.change_rollup(rows, key, |row| match has_quarters {
-                    false => agent_time.count(ms, &mut row.row.figures, kind),
+                    false => agent_time.count(ms, &mut row.row.metrics, kind),
                     true => agent_time
                         .quarters(hour, now_ms)
                         .for_each(|(quarter, ms)| agent_time.count(ms, row.quarter(quarter), kind)),

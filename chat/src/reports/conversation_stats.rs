@@ -7,17 +7,17 @@ use crate::outcome::ApplyError;
 use crate::reports::departures::DepartureRow;
 use crate::reports::rollup::{Scope, Tally};
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, DurationsRow, OpenRow, RatedRow, Rows, StatsRow};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{Mail, Party};
-use proto::model::desk::Ask;
+use proto::model::desk::RoutingRequest;
 use proto::model::sla::SLA_SINCE;
 use proto::peer::report::ConversationTimes;
 
 /// If a conversation's agent reopens it within this time, the close is undone.
-pub(crate) const UNDO_WITHIN_MS: u64 = 60_000;
+pub(crate) const UNDO_WINDOW_MS: u64 = 60_000;
 /// From this version on, a closed conversation keeps its counters, so that the close can be undone.
 const UNDO_SINCE: u16 = 4;
 
@@ -25,10 +25,10 @@ const UNDO_SINCE: u16 = 4;
 #[derive(Default)]
 pub(crate) struct ConversationStats {
     row: StatsRow,
-    mark: Mark,
+    mark: DirtyState,
     /// Boxed, because most sessions have none.
     departure: Option<Box<DepartureRow>>,
-    departure_mark: Mark,
+    departure_mark: DirtyState,
 }
 
 impl ConversationStats {
@@ -38,7 +38,8 @@ impl ConversationStats {
         let counters = [waits.count, waits.sum_ms, waits.max_ms, responses.count, responses.sum_ms, responses.max_ms];
         rows::check_counters("talk", &counters)?;
         rows::check_counters("talk", &[from_visitors, from_agents])?;
-        let departure = if row.asked_ms > 0 { rows::read(rows, "departure", &keys::departure(session))? } else { None };
+        let departure =
+            if row.unanswered_since_ms > 0 { rows::read(rows, "departure", &keys::departure(session))? } else { None };
         Ok(ConversationStats { row, departure: departure.map(Box::new), ..ConversationStats::default() })
     }
 
@@ -88,7 +89,7 @@ impl ConversationStats {
     /// Returns when the visitor started waiting for a reply and for an agent, in milliseconds since 1970. 0 means not
     /// waiting.
     pub(crate) fn waits(&self) -> (u64, u64) {
-        (self.row.asked_ms, self.row.waits_ms)
+        (self.row.unanswered_since_ms, self.row.waiting_since_ms)
     }
 
     pub(crate) fn has_agent_message(&self) -> bool {
@@ -137,11 +138,12 @@ impl Session {
         self.stats.row.team.or(open.and_then(|open| open.team)).or(self.about.team)
     }
 
-    /// Counts a new conversation. If an agent opened it, the visitor does not wait for anything yet.
+    /// Counts a new conversation. If an agent opened it, the visitor is not waiting yet.
     pub(crate) fn count_opened(&mut self, work: &mut Work, by: Option<AgentId>) {
         let opened_ms = work.clock_ms;
-        let waits_ms = if by.is_some() { 0 } else { opened_ms };
-        *self.stats.change() = StatsRow { opened_ms, first_ms: waits_ms, waits_ms, ..StatsRow::default() };
+        let waiting_since_ms = if by.is_some() { 0 } else { opened_ms };
+        *self.stats.change() =
+            StatsRow { opened_ms, first_ms: waiting_since_ms, waiting_since_ms, ..StatsRow::default() };
         self.stats.set_departure(None);
         work.tally(self.scope(None), Tally::Opened);
     }
@@ -156,8 +158,8 @@ impl Session {
                 self.count_returned(work);
                 let stats = self.stats.change();
                 stats.from_visitors += 1;
-                if stats.asked_ms == 0 {
-                    stats.asked_ms = now_ms;
+                if stats.unanswered_since_ms == 0 {
+                    stats.unanswered_since_ms = now_ms;
                 }
                 work.tally(self.scope(holder), Tally::FromVisitors(1));
             }
@@ -168,21 +170,22 @@ impl Session {
                 let stats = self.stats.change();
                 stats.from_agents += 1;
                 work.tally(scope, Tally::FromAgents(1));
-                let (first_ms, asked_ms) = (std::mem::take(&mut stats.first_ms), std::mem::take(&mut stats.asked_ms));
+                let (first_ms, unanswered_since_ms) =
+                    (std::mem::take(&mut stats.first_ms), std::mem::take(&mut stats.unanswered_since_ms));
                 if first_ms > 0 {
                     stats.first_response_ms = Some(now_ms - first_ms);
                     work.tally(scope, Tally::FirstResponse(now_ms - first_ms));
                 }
-                if asked_ms > 0 {
-                    stats.responses.add(now_ms - asked_ms);
-                    work.tally(scope, Tally::Response(now_ms - asked_ms));
+                if unanswered_since_ms > 0 {
+                    stats.responses.add(now_ms - unanswered_since_ms);
+                    work.tally(scope, Tally::Response(now_ms - unanswered_since_ms));
                 }
             }
         }
     }
 
     /// Records the team for which the conversation waited, as the desk reports it.
-    pub(crate) fn note_team(&mut self, team: TeamId) {
+    pub(crate) fn record_team(&mut self, team: TeamId) {
         if self.stats.row.team != Some(team) {
             self.stats.change().team = Some(team);
         }
@@ -191,7 +194,7 @@ impl Session {
     /// Counts the assignment of the open conversation to an agent.
     pub(crate) fn count_assigned(&mut self, work: &mut Work, open: &OpenRow, agent: AgentId) {
         let row = &self.stats.row;
-        if open.current_or_snoozing_agent().is_none() && row.waits_ms == 0 && row.agent == Some(agent) {
+        if open.current_or_snoozing_agent().is_none() && row.waiting_since_ms == 0 && row.agent == Some(agent) {
             // After an undone close, the conversation returns to its agent without having waited.
             return;
         }
@@ -202,8 +205,8 @@ impl Session {
         let stats = self.stats.change();
         stats.team = Some(team);
         stats.agent = Some(agent);
-        let waits_ms = std::mem::take(&mut stats.waits_ms);
-        let waited = (waits_ms > 0).then(|| work.clock_ms - waits_ms);
+        let waiting_since_ms = std::mem::take(&mut stats.waiting_since_ms);
+        let waited = (waiting_since_ms > 0).then(|| work.clock_ms - waiting_since_ms);
         if let Some(ms) = waited {
             stats.waits.add(ms);
         }
@@ -217,26 +220,27 @@ impl Session {
     /// Counts the conversation's return from an agent to the queue.
     pub(crate) fn count_requeued(&mut self, work: &mut Work, before: AgentId) {
         work.tally(self.scope(Some(before)), Tally::Requeued);
-        self.count_waits(work);
+        self.start_waiting(work);
     }
 
     /// Records that the conversation starts waiting now.
-    pub(crate) fn count_waits(&mut self, work: &Work) {
-        self.stats.change().waits_ms = work.clock_ms;
+    pub(crate) fn start_waiting(&mut self, work: &Work) {
+        self.stats.change().waiting_since_ms = work.clock_ms;
     }
 
     /// Records that a bot handed the conversation off. Waiting and response times begin now.
     pub(crate) fn count_handed_off(&mut self, work: &Work) {
         let stats = self.stats.change();
-        (stats.first_ms, stats.asked_ms, stats.waits_ms) = (work.clock_ms, work.clock_ms, work.clock_ms);
+        (stats.first_ms, stats.unanswered_since_ms, stats.waiting_since_ms) =
+            (work.clock_ms, work.clock_ms, work.clock_ms);
     }
 
     /// Whether a reopen by this agent undoes the close of the last conversation.
     pub(crate) fn is_undo(&self, work: &Work, agent: AgentId) -> bool {
-        let StatsRow { opened_ms, waits_ms, agent: last_agent, .. } = self.stats.row;
+        let StatsRow { opened_ms, waiting_since_ms, agent: last_agent, .. } = self.stats.row;
         // A closed conversation keeps `opened_ms` only from version 4 on.
-        let was_assignee = opened_ms > 0 && waits_ms == 0 && last_agent == Some(agent);
-        was_assignee && work.clock_ms.saturating_sub(self.closed_ms) <= UNDO_WITHIN_MS
+        let was_assignee = opened_ms > 0 && waiting_since_ms == 0 && last_agent == Some(agent);
+        was_assignee && work.clock_ms.saturating_sub(self.closed_ms) <= UNDO_WINDOW_MS
     }
 
     /// Counts the reopening of the last conversation. An undo subtracts the close instead.
@@ -255,7 +259,7 @@ impl Session {
         }
         let now_ms = work.clock_ms;
         let stats = self.stats.change();
-        (stats.opened_ms, stats.waits_ms, stats.asked_ms) = (now_ms, now_ms, 0);
+        (stats.opened_ms, stats.waiting_since_ms, stats.unanswered_since_ms) = (now_ms, now_ms, 0);
         work.tally(self.scope(Some(agent)), Tally::Reopened);
     }
 
@@ -332,7 +336,7 @@ impl Session {
 impl Work {
     /// Notifies a new conversation of the team that the desk chose, unless it requested that team. SLA targets, reports
     /// and lists need the team while the conversation waits.
-    pub(crate) fn report_route(&mut self, session: SessionId, conversation: u64, ask: &Ask, team: TeamId) {
+    pub(crate) fn report_route(&mut self, session: SessionId, conversation: u64, ask: &RoutingRequest, team: TeamId) {
         if self.version >= SLA_SINCE && team != ask.team.unwrap_or(ALL_AGENTS) {
             self.mail(Mail::Routed { session, conversation, team });
         }
@@ -350,7 +354,7 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
         if session.open.is_some_and(|open| (open.number, open.part, open.agent) == (conversation, 0, None)) {
-            session.change().note_team(team);
+            session.change().record_team(team);
         }
         Ok(())
     }
@@ -365,8 +369,9 @@ impl Shard {
         id: SessionId,
     ) -> Result<Option<ConversationTimes>, ApplyError> {
         let times = |session: &Session| {
-            let StatsRow { opened_ms, waits_ms, first_response_ms, from_visitors, from_agents, .. } = session.stats.row;
-            let is_resolved = session.open.is_none() && waits_ms == 0 && session.closed_ms >= opened_ms;
+            let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } =
+                session.stats.row;
+            let is_resolved = session.open.is_none() && waiting_since_ms == 0 && session.closed_ms >= opened_ms;
             let resolved_ms = is_resolved.then_some(session.closed_ms);
             let score = session.stats.row.rated.map(|rated| rated.score);
             let times =

@@ -1,4 +1,4 @@
-//! Marks and counts visitors who left while they waited in the queue. The shard's leader watches their connections.
+//! Marks and counts visitors who left while waiting in the queue. The shard's leader watches their connections.
 //! Invariant: a mark exists only while a message is unanswered, and it is counted once. It is subtracted when the
 //! visitor returns.
 
@@ -14,12 +14,12 @@ use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::peer::search::Standing;
 
-/// The mark of a visitor who left. Added in version 4.
+/// Records that a visitor left while waiting. Added in version 4.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DepartureRow {
     /// Milliseconds since 1970.
     pub left_ms: u64,
-    /// The team for which it was counted.
+    /// The team that the departure was counted for.
     pub team: TeamId,
 }
 
@@ -50,7 +50,7 @@ impl Shard {
     pub(crate) fn visitor_left(&mut self, rows: &dyn Rows, id: SessionId, has_left: bool) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
-        let is_queued = session.standing() == Standing::Waiting && session.stats.row().asked_ms > 0;
+        let is_queued = session.standing() == Standing::Waiting && session.stats.row().unanswered_since_ms > 0;
         match (has_left, session.stats.departure()) {
             (true, None) if is_queued => {
                 let mark = DepartureRow { left_ms: work.clock_ms, team: session.team().unwrap_or(ALL_AGENTS) };
@@ -78,7 +78,7 @@ impl Shard {
         let mut found = WaitingVisitors { next, ..WaitingVisitors::default() };
         for (id, value) in open {
             let row: InboxRow = rows::decode("inbox", &value)?;
-            if row.waits_ms == 0 || !row.channel.is_visitor_selectable() {
+            if row.waiting_since_ms == 0 || !row.channel.is_visitor_selectable() {
                 continue;
             }
             let has_left = match self.sessions.peek(&id) {

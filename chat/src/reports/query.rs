@@ -8,14 +8,14 @@ use crate::outcome::ApplyError;
 use crate::reports::agent_time;
 use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, Tally, label_id, quarter_of};
 use crate::state::keys;
-use crate::state::rows::{self, AgentTimeRow, InboxRow, QuartersRow, Rows};
+use crate::state::rows::{self, AgentTimeRow, InboxRow, QuarterHoursRow, Rows};
 use proto::client::{SlaClock, SlaState};
 use proto::ids::AgentId;
-use proto::peer::report::{Figures, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
+use proto::peer::report::{Metrics, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
 use std::collections::BTreeMap;
 
 /// Sums by period and id.
-type Sums = BTreeMap<(u32, u128), (String, Figures)>;
+type Sums = BTreeMap<(u32, u128), (String, Metrics)>;
 
 /// The time unit of a request and its response.
 #[derive(Debug, Clone, Copy)]
@@ -60,7 +60,7 @@ impl Shard {
     /// version 3 is attributed to the first quarter of its hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn report_by_quarters(
+    pub fn report_by_quarter_hour(
         &self,
         rows: &dyn Rows,
         request: &ReportRequest,
@@ -77,22 +77,22 @@ impl Shard {
         rows_max: usize,
     ) -> Result<ReportPage, ApplyError> {
         let (found, next) = self.rollups_between(rows, request, unit, rows_max)?;
-        let of_label =
+        let requested_label =
             request.label.as_deref().map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) });
-        let only = request.id.map(u128::from).or(of_label);
+        let only = request.id.map(u128::from).or(requested_label);
         let is_requested = |id: u128| only.is_none_or(|only| only == id);
         let mut sums = Sums::new();
-        let mut sum = |at: u32, id: u128, label: &str, add: &dyn Fn(&mut Figures)| {
+        let mut sum = |at: u32, id: u128, label: &str, add: &dyn Fn(&mut Metrics)| {
             let Some(stretch) = period_of(request, at).filter(|_| is_requested(id)) else { return };
-            let (known, figures) = sums.entry((stretch, id)).or_default();
+            let (known, metrics) = sums.entry((stretch, id)).or_default();
             if known.is_empty() {
                 label.clone_into(known);
             }
-            add(figures);
+            add(metrics);
         };
         for (key, row) in &found {
-            for (quarter, figures) in row.quarters() {
-                sum(unit.number(key.hour, quarter), key.id, &row.row.label, &|total| total.merge(figures));
+            for (quarter, metrics) in row.quarters() {
+                sum(unit.number(key.hour, quarter), key.id, &row.row.label, &|total| total.merge(metrics));
             }
         }
         let now_ms = request.now_ms.max(self.work.clock_ms);
@@ -101,7 +101,7 @@ impl Shard {
             let id = if request.kind == ReportKind::Agent { u128::from(agent.0) } else { 0 };
             let mut count = |at: u32, ms: u64| {
                 if (request.from..end).contains(&at) {
-                    sum(at, id, "", &|figures| agent_time.count(ms, figures, request.kind));
+                    sum(at, id, "", &|metrics| agent_time.count(ms, metrics, request.kind));
                 }
             };
             for (hour, ms) in agent_time.hours(now_ms) {
@@ -116,10 +116,10 @@ impl Shard {
         for (id, clock) in self.open_breaches(rows, request, now_ms)? {
             let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
             if (request.from..end).contains(&at) {
-                sum(at, id, "", &|figures| rollup::add(figures, Tally::SlaBreached(clock.target)));
+                sum(at, id, "", &|metrics| rollup::add(metrics, Tally::SlaBreached(clock.target)));
             }
         }
-        let sums = sums.into_iter().map(|((stretch, id), (label, figures))| ReportSum { stretch, id, label, figures });
+        let sums = sums.into_iter().map(|((stretch, id), (label, metrics))| ReportSum { stretch, id, label, metrics });
         Ok(ReportPage { sums: sums.collect(), next })
     }
 
@@ -146,7 +146,7 @@ impl Shard {
         request: &ReportRequest,
         unit: Unit,
         rows_max: usize,
-    ) -> Result<(BTreeMap<RollupKey, QuartersRow>, Option<u32>), ApplyError> {
+    ) -> Result<(BTreeMap<RollupKey, QuarterHoursRow>, Option<u32>), ApplyError> {
         let (from, end) = (request.from / unit.per_hour(), request.end.div_ceil(unit.per_hour()));
         let first = RollupKey { site: request.site, kind: request.kind, hour: from, id: 0 };
         let (mut found, mut next, mut failed, mut last) = (BTreeMap::new(), None, None, from);
@@ -174,7 +174,7 @@ impl Shard {
                 None => drop(found.remove(key)),
             }
         }
-        found.retain(|_, row| *row != QuartersRow::default());
+        found.retain(|_, row| *row != QuarterHoursRow::default());
         Ok((found, next.map(|hour| unit.number(hour, 0))))
     }
 

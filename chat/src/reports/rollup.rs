@@ -4,18 +4,18 @@
 //! row once. Rollups hold numbers and labels, but nothing that a visitor wrote.
 
 use crate::apply::{Shard, Work};
-use crate::limits::{ROLLUP_HOURS_KEPT, ROLLUP_LABELS_MAX, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
+use crate::limits::{ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
-use crate::state::cache::{Hold, Table, Weight};
+use crate::state::cache::{EntryGuard, MemorySize, Table};
 use crate::state::keys;
-use crate::state::rows::{self, DurationsRow, QuartersRow, RollupRow, Rows, TimerRow, corrupt};
+use crate::state::rows::{self, DurationsRow, QuarterHoursRow, RollupRow, Rows, TimerRow, corrupt};
 use crate::state::timers::TimerKey;
 use proto::client::SlaTarget;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
 use proto::model::sla::SLA_SINCE;
-use proto::peer::report::{Figures, HOUR_MS, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
+use proto::peer::report::{HOUR_MS, Metrics, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -31,7 +31,7 @@ pub(crate) struct RollupKey {
 }
 
 /// `None` marks a deleted rollup.
-pub(crate) type Rollups = Table<RollupKey, Option<QuartersRow>>;
+pub(crate) type Rollups = Table<RollupKey, Option<QuarterHoursRow>>;
 
 /// The first version that splits an hour into quarters.
 const QUARTERS_SINCE: u16 = 3;
@@ -41,42 +41,43 @@ pub(crate) const OTHER_LABELS: u128 = 0;
 /// A session ID that no real session has. The timers that delete a site's old rollups use it.
 const SWEEP: SessionId = SessionId(u128::MAX);
 
-impl Weight for QuartersRow {
+impl MemorySize for QuarterHoursRow {
     fn bytes(&self) -> usize {
-        let spread = |of: &Figures| {
-            let times = [&of.first_response, &of.response, &of.resolution, &of.wait, &of.abandonment];
-            times.iter().map(|times| 16 * times.spread.len()).sum::<usize>()
+        let histogram = |metrics: &Metrics| {
+            let times =
+                [&metrics.first_response, &metrics.response, &metrics.resolution, &metrics.wait, &metrics.abandonment];
+            times.iter().map(|times| 16 * times.histogram.len()).sum::<usize>()
         };
-        let later: usize = self.later.iter().map(|(_, figures)| size_of::<(u8, Figures)>() + spread(figures)).sum();
-        size_of::<QuartersRow>() + self.row.label.len() + spread(&self.row.figures) + later
+        let later: usize = self.later.iter().map(|(_, metrics)| size_of::<(u8, Metrics)>() + histogram(metrics)).sum();
+        size_of::<QuarterHoursRow>() + self.row.label.len() + histogram(&self.row.metrics) + later
     }
 }
 
-impl QuartersRow {
-    /// Whether nothing was counted yet. This runs forevery message, and comparing with a default row would be much
+impl QuarterHoursRow {
+    /// Whether nothing was counted yet. This runs for every message, and comparing with a default row would be much
     /// slower.
     fn is_empty(&self) -> bool {
-        let RollupRow { figures, label, labels } = &self.row;
-        self.later.is_empty() && label.is_empty() && *labels == 0 && *figures == Figures::default()
+        let RollupRow { metrics, label, labels } = &self.row;
+        self.later.is_empty() && label.is_empty() && *labels == 0 && *metrics == Metrics::default()
     }
 
     /// The statistics of a quarter of the hour, counted from 0.
-    pub(crate) fn quarter(&mut self, quarter: u8) -> &mut Figures {
+    pub(crate) fn quarter(&mut self, quarter: u8) -> &mut Metrics {
         if quarter == 0 {
-            return &mut self.row.figures;
+            return &mut self.row.metrics;
         }
-        let at = self.later.binary_search_by_key(&quarter, |(of, _)| *of).unwrap_or_else(|at| {
-            self.later.insert(at, (quarter, Figures::default()));
+        let at = self.later.binary_search_by_key(&quarter, |(number, _)| *number).unwrap_or_else(|at| {
+            self.later.insert(at, (quarter, Metrics::default()));
             at
         });
         &mut self.later[at].1
     }
 
     /// Returns the quarters that have statistics. An empty row yields an empty first quarter.
-    pub(crate) fn quarters(&self) -> impl Iterator<Item = (u8, &Figures)> {
-        let has_first = self.later.is_empty() || self.row.figures != Figures::default();
-        let first = has_first.then_some((0, &self.row.figures));
-        first.into_iter().chain(self.later.iter().map(|(quarter, figures)| (*quarter, figures)))
+    pub(crate) fn quarters(&self) -> impl Iterator<Item = (u8, &Metrics)> {
+        let has_first = self.later.is_empty() || self.row.metrics != Metrics::default();
+        let first = has_first.then_some((0, &self.row.metrics));
+        first.into_iter().chain(self.later.iter().map(|(quarter, metrics)| (*quarter, metrics)))
     }
 }
 
@@ -121,7 +122,7 @@ pub(crate) enum Tally {
     Left,
 }
 
-pub(super) fn add(to: &mut Figures, tally: Tally) {
+pub(super) fn add(to: &mut Metrics, tally: Tally) {
     match tally {
         Tally::Opened => to.opened += 1,
         Tally::Reopened => to.reopened += 1,
@@ -217,12 +218,12 @@ impl Work {
         self.tallies.pending.push((scope, tally));
     }
 
-    /// Counts for the time `at_ms`, which is now or earlier.
+    /// Adds a tally to the rollups of the time `at_ms`, which is now or earlier.
     pub(super) fn tally_at(&mut self, scope: Scope, at_ms: u64, tally: Tally) {
         self.tallies.dated.push(DatedTally { scope, at_ms, tally, is_subtracted: false });
     }
 
-    /// Subtracts what was counted for the time `at_ms`.
+    /// Subtracts a tally from the rollups of the time `at_ms`.
     pub(super) fn untally_at(&mut self, scope: Scope, at_ms: u64, tally: Tally) {
         self.tallies.dated.push(DatedTally { scope, at_ms, tally, is_subtracted: true });
     }
@@ -232,7 +233,7 @@ impl Work {
         self.tallies.keyed.push((key, tally));
     }
 
-    /// Counts per day, because a site has up to 10,000 entries.
+    /// Counts per day instead of per hour, because a site has up to 10,000 knowledge base entries.
     pub(crate) fn tally_entry(&mut self, site: SiteId, entry: &str, tally: Tally) {
         self.tally_by_day(site, ReportKind::Entry, label_id(entry), tally);
     }
@@ -281,14 +282,14 @@ impl Shard {
         let (hour, quarter) = (hour_of(self.work.clock_ms), self.work.quarter());
         for run in tallies.pending.chunk_by(|one, other| one.0 == other.0) {
             let scope = run[0].0;
-            let of_label = match scope.label {
+            let label_rollup = match scope.label {
                 Some(at) => Some(self.label_key(rows, scope.site, hour, &tallies.labels[at])?),
                 None => None,
             };
-            for key in scope.keys(hour, self.work.version).chain(of_label) {
+            for key in scope.keys(hour, self.work.version).chain(label_rollup) {
                 self.change_rollup(rows, key, |row| {
-                    let figures = row.quarter(quarter);
-                    run.iter().for_each(|(_, tally)| add(figures, *tally));
+                    let metrics = row.quarter(quarter);
+                    run.iter().for_each(|(_, tally)| add(metrics, *tally));
                 })?;
             }
         }
@@ -300,16 +301,16 @@ impl Shard {
 
     fn roll_up_dated(&mut self, rows: &dyn Rows, dated: DatedTally) -> Result<(), ApplyError> {
         let DatedTally { scope, at_ms, tally, is_subtracted } = dated;
-        let (hour, mut figures) = (hour_of(at_ms), Figures::default());
-        add(&mut figures, tally);
+        let (hour, mut metrics) = (hour_of(at_ms), Metrics::default());
+        add(&mut metrics, tally);
         let label = scope.label.map(|at| self.work.tallies.labels[at].clone());
-        let of_label = label.map(|label| self.label_key(rows, scope.site, hour, &label)).transpose()?;
+        let label_rollup = label.map(|label| self.label_key(rows, scope.site, hour, &label)).transpose()?;
         let is_sla = matches!(tally, Tally::SlaMet(_) | Tally::SlaBreached(_) | Tally::Left);
-        for key in scope.keys(hour, self.work.version).chain(of_label) {
+        for key in scope.keys(hour, self.work.version).chain(label_rollup) {
             let Some(kind) = (if is_sla { key.kind.sla() } else { Some(key.kind) }) else { continue };
             self.change_rollup(rows, RollupKey { kind, ..key }, |row| match is_subtracted {
-                true => row.quarter(quarter_of(at_ms)).subtract(&figures),
-                false => row.quarter(quarter_of(at_ms)).merge(&figures),
+                true => row.quarter(quarter_of(at_ms)).subtract(&metrics),
+                false => row.quarter(quarter_of(at_ms)).merge(&metrics),
             })?;
         }
         Ok(())
@@ -319,13 +320,13 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         key: RollupKey,
-        change: impl FnOnce(&mut QuartersRow),
+        change: impl FnOnce(&mut QuarterHoursRow),
     ) -> Result<(), ApplyError> {
-        let mut held = self.hold_rollup(rows, key)?;
-        let row = held.change().get_or_insert_default();
+        let mut guard = self.hold_rollup(rows, key)?;
+        let row = guard.change().get_or_insert_default();
         let is_new = row.is_empty();
         change(row);
-        drop(held);
+        drop(guard);
         if is_new {
             let due_ms = hour_ms(hour_of(self.work.clock_ms).saturating_add(1)) + ROLLUP_SWEEP_AFTER_MS;
             self.timers.put(TimerKey { due_ms, site: key.site, session: SWEEP }, self.work.tick, TimerRow::Sweep);
@@ -337,9 +338,9 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         key: RollupKey,
-    ) -> Result<Hold<'_, RollupKey, Option<QuartersRow>>, ApplyError> {
+    ) -> Result<EntryGuard<'_, RollupKey, Option<QuarterHoursRow>>, ApplyError> {
         // The clock never moves backward, so an hour that starts with this command has no row yet.
-        let is_fresh = key.hour >= self.work.fresh_hour;
+        let is_fresh = key.hour >= self.work.first_new_hour;
         let load = || {
             let row = if is_fresh { None } else { read(rows, key)? };
             Ok::<_, ApplyError>(Some(Some(row.unwrap_or_default())))
@@ -350,23 +351,23 @@ impl Shard {
     /// Returns the key of a label's rollup, or the key of the shared rollup if there are too many labels.
     fn label_key(&mut self, rows: &dyn Rows, site: SiteId, hour: u32, label: &str) -> Result<RollupKey, ApplyError> {
         let key = RollupKey { site, kind: ReportKind::Label, hour, id: label_id(label) };
-        let of_site = RollupKey { site, kind: ReportKind::Site, hour, id: 0 };
+        let site_key = RollupKey { site, kind: ReportKind::Site, hour, id: 0 };
         let is_known = self.hold_rollup(rows, key)?.as_ref().is_some_and(|row| !row.row.label.is_empty());
         if is_known {
             return Ok(key);
         }
-        let labels = self.hold_rollup(rows, of_site)?.as_ref().map_or(0, |row| row.row.labels);
+        let labels = self.hold_rollup(rows, site_key)?.as_ref().map_or(0, |row| row.row.labels);
         if labels >= ROLLUP_LABELS_MAX {
             return Ok(RollupKey { id: OTHER_LABELS, ..key });
         }
-        self.change_rollup(rows, of_site, |row| row.row.labels += 1)?;
+        self.change_rollup(rows, site_key, |row| row.row.labels += 1)?;
         self.change_rollup(rows, key, |row| label.clone_into(&mut row.row.label))?;
         Ok(key)
     }
 
     /// Deletes rollups that are too old, a limited number at a time.
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
-        let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_HOURS_KEPT);
+        let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_RETENTION_HOURS);
         let mut old = BTreeSet::new();
         for kind in ReportKind::ALL {
             let room = ROLLUP_SWEEP_MAX.saturating_sub(old.len());
@@ -404,11 +405,11 @@ impl Shard {
             }
             found.len() < room
         })?;
-        let of_kind = self.rollups.range(RollupKey { site, kind, hour: 0, id: 0 });
-        let of_kind = of_kind.take_while(|(key, _)| (key.site, key.kind) == (site, kind) && key.hour < first_kept);
+        let cached = self.rollups.range(RollupKey { site, kind, hour: 0, id: 0 });
+        let cached = cached.take_while(|(key, _)| (key.site, key.kind) == (site, kind) && key.hour < first_kept);
         found.extend(
-            of_kind
-                .filter(|(_, row)| row.as_ref().is_some_and(|row| *row != QuartersRow::default()))
+            cached
+                .filter(|(_, row)| row.as_ref().is_some_and(|row| *row != QuarterHoursRow::default()))
                 .map(|(key, _)| *key),
         );
         Ok(found.into_iter().take(room).collect())
@@ -416,27 +417,27 @@ impl Shard {
 }
 
 /// Reads a rollup from its row.
-fn read(rows: &dyn Rows, key: RollupKey) -> Result<Option<QuartersRow>, ApplyError> {
+fn read(rows: &dyn Rows, key: RollupKey) -> Result<Option<QuarterHoursRow>, ApplyError> {
     rows.get(&keys::rollup(key))?.map(|bytes| decode(&bytes)).transpose()
 }
 
 /// Decodes a rollup written by any version.
-pub(crate) fn decode(bytes: &[u8]) -> Result<QuartersRow, ApplyError> {
-    let rollup = match bytes.first() == Some(&QuartersRow::TAG) {
+pub(crate) fn decode(bytes: &[u8]) -> Result<QuarterHoursRow, ApplyError> {
+    let rollup = match bytes.first() == Some(&QuarterHoursRow::TAG) {
         true => rows::decode("roll-up", bytes)?,
-        false => QuartersRow { row: rows::decode("roll-up", bytes)?, later: Vec::new() },
+        false => QuarterHoursRow { row: rows::decode("roll-up", bytes)?, later: Vec::new() },
     };
     rows::check_counters("roll-up", &[rollup.row.labels])?;
-    let is_well_formed = rollup.row.figures.is_well_formed()
+    let is_well_formed = rollup.row.metrics.is_well_formed()
         && rollup
             .later
             .iter()
-            .all(|(quarter, figures)| (1..QUARTERS).contains(&u32::from(*quarter)) && figures.is_well_formed())
+            .all(|(quarter, metrics)| (1..QUARTERS).contains(&u32::from(*quarter)) && metrics.is_well_formed())
         && rollup.later.is_sorted_by(|one, other| one.0 < other.0);
     if is_well_formed { Ok(rollup) } else { Err(corrupt("roll-up", "a count is out of range")) }
 }
 
 /// Encodes a rollup. One without later quarters keeps the format from before version 3.
-pub(crate) fn encode(rollup: &QuartersRow) -> Vec<u8> {
+pub(crate) fn encode(rollup: &QuarterHoursRow) -> Vec<u8> {
     if rollup.later.is_empty() { proto::codec::encode(&rollup.row) } else { proto::codec::encode(rollup) }
 }

@@ -7,7 +7,7 @@ use crate::desk::ALL_AGENTS;
 use crate::outcome::{ApplyError, Reply};
 use crate::reports::rollup::{Scope, Tally};
 use crate::session::Session;
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Rows, StatsRow};
 use crate::state::state_hash::Note;
@@ -27,7 +27,7 @@ proto::frozen!(SlaRow = 210,);
 /// The SLAs of all sites. They are never evicted, so a message needs no read to learn that its site has none.
 pub(crate) type Slas = Table<SiteId, Option<SlaRow>>;
 
-impl Weight for SlaRow {
+impl MemorySize for SlaRow {
     fn bytes(&self) -> usize {
         size_of::<SlaRow>() + 24 * self.schedule.teams.len() + 16 * self.schedule.open.as_ref().map_or(0, Vec::len)
     }
@@ -52,7 +52,7 @@ impl StatsRow {
     /// The deadlines of the visitor's oldest unanswered message.
     pub(crate) fn sla_clock(&self, schedule: &SlaSchedule, team: Option<TeamId>) -> Option<SlaClock> {
         let target = if self.first_ms > 0 { SlaTarget::FirstResponse } else { SlaTarget::NextResponse };
-        schedule.clock(target, team, Some(self.asked_ms).filter(|ms| *ms > 0)?)
+        schedule.clock(target, team, Some(self.unanswered_since_ms).filter(|ms| *ms > 0)?)
     }
 }
 
@@ -67,8 +67,8 @@ impl Session {
         Scope::of(self.site, Some(self.team().unwrap_or(ALL_AGENTS)), agent)
     }
 
-    /// Counts an agent's reply. A breach is counted at its due time, because reports have already been showing it
-    /// there.
+    /// Counts an agent's reply. A breach is counted at its due time, because reports have shown it at that time since
+    /// it became overdue.
     pub(super) fn count_sla_reply(&self, work: &mut Work, agent: AgentId) {
         let Some(SlaClock { target, due_ms, .. }) = self.sla_clock(work) else { return };
         let tally = if work.clock_ms <= due_ms { Tally::SlaMet(target) } else { Tally::SlaBreached(target) };

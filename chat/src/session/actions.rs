@@ -5,8 +5,8 @@ use crate::apply::Work;
 use crate::archive::{files_of, is_message};
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CHOICE_BYTES_MAX, CHOICES_MAX, COMMENT_BYTES_MAX,
-    EDIT_WITHIN_MS, EMOJI_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, MENTIONS_MAX, RECALL_WITHIN_MS, SCORE_MAX,
-    SEEN_LOOK_MAX, SNOOZE_MS_MAX,
+    EDIT_WINDOW_MS, EMOJI_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, MENTIONS_MAX, PRECONDITION_SCAN_MAX,
+    RECALL_WINDOW_MS, SCORE_MAX, SNOOZE_MS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::history::{self, HistoryRange};
@@ -24,7 +24,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy)]
 pub(crate) struct Author {
     pub party: Party,
-    /// The site of the agent or system that performs the act.
+    /// The site of the agent or integration that performs the act.
     pub site: Option<SiteId>,
     pub now_ms: u64,
     /// The active version for the shard.
@@ -41,7 +41,7 @@ impl Session {
         act: &Act,
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
-            // The platform would keep showing the original.
+            // The messaging platform would keep showing the unchanged message.
             Act::Edit { .. } | Act::Recall { .. } | Act::React { .. }
                 if self.link.get().is_some() && author.party != Party::Visitor =>
             {
@@ -60,11 +60,11 @@ impl Session {
                 }
             }
             Act::Edit { seq, text } => match self.check_sender_allowed(author).or_else(|| check_text(text)) {
-                None => self.check_own(rows, id, author, *seq, EDIT_WITHIN_MS)?,
+                None => self.check_own(rows, id, author, *seq, EDIT_WINDOW_MS)?,
                 refusal => refusal,
             },
             Act::Recall { seq } => match self.check_sender_allowed(author) {
-                None => self.check_own(rows, id, author, *seq, RECALL_WITHIN_MS)?,
+                None => self.check_own(rows, id, author, *seq, RECALL_WINDOW_MS)?,
                 refusal => refusal,
             },
             Act::Snooze { conversation, until_ms } => self.check_snooze(author, *conversation, *until_ms),
@@ -102,10 +102,10 @@ impl Session {
         self.check_write_access(author.party).or_else(|| self.check_visitor(author.party, author.now_ms))
     }
 
-    /// Allows agents and systems of the session's site, regardless of who has the conversation.
+    /// Allows agents and integrations of the session's site, regardless of who is assigned to the conversation.
     pub(crate) fn check_site(&self, author: Author) -> Option<Rejection> {
-        let is_of_site = author.party != Party::Visitor && author.site == Some(self.site);
-        (!is_of_site).then_some(Rejection::NotYours)
+        let is_same_site = author.party != Party::Visitor && author.site == Some(self.site);
+        (!is_same_site).then_some(Rejection::NotYours)
     }
 
     /// Allows agents of the session's site only.
@@ -134,7 +134,8 @@ impl Session {
         Ok(self.log.find(rows, id, seq)?.filter(|event| is_message(&event.body)))
     }
 
-    /// True if there is a message at `seq`. Archived events are looked up by their marks, without reading the archive.
+    /// True if there is a message at `seq`. For archived events, the range's metadata answers this without reading the
+    /// archive.
     fn is_target(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
         match seq <= self.log.archived.last() {
             true => Ok(self.log.archived.is_message(seq)),
@@ -170,7 +171,7 @@ impl Session {
         let Some(event) = self.target(rows, id, seq)?.filter(is_own) else { return Ok(Some(Rejection::TargetInvalid)) };
         // A messaging platform has its own time limits.
         let is_old = author.now_ms > event.ts_ms + within_ms && self.link.get().is_none();
-        let is_late = is_old || self.log.head() - seq > SEEN_LOOK_MAX;
+        let is_late = is_old || self.log.head() - seq > PRECONDITION_SCAN_MAX;
         Ok(is_late.then_some(Rejection::TooLate))
     }
 
@@ -264,7 +265,7 @@ impl Session {
     }
 
     /// Applies an act that was added to the log at `seq`. Returns the attachments that must be deleted.
-    pub(crate) fn do_act(
+    pub(crate) fn apply_act(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -286,7 +287,7 @@ impl Session {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {
                     self.wake(id, work, timers);
                     if let (Party::Agent(agent), 4..) = (party, work.version) {
-                        self.assign_back(id, work, agent);
+                        self.assign_to_previous_agent(id, work, agent);
                     }
                 } else if let Party::Agent(agent) = party {
                     match conversation {

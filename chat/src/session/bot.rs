@@ -12,15 +12,15 @@ use crate::session::actions::{Author, check_choices};
 use crate::session::message::check_text;
 use crate::session::snooze::NO_SITE;
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, OpenRow, Rows, TimerRow};
 use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{BotId, SessionId, TeamId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
-use proto::model::bot::{BotAnswer, BotRecord, Candidate, HandoffReason, Step};
-use proto::model::desk::Ask;
+use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step};
+use proto::model::desk::RoutingRequest;
 use proto::text::Text;
 
 /// The close reason for an idle conversation.
@@ -31,13 +31,13 @@ const IDLE_REASON: &str = "idle";
 pub(crate) struct BotState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<BotRow>>,
-    mark: Mark,
+    mark: DirtyState,
 }
 
 impl BotState {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<BotState, ApplyError> {
         let row: Option<BotRow> = rows::read(rows, "bot", &keys::bot(session))?;
-        Ok(BotState { row: row.map(Box::new), mark: Mark::Clean })
+        Ok(BotState { row: row.map(Box::new), mark: DirtyState::Clean })
     }
 
     /// The row, if the bot has the conversation.
@@ -96,7 +96,7 @@ impl BotRow {
         timers.put(self.timer(id), work.tick, TimerRow::Bot { bot: self.terms.bot, has_question: self.has_question() });
     }
 
-    fn note_miss(&mut self, question_seq: u64) {
+    fn record_miss(&mut self, question_seq: u64) {
         if self.missed.len() < BOT_MISSES_MAX && !self.missed.contains(&question_seq) {
             self.missed.push(question_seq);
         }
@@ -105,11 +105,14 @@ impl BotRow {
 
 impl Session {
     /// Gives a conversation that has just opened to the first matching bot. Returns false if there is none.
-    pub(crate) fn start_bot(&mut self, work: &mut Work, ask: &Ask, bots: &[Candidate]) -> bool {
-        let is_cooling = |bot: &Candidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
+    pub(crate) fn start_bot(&mut self, work: &mut Work, ask: &RoutingRequest, bots: &[BotCandidate]) -> bool {
+        let is_in_cooldown =
+            |bot: &BotCandidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
         let found = bots.iter().find(|bot| matches_all(&bot.when, ask, work.version));
         // A visitor who answers an agent's invitation expects that agent.
-        let Some(Candidate { terms, .. }) = found.filter(|bot| ask.back.is_none() && !is_cooling(bot)) else {
+        let Some(BotCandidate { terms, .. }) =
+            found.filter(|bot| ask.preferred_agent.is_none() && !is_in_cooldown(bot))
+        else {
             return false;
         };
         work.tally_bot(self.site, terms.bot, Tally::Opened);
@@ -175,10 +178,10 @@ impl Session {
         let conversation = open.number;
         let first_seq = self.append(id, work, timers, EventBody::Queued { by: Party::Bot(bot), conversation });
         self.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
-        self.open = Some(OpenRow { first_seq, waits_again: true, team, ..open });
+        self.open = Some(OpenRow { first_seq, is_requeued: true, team, ..open });
         self.count_handed_off(work);
-        let ask = Box::new(Ask { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
-        work.mail(Mail::Want { site, session: id, conversation, ask });
+        let ask = Box::new(RoutingRequest { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
+        work.mail(Mail::RequestAssignment { site, session: id, conversation, ask });
         work.effect(Effect::Bot { session: id });
     }
 
@@ -208,7 +211,7 @@ impl Session {
     }
 
     /// Updates the bot's row and the reports for an answer.
-    fn note_answer(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, answer: &BotAnswer) {
+    fn record_answer(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, answer: &BotAnswer) {
         let (site, record) = (self.site, &answer.record);
         let Some(row) = self.bot.change() else { return };
         row.answered_seq = record.question_seq;
@@ -222,7 +225,7 @@ impl Session {
         }
         let has_failed = matches!(record.handoff, Some(HandoffReason::LowConfidence | HandoffReason::Llm));
         if has_failed || record.step == Some(Step::Suggestions) {
-            row.note_miss(record.question_seq);
+            row.record_miss(record.question_seq);
         }
     }
 }
@@ -248,11 +251,11 @@ impl Shard {
         answer: BotAnswer,
     ) -> Result<Reply, ApplyError> {
         let (work, timers) = (&mut self.work, &mut self.timers);
-        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         let question_seq = answer.record.question_seq;
-        let name = match held.bot.active().filter(|row| row.terms.bot == bot) {
+        let name = match guard.bot.active().filter(|row| row.terms.bot == bot) {
             None => return Ok(Reply::Rejected(Rejection::Changed)),
             Some(row) if question_seq > row.asked_seq => return Ok(Reply::Rejected(Rejection::TargetInvalid)),
             Some(row) if question_seq <= row.answered_seq => return Ok(Reply::Done),
@@ -261,18 +264,18 @@ impl Shard {
         if let Some(refusal) = check_answer(&answer) {
             return Ok(Reply::Rejected(refusal));
         }
-        let (session, from) = (held.change(), Party::Bot(bot));
-        session.note_answer(id, work, timers, &answer);
+        let (session, from) = (guard.change(), Party::Bot(bot));
+        session.record_answer(id, work, timers, &answer);
         let BotAnswer { text, choices, acts, record, team, close, .. } = answer;
         let has_text = !text.is_empty();
-        let of_act = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
+        let act_body = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
         if has_text {
             let cid = Text::from(format!("answer-{question_seq}"));
             let body = if choices.is_empty() {
                 let (device, text) = (name.clone(), text.into());
                 EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() }
             } else {
-                of_act(cid, Act::Ask { text, choices })
+                act_body(cid, Act::Ask { text, choices })
             };
             session.append(id, work, timers, body);
             session.count_message(work, from);
@@ -281,8 +284,8 @@ impl Shard {
         for act in acts {
             let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
             if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
-                let seq = session.append(id, work, timers, of_act("".into(), act.clone()));
-                session.do_act(rows, id, work, timers, (from, seq), act)?;
+                let seq = session.append(id, work, timers, act_body("".into(), act.clone()));
+                session.apply_act(rows, id, work, timers, (from, seq), act)?;
             }
         }
         if record.handoff.is_some() {
@@ -293,7 +296,7 @@ impl Shard {
             session.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         }
         let has_question = session.bot.active().is_some_and(BotRow::has_question);
-        drop(held);
+        drop(guard);
         if has_question {
             self.work.effect(Effect::Bot { session: id });
         } else if let Some(reason) = close {
@@ -332,10 +335,10 @@ impl Shard {
     /// Lists the conversations that bots have: the session, the bot, and whether a question is pending. Returns `None`
     /// until the first `Tick` has loaded the timers.
     pub fn bot_conversations(&self) -> Option<Vec<(SessionId, BotId, bool)>> {
-        let of_bot = |(due, timer): (TimerKey, TimerRow)| match timer {
+        let bot_timer = |(due, timer): (TimerKey, TimerRow)| match timer {
             TimerRow::Bot { bot, has_question } => Some((due.session, bot, has_question)),
             _ => None,
         };
-        Some(self.timers.all()?.filter_map(of_bot).collect())
+        Some(self.timers.all()?.filter_map(bot_timer).collect())
     }
 }

@@ -8,7 +8,7 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::{SendContent, Sender};
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, Changes, Rows, TimerRow};
 use crate::state::state_hash::Note;
@@ -43,7 +43,7 @@ proto::frozen!(ChannelRow = 212,);
 pub(crate) struct LinkState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<ChannelRow>>,
-    mark: Mark,
+    mark: DirtyState,
 }
 
 /// A linked session with the first messages of its queue.
@@ -68,7 +68,7 @@ impl LinkState {
             return Ok(LinkState::default());
         }
         let row: Option<ChannelRow> = rows::read(rows, "channel", &keys::channel(session))?;
-        Ok(LinkState { row: row.map(Box::new), mark: Mark::Clean })
+        Ok(LinkState { row: row.map(Box::new), mark: DirtyState::Clean })
     }
 
     pub(crate) fn get(&self) -> Option<&ChannelLink> {
@@ -265,7 +265,7 @@ impl Shard {
         facts: Vec<(String, String)>,
     ) -> Result<Reply, ApplyError> {
         let known = self.with_session(rows, id, |session| {
-            // A session that a page can open never becomes linked.
+            // A session with visitor tokens belongs to a web or app client, and is never linked to a platform.
             let is_usable = (session.site, session.visitor) == (site, visitor) && session.tokens.is_empty();
             is_usable.then(|| session.about.facts.clone())
         })?;
@@ -273,14 +273,14 @@ impl Shard {
         let facts: BTreeMap<String, String> = known.into_iter().chain(facts).collect();
         let about = About { team: None, facts: facts.into_iter().collect(), channel };
         if channel.is_visitor_selectable() || !is_well_formed(&about) {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid("what is known of a visitor")));
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
         let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(|| Some(Session::new(site, visitor))));
-        let Some(mut held) = self.sessions.hold(id, self.work.tick, load)? else {
+        let Some(mut guard) = self.sessions.hold(id, self.work.tick, load)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        if held.about != about || held.link.get().is_none_or(|link| link.account != account || link.to != to) {
-            let session = held.change();
+        if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
+            let session = guard.change();
             session.about = about;
             let row = session.link.row.get_or_insert_with(|| Box::new(ChannelRow { link: ChannelLink::default() }));
             (row.link.account, row.link.to) = (account, to);
@@ -307,8 +307,8 @@ impl Shard {
 
     fn change_work(&mut self, rows: &dyn Rows, id: SessionId, change: ChannelChange) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
-        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
-        let session = held.change();
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
+        let session = guard.change();
         let Some(link) = session.link.change() else { return Ok(Reply::Done) };
         let mut refusal = None;
         match change {

@@ -78,16 +78,16 @@ impl Shard {
         }
         let work = &mut self.work;
         let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(new));
-        let Some(mut held) = self.sessions.hold(id, work.tick, load)? else {
+        let Some(mut guard) = self.sessions.hold(id, work.tick, load)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let address = held.detail(EMAIL);
+        let address = guard.detail(EMAIL);
         for (name, value) in values {
-            let is_set = held.attribute(&name) == value.as_deref();
-            if is_set && (value.is_some() || held.detail(&name).is_none()) {
+            let is_set = guard.attribute(&name) == value.as_deref();
+            if is_set && (value.is_some() || guard.detail(&name).is_none()) {
                 continue;
             }
-            let session = held.change();
+            let session = guard.change();
             // Otherwise the page fact would reappear once the attribute is removed.
             session.about.facts.retain(|(fact, _)| value.is_some() || *fact != name);
             session.set_attribute(Whose::Visitor, name.clone(), value.clone());
@@ -96,8 +96,8 @@ impl Shard {
             let event = session.log.append(work.clock_ms, body);
             work.event(site, id, event);
         }
-        let is_replaced = address.is_some() && held.detail(EMAIL) != address;
-        drop(held);
+        let is_replaced = address.is_some() && guard.detail(EMAIL) != address;
+        drop(guard);
         if is_replaced {
             self.revoke_email_keys(rows, id)?;
         }
@@ -122,7 +122,7 @@ impl Shard {
             Some(Some(reply)) => Ok(reply),
             Some(None) => {
                 self.revoke_email_keys(rows, id)?;
-                self.move_into(rows, id, into, session::merge::Merger::Agent)
+                self.move_into(rows, id, into, session::merge::MergeInitiator::Agent)
             }
         }
     }

@@ -1,9 +1,9 @@
 //! Detects duplicate sends by storing the reply to every send, per device.
 //! Invariant: every retry of a send gets the original reply, with no time limit.
 
-use crate::limits::{CIDS_CACHED_MAX, DEVICES_CACHED_MAX, PAGE_SENDS, PAGES_CACHED_MAX};
+use crate::limits::{CIDS_CACHED_MAX, DEVICES_CACHED_MAX, PAGES_CACHED_MAX, SENDS_PER_PAGE};
 use crate::outcome::ApplyError;
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, Changes, DeviceRow, PageRow, Rows, SentRow, corrupt};
 use proto::ids::SessionId;
@@ -34,9 +34,9 @@ pub(crate) struct Device {
     /// The sends of the last page, which is not full yet.
     page: Vec<SentRow>,
     /// Full pages, by number.
-    full: BTreeMap<u64, (Vec<SentRow>, Mark)>,
-    cids: BTreeMap<String, (SentRow, Mark)>,
-    mark: Mark,
+    full: BTreeMap<u64, (Vec<SentRow>, DirtyState)>,
+    cids: BTreeMap<String, (SentRow, DirtyState)>,
+    mark: DirtyState,
     used: u64,
 }
 
@@ -48,9 +48,9 @@ pub(crate) enum Lookup {
     NotCached,
 }
 
-const DEVICE_BYTES: usize = size_of::<Device>() + 64 + PAGE_SENDS as usize * size_of::<SentRow>();
+const DEVICE_BYTES: usize = size_of::<Device>() + 64 + SENDS_PER_PAGE as usize * size_of::<SentRow>();
 const CID_BYTES: usize = 128;
-const PAGE_BYTES: usize = 64 + PAGE_SENDS as usize * size_of::<SentRow>();
+const PAGE_BYTES: usize = 64 + SENDS_PER_PAGE as usize * size_of::<SentRow>();
 
 impl Devices {
     pub(crate) fn with_total(total: u32) -> Devices {
@@ -114,9 +114,9 @@ impl Devices {
         device.used = tick;
         device.last_n += 1;
         device.page.push(sent);
-        if device.last_n.is_multiple_of(PAGE_SENDS) {
-            let page = std::mem::replace(&mut device.page, Vec::with_capacity(PAGE_SENDS as usize));
-            device.full.insert(device.last_n / PAGE_SENDS - 1, (page, Mark::Dirty));
+        if device.last_n.is_multiple_of(SENDS_PER_PAGE) {
+            let page = std::mem::replace(&mut device.page, Vec::with_capacity(SENDS_PER_PAGE as usize));
+            device.full.insert(device.last_n / SENDS_PER_PAGE - 1, (page, DirtyState::Dirty));
             self.bytes += PAGE_BYTES;
         }
     }
@@ -127,7 +127,7 @@ impl Devices {
         device.mark.touch();
         device.used = tick;
         device.cid_total += 1;
-        device.cids.insert(cid.to_owned(), (sent, Mark::Dirty));
+        device.cids.insert(cid.to_owned(), (sent, DirtyState::Dirty));
         self.bytes += CID_BYTES + cid.len();
     }
 
@@ -171,7 +171,7 @@ impl Device {
             page: Vec::new(),
             full: BTreeMap::new(),
             cids: BTreeMap::new(),
-            mark: Mark::Clean,
+            mark: DirtyState::Clean,
             used: 0,
         }
     }
@@ -186,7 +186,7 @@ impl Device {
             return Ok(None);
         };
         rows::check_counters("device", &[row.last_n, row.cids])?;
-        if row.page.len() as u64 != row.last_n % PAGE_SENDS {
+        if row.page.len() as u64 != row.last_n % SENDS_PER_PAGE {
             return Err(corrupt("device", "the page does not end at the last number"));
         }
         let mut device = Device::new(party, name);
@@ -210,8 +210,8 @@ impl Device {
         if n > self.last_n {
             return Lookup::New;
         }
-        let (page, index) = ((n - 1) / PAGE_SENDS, ((n - 1) % PAGE_SENDS) as usize);
-        if page == self.last_n / PAGE_SENDS {
+        let (page, index) = ((n - 1) / SENDS_PER_PAGE, ((n - 1) % SENDS_PER_PAGE) as usize);
+        if page == self.last_n / SENDS_PER_PAGE {
             return Lookup::Sent(self.page[index]);
         }
         self.full.get(&page).map_or(Lookup::NotCached, |(page, _)| Lookup::Sent(page[index]))
@@ -230,7 +230,7 @@ impl Device {
             Lookup::New => Ok(None),
             Lookup::NotCached if n == 0 => rows::read(rows, "cid", &keys::cid(session, self.party, &self.name, cid)),
             Lookup::NotCached => {
-                let (number, index) = ((n - 1) / PAGE_SENDS, ((n - 1) % PAGE_SENDS) as usize);
+                let (number, index) = ((n - 1) / SENDS_PER_PAGE, ((n - 1) % SENDS_PER_PAGE) as usize);
                 let key = keys::page(session, self.party, &self.name, number);
                 let page: Option<PageRow> = rows::read(rows, "page", &key)?;
                 let sent = page.as_ref().and_then(|page| page.sent.get(index));

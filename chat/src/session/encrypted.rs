@@ -29,8 +29,8 @@ impl Session {
         if may_open && self.open.is_none() { is_site_encrypted && self.link.get().is_none() } else { self.is_encrypted }
     }
 
-    /// Whether this send would add plain text to an encrypted conversation. Only the leader knows the site's rule for
-    /// new ones.
+    /// Whether this send would add plain text to an encrypted conversation. The site's rule for new conversations is
+    /// checked by the leader, not here.
     pub(crate) fn is_forbidden_text(&self, from: Party, content: &SendContent) -> bool {
         match content {
             SendContent::Message { .. } => self.refuses_plain_text(from == Party::Visitor, false),

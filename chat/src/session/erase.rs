@@ -26,13 +26,13 @@ impl Shard {
         forget: bool,
     ) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
-        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        if held.open.is_some() {
+        if guard.open.is_some() {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
-        let session = held.change();
+        let session = guard.change();
         let (objects, mut files, from) = session.erase_archived(upto, forget);
         // An archived range is erased as a whole, in its own command. Events that follow a remaining range must remain
         // too.
@@ -73,7 +73,7 @@ impl Shard {
             let event = session.log.append(work.clock_ms, EventBody::Erased { upto: last });
             work.event(session.site, id, event);
         }
-        drop(held);
+        drop(guard);
         for file in files {
             self.attachments.remove(rows, work, &mut self.timers, &mut self.objects, (id, file))?;
         }
@@ -118,7 +118,7 @@ impl Shard {
             if session.erased == session.log.head() {
                 return Ok(None);
             }
-            let archived = Shard::old_archived(session, before_ms);
+            let archived = Shard::last_expired_archived_seq(session, before_ms);
             if archived.is_some() || session.log.archived.holds_after(session.erased) {
                 return Ok(archived);
             }

@@ -3,7 +3,7 @@
 
 use crate::outcome::ApplyError;
 use crate::session::event_log::{Log, event_bytes};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BlockRow, Changes, Rows, corrupt};
 use proto::ids::SessionId;
@@ -20,7 +20,7 @@ pub(crate) struct ChangedBlocks {
 
 struct Block {
     events: Vec<Arc<Event>>,
-    mark: Mark,
+    mark: DirtyState,
 }
 
 impl ChangedBlocks {
@@ -35,7 +35,8 @@ impl ChangedBlocks {
     }
 
     fn put(&mut self, first_seq: u64, events: Vec<Arc<Event>>) {
-        let block = self.blocks.entry(first_seq).or_insert_with(|| Block { events: Vec::new(), mark: Mark::Clean });
+        let block =
+            self.blocks.entry(first_seq).or_insert_with(|| Block { events: Vec::new(), mark: DirtyState::Clean });
         block.events = events;
         block.mark.touch();
         self.update_size();

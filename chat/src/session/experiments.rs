@@ -7,7 +7,7 @@ use crate::desk::matches_all;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::reports::rollup::Tally;
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, Rows};
 use bincode::{Decode, Encode};
@@ -45,13 +45,13 @@ proto::frozen!(ExperimentsRow = 223,);
 pub(crate) struct Experiments {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<ExperimentsRow>>,
-    mark: Mark,
+    mark: DirtyState,
 }
 
 impl Experiments {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Experiments, ApplyError> {
         let row: Option<ExperimentsRow> = rows::read(rows, "experiments", &keys::experiments(session))?;
-        Ok(Experiments { row: row.map(Box::new), mark: Mark::Clean })
+        Ok(Experiments { row: row.map(Box::new), mark: DirtyState::Clean })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
@@ -137,18 +137,22 @@ impl Session {
             stats.first_response_ms.map(Tally::FirstResponse),
             had_agent.then(|| Tally::Resolution(work.clock_ms.saturating_sub(stats.opened_ms))),
         ];
-        for first in self.experiments.enrollments().filter(|of| of.conversation == conversation && !of.was_closed) {
-            first.was_closed = true;
-            tallies.into_iter().flatten().for_each(|tally| work.tally_variant(site, first.variant, tally));
+        for enrollment in self
+            .experiments
+            .enrollments()
+            .filter(|enrollment| enrollment.conversation == conversation && !enrollment.was_closed)
+        {
+            enrollment.was_closed = true;
+            tallies.into_iter().flatten().for_each(|tally| work.tally_variant(site, enrollment.variant, tally));
         }
     }
 
     /// Counts a rating of the last conversation, which replaces the score `before`.
     pub(crate) fn count_rated_for_variants(&mut self, work: &mut Work, before: Option<u8>, score: u8) {
         let (site, conversation) = (self.site, Some(self.conversations));
-        for first in self.experiments.enrollments().filter(|of| of.conversation == conversation) {
+        for enrollment in self.experiments.enrollments().filter(|enrollment| enrollment.conversation == conversation) {
             let tallies = before.map(|before| Tally::Score(before, -1)).into_iter().chain([Tally::Score(score, 1)]);
-            tallies.for_each(|tally| work.tally_variant(site, first.variant, tally));
+            tallies.for_each(|tally| work.tally_variant(site, enrollment.variant, tally));
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::session::{self, Session};
 use crate::state::rows::{AttributeRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Carried, EventBody, Mail, Party, TokenHash};
+use proto::log::command::{EventBody, Mail, MergedData, Party, TokenHash};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
 
@@ -24,7 +24,7 @@ pub(crate) const EMAIL: &str = "email";
 
 /// Who requested a merge.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Merger {
+pub(crate) enum MergeInitiator {
     Visitor,
     Agent,
 }
@@ -55,7 +55,7 @@ impl Shard {
             None => Ok(Reply::Rejected(Rejection::UnknownSession)),
             Some(Err(refusal)) => Ok(Reply::Rejected(refusal)),
             Some(Ok(0)) => Ok(Reply::Done),
-            Some(Ok(_)) => self.move_into(rows, id, into, Merger::Visitor),
+            Some(Ok(_)) => self.move_into(rows, id, into, MergeInitiator::Visitor),
         }
     }
 
@@ -65,7 +65,7 @@ impl Shard {
         rows: &dyn Rows,
         id: SessionId,
         into: SessionId,
-        by: Merger,
+        by: MergeInitiator,
     ) -> Result<Reply, ApplyError> {
         let is_open = |session: &Session| session.open.is_some() && session.merged_into.is_none();
         let is_open = self.with_session(rows, id, is_open)? == Some(true);
@@ -82,7 +82,7 @@ impl Shard {
         work.journal.note_session(Note::Merge, id, &[]);
         work.journal.note_session(Note::Merge, into, &[]);
         let own = session.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        let mut carried = Carried {
+        let mut carried = MergedData {
             attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
             about: session.about.clone(),
             agent: session.last_agent,
@@ -90,7 +90,7 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
-        if work.version >= KEYS_SINCE && by == Merger::Visitor {
+        if work.version >= KEYS_SINCE && by == MergeInitiator::Visitor {
             // On a shared computer, the address may belong to the previous user.
             carried.attributes.retain(|(name, _)| name != EMAIL);
             carried.about.facts.retain(|(name, _)| name != EMAIL);
@@ -114,7 +114,7 @@ impl Shard {
         rows: &dyn Rows,
         id: SessionId,
         (from, site, upto): (SessionId, SiteId, u64),
-        carried: Carried,
+        carried: MergedData,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
@@ -145,7 +145,7 @@ impl Shard {
 }
 
 impl Session {
-    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), carried: Carried) {
+    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), carried: MergedData) {
         if self.merged.len() >= MERGED_MAX {
             self.merged.remove(0);
         }

@@ -28,7 +28,7 @@ pub(crate) const REFUSED_SEQ: u64 = 0;
 /// The sender, and the fields that identify the send.
 pub(crate) struct Sender {
     pub from: Party,
-    /// The site of an agent or a system. Only acts need it.
+    /// The site of an agent or an integration. Only acts need it.
     pub site: Option<SiteId>,
     pub device: Text,
     pub n: u64,
@@ -158,12 +158,12 @@ impl Shard {
         };
         let is_private = matches!(body, EventBody::Private(_));
         let event = session.log.append(sent.ts_ms, body);
-        assert_eq!(event.seq, sent.seq, "the answer is the event's place");
+        assert_eq!(event.seq, sent.seq, "the stored reply has the seq of the appended event");
         session.publish(id, work, timers, event);
         let files = match act {
             Some(Act::Edit { seq, text }) if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
             Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
-            Some(act) => session.do_act(rows, id, work, timers, (from, sent.seq), act)?,
+            Some(act) => session.apply_act(rows, id, work, timers, (from, sent.seq), act)?,
             None => {
                 session.on_message(id, work, timers, (from, sent.seq), &opening, is_encrypted);
                 Vec::new()
@@ -218,18 +218,19 @@ impl Session {
         let last = self.last_agent.map(|agent| (agent, self.closed_ms));
         let mut ask = Box::new(self.ask(last));
         let answered = if by.is_none() { self.answer_outreach(work, &mut ask) } else { None };
-        ask.back = by.or(ask.back);
-        let assignments = opening.assignments.iter().filter(|of| matches_all(&of.when, &ask, work.version));
+        ask.preferred_agent = by.or(ask.preferred_agent);
+        let assignments =
+            opening.assignments.iter().filter(|assignment| matches_all(&assignment.when, &ask, work.version));
         let assignments: Vec<_> = assignments.collect();
-        let bots = assignments.iter().find_map(|of| of.bots.as_ref()).unwrap_or(&opening.bots);
-        let team = assignments.iter().find_map(|of| of.team).filter(|_| ask.team.is_none());
+        let bots = assignments.iter().find_map(|assignment| assignment.bots.as_ref()).unwrap_or(&opening.bots);
+        let team = assignments.iter().find_map(|assignment| assignment.team).filter(|_| ask.team.is_none());
         ask.team = ask.team.or(team);
         let open = OpenRow {
             number: conversation,
             // The agent also sees the prompt or invitation that the visitor answers.
             first_seq: answered.unwrap_or(first_seq),
             agent: None,
-            waits_again: false,
+            is_requeued: false,
             part: 0,
             snoozed: None,
             team,
@@ -237,7 +238,7 @@ impl Session {
         self.open = Some(open);
         self.count_opened(work, by);
         if !self.start_bot(work, &ask, bots) {
-            work.mail(Mail::Want { site: self.site, session: id, conversation, ask });
+            work.mail(Mail::RequestAssignment { site: self.site, session: id, conversation, ask });
         }
         self.start_experiments(id, work, &assignments);
     }
@@ -295,7 +296,7 @@ fn validate_send(
     Ok(attachments.resolve(rows, id, author.party, ids)?.ok_or(Rejection::AttachmentInvalid))
 }
 
-/// Builds the reply forevery retry of this send. Rejections are stored too. Otherwise a late copy could be accepted as
+/// Builds the reply for every retry of this send. Rejections are stored too. Otherwise a late copy could be accepted as
 /// a message, or the next message could be mistaken for this one.
 fn reply_to_duplicate(refusal: Option<&Rejection>, head: u64, now_ms: u64) -> SentRow {
     match refusal {
@@ -346,8 +347,8 @@ fn refusal_of(code: u64) -> Result<Rejection, ApplyError> {
         Rejection::ActInvalid,
         Rejection::Blocked,
         Rejection::AttachmentInvalid,
-        Rejection::Talking,
-        Rejection::Invited,
+        Rejection::AlreadyInConversation,
+        Rejection::AlreadyInvited,
         Rejection::TooOften,
         Rejection::PlainText,
         Rejection::NotEncrypted,

@@ -33,7 +33,7 @@ use crate::session::encrypted::EncryptedSessionRow;
 use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::proactive::Outreach;
-use crate::state::cache::{Hold, Table, Weight};
+use crate::state::cache::{EntryGuard, MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, CursorRow, OpenRow, ProofRow, Rows, SessionRow};
 use crate::state::state_hash::Note;
@@ -42,7 +42,7 @@ use proto::ids::{AgentId, SessionId, SiteId, TeamId, VisitorId};
 use proto::log::command::{EventBody, Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::bot::HandoffReason;
-use proto::model::desk::Ask;
+use proto::model::desk::RoutingRequest;
 use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
 
@@ -81,9 +81,9 @@ impl DerefMut for Session {
     }
 }
 
-pub(crate) type SessionHold<'a> = Hold<'a, SessionId, Session>;
+pub(crate) type SessionGuard<'a> = EntryGuard<'a, SessionId, Session>;
 
-impl Weight for Session {
+impl MemorySize for Session {
     fn bytes(&self) -> usize {
         let about: usize = self.about.facts.iter().map(|(name, value)| 48 + name.len() + value.len()).sum();
         let tokens = self.tokens.capacity() * size_of::<TokenHash>();
@@ -106,7 +106,7 @@ impl Weight for Session {
 }
 
 impl Session {
-    /// Assigns the open conversation to the agent, and sets its part.
+    /// Assigns the open conversation to the agent. `part` is the new value of `OpenRow::part`.
     fn assign_to(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
         self.count_assigned(work, &open, agent);
         let event = self.log.append(work.clock_ms, EventBody::Assigned { agent, conversation: open.number });
@@ -132,9 +132,9 @@ impl OpenRow {
     fn assigned_to(self, agent: AgentId, seq: u64) -> OpenRow {
         let first_seq = match self.current_or_snoozing_agent() {
             Some(_) => seq,
-            None => self.first_seq + u64::from(self.waits_again),
+            None => self.first_seq + u64::from(self.is_requeued),
         };
-        OpenRow { agent: Some(agent), first_seq, waits_again: false, snoozed: None, ..self }
+        OpenRow { agent: Some(agent), first_seq, is_requeued: false, snoozed: None, ..self }
     }
 }
 
@@ -237,8 +237,8 @@ impl Session {
     }
 
     /// Builds the conversation's routing request. It includes the visitor's attributes, so that routes can match them.
-    pub(crate) fn ask(&self, last: Option<(AgentId, u64)>) -> Ask {
-        let mut ask = Ask::of(&self.about, last);
+    pub(crate) fn ask(&self, last: Option<(AgentId, u64)>) -> RoutingRequest {
+        let mut ask = RoutingRequest::of(&self.about, last);
         let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
         ask.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
         ask.facts.sort();
@@ -271,7 +271,7 @@ pub(crate) fn hold<'a>(
     rows: &dyn Rows,
     id: SessionId,
     tick: u64,
-) -> Result<Option<SessionHold<'a>>, ApplyError> {
+) -> Result<Option<SessionGuard<'a>>, ApplyError> {
     sessions.hold(id, tick, || Session::load(rows, id))
 }
 
@@ -382,7 +382,7 @@ impl Shard {
         work.event(session.site, id, event);
         session.end_bot(id, work, &mut self.timers, has_reply);
         if !is_with_bot {
-            work.mail(Mail::Done { site: session.site, session: id, conversation, agent: open.agent });
+            work.mail(Mail::ConversationClosed { site: session.site, session: id, conversation, agent: open.agent });
         }
         if let Some(agent) = open.agent {
             work.mail(Mail::Unassigned { agent, session: id, conversation });
@@ -409,7 +409,7 @@ impl Shard {
         let session = session.change();
         if session.unsnooze(id, work, &mut self.timers).is_some() {
             // The desk dropped the conversation when it was snoozed. Queue it again, so that the reassignment finds it.
-            // Any assignment that the desk makes in between arrives too late.
+            // If the desk assigns it in between, that assignment is outdated and gets rejected.
             let ask = Box::new(session.routing_request(&open));
             work.mail(Mail::Requeued { site, session: id, conversation, part: open.part, ask });
         }
@@ -437,10 +437,10 @@ impl Shard {
         match session.open.filter(is_match) {
             Some(open) => {
                 let session = session.change();
-                team.into_iter().for_each(|team| session.note_team(team));
+                team.into_iter().for_each(|team| session.record_team(team));
                 session.assign_to(work, id, open, agent, part);
             }
-            None => work.mail(Mail::Returned { site: session.site, session: id, turn }),
+            None => work.mail(Mail::AssignmentRejected { site: session.site, session: id, turn }),
         }
         Ok(())
     }
@@ -459,7 +459,9 @@ impl Shard {
         };
         let Some(open) = session.open else { return Ok(Reply::Rejected(Rejection::ConversationClosed)) };
         let before = match (by, open.agent) {
-            (Party::Agent(agent), held) if held != Some(agent) => return Ok(Reply::Rejected(Rejection::NotYours)),
+            (Party::Agent(agent), assignee) if assignee != Some(agent) => {
+                return Ok(Reply::Rejected(Rejection::NotYours));
+            }
             (Party::Visitor, _) => return Ok(Reply::Rejected(Rejection::NotYours)),
             (_, None) => {
                 if session.bot.active().is_some() {
@@ -476,8 +478,8 @@ impl Shard {
         let part = open.part + 1;
         let named = team.or(open.team);
         session.open =
-            Some(OpenRow { agent: None, first_seq: event.seq, waits_again: true, part, team: named, ..open });
-        let ask = Box::new(Ask { team, but: Some(before), ..session.ask(None) });
+            Some(OpenRow { agent: None, first_seq: event.seq, is_requeued: true, part, team: named, ..open });
+        let ask = Box::new(RoutingRequest { team, avoid_agent: Some(before), ..session.ask(None) });
         work.event(session.site, id, event);
         work.mail(Mail::Unassigned { agent: before, session: id, conversation });
         work.mail(Mail::Requeued { site, session: id, conversation, part, ask });

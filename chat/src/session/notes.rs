@@ -1,7 +1,7 @@
 //! Notes with files, and the editing and deletion of notes.
 //! Invariant: visitors never see notes, and a text that was replaced or deleted is no longer stored.
 
-use crate::limits::{MENTIONS_MAX, SEEN_LOOK_MAX};
+use crate::limits::{MENTIONS_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::actions::Author;
 use crate::session::history::{self, HistoryRange};
@@ -42,7 +42,7 @@ impl Session {
 
     /// Returns the reason to reject a private act, or `None` if it is allowed.
     pub(crate) fn check_private(&self, author: Author, act: &Act, has_files: bool) -> Option<Rejection> {
-        let check_age = |seq: u64| (self.log.head() - seq > SEEN_LOOK_MAX).then_some(Rejection::TooLate);
+        let check_age = |seq: u64| (self.log.head() - seq > PRECONDITION_SCAN_MAX).then_some(Rejection::TooLate);
         self.check_site(author).or_else(|| match act {
             Act::Note { mentions, .. } if mentions.len() > MENTIONS_MAX => Some(Rejection::ActInvalid),
             Act::Note { text, .. } if text.is_empty() && has_files => None,

@@ -2,7 +2,7 @@
 //! Invariant: a late or repeated command never affects a later conversation, or a later part of the same one.
 
 use crate::apply::Shard;
-use crate::limits::SEEN_LOOK_MAX;
+use crate::limits::PRECONDITION_SCAN_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::history::HistoryRange;
 use crate::state::rows::Rows;
@@ -22,7 +22,7 @@ enum Change {
 const FIRST_SCAN_EVENTS: u64 = 64;
 
 /// What happened after the last event that a caller saw.
-struct Since {
+struct ChangesSince {
     /// True if there are newer events, but no conversation was open before them.
     none_was_open: bool,
     /// Changes of the conversation, oldest first.
@@ -33,7 +33,7 @@ impl Shard {
     /// Closes the conversation that was open after event `seen`. Succeeds without a change if that conversation was
     /// closed since, or if a visitor saw no open conversation. An agent who got the conversation only after `seen` is
     /// rejected, just as their first attempt was.
-    pub(crate) fn close_seen(
+    pub(crate) fn close_if_unchanged(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -41,7 +41,7 @@ impl Shard {
         seen: u64,
         reason: String,
     ) -> Result<Reply, ApplyError> {
-        let Since { none_was_open, changes } = self.since(rows, id, seen)?;
+        let ChangesSince { none_was_open, changes } = self.since(rows, id, seen)?;
         if changes.iter().any(|change| matches!(change, Change::Closed)) {
             return Ok(Reply::Closed { seq: None });
         }
@@ -58,7 +58,7 @@ impl Shard {
 
     /// Reassigns the conversation as it was after event `seen`. A retry succeeds without a change. A request that
     /// follows another change is rejected.
-    pub(crate) fn reassign_seen(
+    pub(crate) fn reassign_if_unchanged(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -75,9 +75,9 @@ impl Shard {
         }
     }
 
-    /// Releases the conversation as it was after event `seen`. As in `reassign_seen`, a retry succeeds, and a request
-    /// that follows another change is rejected.
-    pub(crate) fn release_seen(
+    /// Releases the conversation as it was after event `seen`. As in `reassign_if_unchanged`, a retry succeeds, and a
+    /// request that follows another change is rejected.
+    pub(crate) fn release_if_unchanged(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -95,38 +95,38 @@ impl Shard {
     }
 
     /// Returns the changes after event `seen`. They are empty if the session does not exist.
-    fn since(&self, rows: &dyn Rows, id: SessionId, seen: u64) -> Result<Since, ApplyError> {
+    fn since(&self, rows: &dyn Rows, id: SessionId, seen: u64) -> Result<ChangesSince, ApplyError> {
         let ends = self.with_session(rows, id, |session| (session.log.head(), session.log.archived.last()))?;
         let (head, archived) = ends.unwrap_or((0, 0));
         if seen < archived {
             // Archived conversations were closed before they were moved.
-            return Ok(Since { none_was_open: false, changes: vec![Change::Closed] });
+            return Ok(ChangesSince { none_was_open: false, changes: vec![Change::Closed] });
         }
-        let from = seen.max(head.saturating_sub(SEEN_LOOK_MAX));
+        let from = seen.max(head.saturating_sub(PRECONDITION_SCAN_MAX));
         if from >= head {
-            return Ok(Since { none_was_open: false, changes: Vec::new() });
+            return Ok(ChangesSince { none_was_open: false, changes: Vec::new() });
         }
-        // The last events that the caller saw show whether a conversation was open. Most acts do not show it, so the
-        // scan may have to go further back.
+        // The last events that the caller saw show whether a conversation was open. Most acts do not reveal that, so
+        // the scan may have to go further back.
         let near = self.was_open_after(rows, id, (archived, from, head), FIRST_SCAN_EVENTS)?;
         let (was_open, changes) = match near {
-            (None, _) => self.was_open_after(rows, id, (archived, from, head), SEEN_LOOK_MAX)?,
+            (None, _) => self.was_open_after(rows, id, (archived, from, head), PRECONDITION_SCAN_MAX)?,
             known => known,
         };
-        Ok(Since { none_was_open: was_open == Some(false), changes })
+        Ok(ChangesSince { none_was_open: was_open == Some(false), changes })
     }
 
-    /// Returns whether a conversation was open after event `from`, judging by the `back` events before it, and the
-    /// changes since then.
+    /// Returns whether a conversation was open after event `from`, based on the `scan_events` events before it. Also
+    /// returns the changes since then.
     fn was_open_after(
         &self,
         rows: &dyn Rows,
         id: SessionId,
         (archived, from, head): (u64, u64, u64),
-        back: u64,
+        scan_events: u64,
     ) -> Result<(Option<bool>, Vec<Change>), ApplyError> {
-        let after = from.saturating_sub(back).max(archived);
-        let limit = usize::try_from(head - after).expect("SEEN_LOOK_MAX is small");
+        let after = from.saturating_sub(scan_events).max(archived);
+        let limit = usize::try_from(head - after).expect("PRECONDITION_SCAN_MAX limits the range");
         let page = self.history(rows, id, HistoryRange::After(after), limit, usize::MAX)?;
         let mut was_open = (after == archived).then_some(false);
         let mut changes = Vec::new();

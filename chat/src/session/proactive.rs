@@ -5,20 +5,20 @@
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
-    DECLINED_MS, INVITE_MS_MAX, INVITES_PER_DAY_MAX, PROMPT_ANSWER_MS, PROMPT_NAME_BYTES_MAX, PROMPT_PAUSE_MS,
+    INVITE_COOLDOWN_MS, INVITE_MS_MAX, INVITES_PER_DAY_MAX, PROMPT_ANSWER_MS, PROMPT_NAME_BYTES_MAX, PROMPT_PAUSE_MS,
     PROMPTS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::message::check_text;
 use crate::session::{self, Session};
-use crate::state::cache::Mark;
+use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, Changes, InviteRow, LastPromptRow, OutreachRow, PromptRow, Rows};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
-use proto::model::action::{Act, Again, Prompt};
-use proto::model::desk::Ask;
+use proto::model::action::{Act, Prompt, RepeatPolicy};
+use proto::model::desk::RoutingRequest;
 
 /// The device name of prompts.
 const DEVICE: &str = "trigger";
@@ -29,7 +29,7 @@ const DAY_MS: u64 = 86_400_000;
 pub(crate) struct Outreach {
     /// Boxed and optional, because most visitors have received none.
     row: Option<Box<OutreachRow>>,
-    mark: Mark,
+    mark: DirtyState,
 }
 
 static EMPTY: OutreachRow =
@@ -38,7 +38,7 @@ static EMPTY: OutreachRow =
 impl Outreach {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Outreach, ApplyError> {
         let row: Option<OutreachRow> = rows::read(rows, "reach", &keys::outreach(session))?;
-        Ok(Outreach { row: row.map(Box::new), mark: Mark::Clean })
+        Ok(Outreach { row: row.map(Box::new), mark: DirtyState::Clean })
     }
 
     fn row(&self) -> &OutreachRow {
@@ -112,9 +112,9 @@ impl Outreach {
         let Ok(at) = self.find(&prompt.trigger) else { return false };
         let row = &self.row().prompts[at];
         match prompt.again {
-            Again::Never => true,
-            Again::NextVisit => row.visit >= prompt.visit,
-            Again::After { ms } => now_ms.saturating_sub(row.ms) < ms,
+            RepeatPolicy::Never => true,
+            RepeatPolicy::NextVisit => row.visit >= prompt.visit,
+            RepeatPolicy::After { ms } => now_ms.saturating_sub(row.ms) < ms,
         }
     }
 
@@ -127,10 +127,10 @@ impl Outreach {
             () if !is_name(&prompt.trigger) || !prompt.name.as_deref().is_none_or(is_name) => {
                 Some(Rejection::ActInvalid)
             }
-            () if self.open_invite(now_ms).is_some() => Some(Rejection::Invited),
+            () if self.open_invite(now_ms).is_some() => Some(Rejection::AlreadyInvited),
             () if is_too_soon => Some(Rejection::TooOften),
             () if self.row().prompts.len() >= PROMPTS_MAX && self.find(&prompt.trigger).is_err() => {
-                Some(Rejection::LimitReached("triggers that have spoken"))
+                Some(Rejection::LimitReached("fired triggers"))
             }
             () => check_text(&prompt.text),
         }
@@ -138,10 +138,10 @@ impl Outreach {
 
     fn note(&mut self, prompt: &Prompt, now_ms: u64, seq: u64) {
         let (trigger, ms, visit) = (prompt.trigger.clone(), now_ms, prompt.visit);
-        let place = self.find(&trigger);
+        let position = self.find(&trigger);
         let row = self.change();
         row.last_prompt = Some(LastPromptRow { trigger: trigger.clone(), ms, seq, team: prompt.team });
-        match place {
+        match position {
             Ok(at) => row.prompts[at] = PromptRow { trigger, ms, visit },
             Err(at) => row.prompts.insert(at, PromptRow { trigger, ms, visit }),
         }
@@ -152,11 +152,11 @@ impl Session {
     pub(crate) fn check_invite(&self, now_ms: u64, text: &str, until_ms: u64) -> Option<Rejection> {
         let row = self.outreach.row();
         let invites_today = row.invited_ms.iter().filter(|ms| now_ms.saturating_sub(**ms) < DAY_MS).count();
-        let has_declined = row.declined_ms > 0 && now_ms.saturating_sub(row.declined_ms) < DECLINED_MS;
+        let has_declined = row.declined_ms > 0 && now_ms.saturating_sub(row.declined_ms) < INVITE_COOLDOWN_MS;
         let is_valid_time = now_ms < until_ms && until_ms - now_ms <= INVITE_MS_MAX;
         match () {
-            () if self.open.is_some() => Some(Rejection::Talking),
-            () if self.outreach.open_invite(now_ms).is_some() => Some(Rejection::Invited),
+            () if self.open.is_some() => Some(Rejection::AlreadyInConversation),
+            () if self.outreach.open_invite(now_ms).is_some() => Some(Rejection::AlreadyInvited),
             () if !is_valid_time => Some(Rejection::ActInvalid),
             () if has_declined || invites_today >= INVITES_PER_DAY_MAX => Some(Rejection::TooOften),
             () => check_text(text).or_else(|| self.check_visitor(Party::Visitor, now_ms)),
@@ -186,12 +186,12 @@ impl Session {
 
     /// Routes a conversation that the visitor has just opened to the inviting agent or to the trigger's team. Returns
     /// the seq of the invitation or prompt that the visitor answers.
-    pub(crate) fn answer_outreach(&mut self, work: &mut Work, ask: &mut Ask) -> Option<u64> {
+    pub(crate) fn answer_outreach(&mut self, work: &mut Work, ask: &mut RoutingRequest) -> Option<u64> {
         let invite = self.outreach.open_invite(work.clock_ms);
         let last_prompt = self.outreach.row().last_prompt.clone();
         self.outreach.close();
         if let Some(InviteRow { agent, seq, .. }) = invite {
-            ask.back = Some(agent);
+            ask.preferred_agent = Some(agent);
             return Some(seq);
         }
         let LastPromptRow { trigger, seq, team, .. } =
@@ -222,9 +222,11 @@ impl Shard {
         if session.outreach.is_trigger_suppressed(&prompt, work.clock_ms) {
             return Ok(Reply::Done);
         }
-        let talking = session.open.is_some().then_some(Rejection::Talking);
+        let in_conversation = session.open.is_some().then_some(Rejection::AlreadyInConversation);
         let blocked = || session.check_visitor(Party::Visitor, work.clock_ms);
-        if let Some(refusal) = talking.or_else(blocked).or_else(|| session.outreach.check(&prompt, work.clock_ms)) {
+        if let Some(refusal) =
+            in_conversation.or_else(blocked).or_else(|| session.outreach.check(&prompt, work.clock_ms))
+        {
             return Ok(Reply::Rejected(refusal));
         }
         let session = session.change();

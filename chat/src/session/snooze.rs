@@ -10,7 +10,7 @@ use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
-use proto::model::desk::Ask;
+use proto::model::desk::RoutingRequest;
 
 /// A site ID that no real site has. It gives a session's wake-up timer a different row from a desk timer for the same
 /// time, even in the same shard.
@@ -33,7 +33,7 @@ impl Session {
         self.open = Some(OpenRow { agent: None, part, snoozed, ..open });
         timers.put(wake_at(until_ms, id), work.tick, TimerRow::Wake { conversation, part });
         // The desk treats the conversation as done until it comes back.
-        work.mail(Mail::Done { site: self.site, session: id, conversation, agent: Some(agent) });
+        work.mail(Mail::ConversationClosed { site: self.site, session: id, conversation, agent: Some(agent) });
         work.mail(Mail::Unassigned { agent, session: id, conversation });
     }
 
@@ -52,7 +52,7 @@ impl Session {
         let (conversation, by) = (open.number, Party::System);
         let event = self.log.append(work.clock_ms, EventBody::Queued { by, conversation });
         let first_seq = event.seq;
-        self.count_waits(work);
+        self.start_waiting(work);
         work.event(self.site, id, event);
         self.requeue_snoozed(id, work, OpenRow { first_seq, part: open.part + 1, ..open }, agent);
     }
@@ -65,17 +65,17 @@ impl Session {
         self.requeue_snoozed(
             id,
             work,
-            OpenRow { number, first_seq, agent: None, waits_again: true, part, snoozed: None, team: None },
+            OpenRow { number, first_seq, agent: None, is_requeued: true, part, snoozed: None, team: None },
             agent,
         );
         if is_undo {
-            self.assign_back(id, work, agent);
+            self.assign_to_previous_agent(id, work, agent);
         }
     }
 
     /// Assigns a conversation that was just queued to the agent who undid its close or snooze. This ignores their
     /// capacity, because another conversation may have taken its slot in the meantime.
-    pub(crate) fn assign_back(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
+    pub(crate) fn assign_to_previous_agent(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
         let Some(open) = self.open else { return };
         let (conversation, part) = (open.number, open.part + 1);
         self.assign_to(work, id, open, agent, part);
@@ -83,14 +83,14 @@ impl Session {
     }
 
     /// Builds the routing request for a conversation that returns to the desk.
-    pub(crate) fn routing_request(&self, open: &OpenRow) -> Ask {
-        Ask { team: open.team.or(self.about.team), ..self.ask(None) }
+    pub(crate) fn routing_request(&self, open: &OpenRow) -> RoutingRequest {
+        RoutingRequest { team: open.team.or(self.about.team), ..self.ask(None) }
     }
 
-    fn requeue_snoozed(&mut self, id: SessionId, work: &mut Work, open: OpenRow, back: AgentId) {
+    fn requeue_snoozed(&mut self, id: SessionId, work: &mut Work, open: OpenRow, preferred_agent: AgentId) {
         let OpenRow { number: conversation, part, .. } = open;
-        self.open = Some(OpenRow { agent: None, waits_again: true, ..open });
-        let ask = Box::new(Ask { back: Some(back), ..self.routing_request(&open) });
+        self.open = Some(OpenRow { agent: None, is_requeued: true, ..open });
+        let ask = Box::new(RoutingRequest { preferred_agent: Some(preferred_agent), ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, ask });
     }
 }
@@ -131,7 +131,7 @@ impl Shard {
     }
 
     /// Returns the conversation to the queue, because its agent lost access. A note explains this to the next agent.
-    pub(crate) fn release_barred(
+    pub(crate) fn release_after_access_loss(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,

@@ -38,7 +38,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
         if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid("what is known of a visitor")));
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
         if session.about != about {
             work.journal.note_session(Note::About, id, &[about.facts.len() as u64]);

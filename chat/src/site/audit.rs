@@ -3,37 +3,41 @@
 //! its own entry. Only the oldest entries are deleted.
 
 use crate::apply::Shard;
-use crate::limits::{AUDIT_KEPT, AUDIT_SEARCHED_MAX, AUDIT_SEEN_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
+use crate::limits::{
+    AUDIT_DEDUP_MAX, AUDIT_ENTRIES_RETAINED, AUDIT_SEARCHED_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX,
+};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
-use crate::state::rows::{self, AuditRow, ChainRow, Changes, Rows, SeenRow, corrupt};
+use crate::state::rows::{self, AuditChainRow, AuditDedupRow, AuditRow, Changes, Rows, corrupt};
 use crate::state::state_hash::Note;
 use proto::ids::SiteId;
-use proto::model::audit::{AuditAct, AuditEntry, AuditHash, AuditLine, AuditPage, AuditPhase, ChainPoint, netstrings};
+use proto::model::audit::{
+    AuditAction, AuditEntry, AuditHash, AuditLine, AuditPage, AuditPhase, ChainPosition, netstrings,
+};
 use sha2::{Digest, Sha256};
 
 /// The newest and the recently read entries. `None` marks a deleted entry.
 pub(crate) type Entries = Table<(SiteId, u64), Option<AuditRow>>;
 
-impl Weight for AuditRow {
+impl MemorySize for AuditRow {
     fn bytes(&self) -> usize {
         size_of::<AuditRow>() + texts(&self.line.entry.act).iter().map(|text| text.len()).sum::<usize>()
     }
 }
 
-impl Weight for ChainRow {
+impl MemorySize for AuditChainRow {
     fn bytes(&self) -> usize {
-        size_of::<ChainRow>() + self.seen.len() * size_of::<SeenRow>()
+        size_of::<AuditChainRow>() + self.seen.len() * size_of::<AuditDedupRow>()
     }
 }
 
-fn texts(act: &AuditAct) -> [&String; 7] {
+fn texts(act: &AuditAction) -> [&String; 7] {
     [&act.who, &act.role, &act.address, &act.node, &act.method, &act.route, &act.target]
 }
 
-/// Whether no text of an entry is too long for a chain.
-pub fn fits_audit_limits(act: &AuditAct) -> bool {
+/// Whether every text field of an entry is within its length limit.
+pub fn fits_audit_limits(act: &AuditAction) -> bool {
     act.target.len() <= AUDIT_TARGET_BYTES_MAX && texts(act)[..6].iter().all(|text| text.len() <= AUDIT_TEXT_BYTES_MAX)
 }
 
@@ -46,38 +50,41 @@ fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
     audit_hash(&hex::encode(before), entry.texts(site).iter().map(String::as_str))
 }
 
-impl ChainRow {
-    fn is_invalid(&self, act: &AuditAct) -> bool {
+impl AuditChainRow {
+    fn is_invalid(&self, act: &AuditAction) -> bool {
         let begun = act.phase.begun();
         !fits_audit_limits(act) || begun > self.head.seq || (matches!(act.phase, AuditPhase::Done { .. }) && begun == 0)
     }
 
     /// The seq of the act's entry, if it was added before.
-    fn seen(&self, act: &AuditAct) -> Option<u64> {
+    fn seen(&self, act: &AuditAction) -> Option<u64> {
         let is_end = matches!(act.phase, AuditPhase::Done { .. });
         self.seen.iter().find(|seen| seen.act == act.act && seen.is_end == is_end).map(|seen| seen.seq)
     }
 
     /// Appends an entry. Its time is `clock_ms`, or the previous entry's time if that is later.
-    fn append(&mut self, site: SiteId, clock_ms: u64, act: AuditAct) -> AuditRow {
+    fn append(&mut self, site: SiteId, clock_ms: u64, act: AuditAction) -> AuditRow {
         self.ts_ms = self.ts_ms.max(clock_ms);
-        let seen =
-            SeenRow { act: act.act, is_end: matches!(act.phase, AuditPhase::Done { .. }), seq: self.head.seq + 1 };
+        let seen = AuditDedupRow {
+            act: act.act,
+            is_end: matches!(act.phase, AuditPhase::Done { .. }),
+            seq: self.head.seq + 1,
+        };
         let entry = AuditEntry { seq: self.head.seq + 1, ts_ms: self.ts_ms, act };
         let hash = hash_of(&self.head.hash, site, &entry);
-        if self.seen.len() >= AUDIT_SEEN_MAX {
+        if self.seen.len() >= AUDIT_DEDUP_MAX {
             self.seen.remove(0);
         }
         self.seen.push(seen);
-        self.head = ChainPoint { seq: entry.seq, hash };
+        self.head = ChainPosition { seq: entry.seq, hash };
         AuditRow { line: AuditLine { entry, hash } }
     }
 }
 
-fn load(rows: &dyn Rows, site: SiteId) -> Result<ChainRow, ApplyError> {
-    let row: ChainRow = rows::read(rows, "audit chain", &keys::chain(site))?.unwrap_or_default();
+fn load(rows: &dyn Rows, site: SiteId) -> Result<AuditChainRow, ApplyError> {
+    let row: AuditChainRow = rows::read(rows, "audit chain", &keys::chain(site))?.unwrap_or_default();
     rows::check_counters("audit chain", &[row.head.seq, row.cut.seq])?;
-    if row.cut.seq > row.head.seq || row.seen.len() > AUDIT_SEEN_MAX {
+    if row.cut.seq > row.head.seq || row.seen.len() > AUDIT_DEDUP_MAX {
         return Err(corrupt("audit chain", "it is truncated beyond its head, or has too many deduplication entries"));
     }
     Ok(row)
@@ -98,12 +105,12 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
-        act: AuditAct,
+        act: AuditAction,
         clock_ms: u64,
     ) -> Result<Reply, ApplyError> {
         let tick = self.work.tick;
-        let held = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
-        let mut chain = held.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
+        let guard = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
+        let mut chain = guard.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
         if chain.is_invalid(&act) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an audit entry")));
         }
@@ -112,9 +119,9 @@ impl Shard {
             return Ok(Reply::Audited { seq });
         }
         let oldest = chain.cut.seq + 1;
-        if chain.head.seq >= chain.cut.seq + AUDIT_KEPT {
+        if chain.head.seq >= chain.cut.seq + AUDIT_ENTRIES_RETAINED {
             let hash = line(&self.audits, rows, site, oldest)?.hash;
-            chain.change().cut = ChainPoint { seq: oldest, hash };
+            chain.change().cut = ChainPosition { seq: oldest, hash };
             self.audits.put((site, oldest), tick, None);
         }
         let row = chain.change().append(site, clock_ms, act);
@@ -124,19 +131,19 @@ impl Shard {
         Ok(Reply::Audited { seq })
     }
 
-    /// Appends an entry that has waited in the meta group. A result is linked to its first entry by the action's ID,
-    /// because that entry had no seq yet, or has lost it in a recovery.
+    /// Appends an entry that has waited in the meta group. A result is matched with the entry that began its action by
+    /// the action's ID, because that entry's seq was not assigned yet or was lost in a recovery.
     pub(crate) fn audit_queued(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
-        mut act: AuditAct,
+        mut act: AuditAction,
         at_ms: u64,
     ) -> Result<Reply, ApplyError> {
         if let AuditPhase::Done { status, .. } = act.phase {
             let first = match self.find_first_entry(rows, site, act.act)? {
                 Some(seq) => Reply::Audited { seq },
-                None => self.audit_act(rows, site, AuditAct { phase: AuditPhase::Begun, ..act.clone() }, at_ms)?,
+                None => self.audit_act(rows, site, AuditAction { phase: AuditPhase::Begun, ..act.clone() }, at_ms)?,
             };
             let Reply::Audited { seq: begun } = first else { return Ok(first) };
             act.phase = AuditPhase::Done { begun, status };
@@ -187,7 +194,7 @@ impl Shard {
 /// Returns the row changes that append an act to the chain of a stopped shard.
 /// # Errors
 /// `ApplyError` when a row cannot be read.
-pub fn audit_offline(rows: &dyn Rows, site: SiteId, now_ms: u64, act: AuditAct) -> Result<Changes, ApplyError> {
+pub fn audit_offline(rows: &dyn Rows, site: SiteId, now_ms: u64, act: AuditAction) -> Result<Changes, ApplyError> {
     let mut chain = load(rows, site)?;
     let row = chain.append(site, now_ms, act);
     let mut out = Changes::new();

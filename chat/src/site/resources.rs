@@ -8,7 +8,7 @@ use crate::limits::{
     RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::cache::Weight;
+use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
@@ -24,13 +24,13 @@ const PERSONAL_LIMITS_SINCE: u16 = 4;
 /// The site, the kind, and the hash of the resource's name.
 pub(crate) type ItemKey = (SiteId, ItemKind, u128);
 
-impl Weight for ItemRow {
+impl MemorySize for ItemRow {
     fn bytes(&self) -> usize {
         size_of::<ItemRow>() + self.item.name.len() + self.item.text.len()
     }
 }
 
-impl Weight for ResourceUsageRow {
+impl MemorySize for ResourceUsageRow {
     fn bytes(&self) -> usize {
         size_of::<ResourceUsageRow>()
     }
@@ -102,7 +102,7 @@ impl Shard {
         let is_name = (1..=RESOURCE_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control);
         let (item_bytes_max, items_max, all_bytes_max) = limits_of(kind);
         if !is_name || text.as_ref().is_some_and(|text| text.len() > item_bytes_max) {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid("a resource of the site")));
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("a site resource")));
         }
         let key = key_of(site, kind, &name);
         let before = self.item(rows, key)?;
@@ -114,7 +114,7 @@ impl Shard {
         let count = usage.items + u64::from(item.is_some()) - u64::from(before.is_some());
         let bytes = usage.bytes + item.as_ref().map_or(0, item_bytes) - before.as_ref().map_or(0, item_bytes);
         if item.is_some() && (count > items_max || bytes > all_bytes_max) {
-            return Ok(Reply::Rejected(Rejection::LimitReached("what a site keeps")));
+            return Ok(Reply::Rejected(Rejection::LimitReached("site resources")));
         }
         if self.work.version >= PERSONAL_LIMITS_SINCE
             && let Some(item) = item.as_ref().filter(|item| resource_owner(kind, &item.name).is_some())
@@ -151,7 +151,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Counts that a trigger fired or was answered. Removed triggers are not counted.
+    /// Increments a trigger's count of prompts or answers. Removed triggers are not counted.
     pub(crate) fn count_prompt(
         &mut self,
         rows: &dyn Rows,
@@ -227,8 +227,8 @@ impl Shard {
         })?;
         failed.map_or(Ok(()), Err)?;
         bytes = 0;
-        for (&(of, is, hash), row) in self.items.range((site, kind, from)) {
-            if (of, is) != (site, kind) || next.is_some_and(|next| hash >= next) {
+        for (&(key_site, key_kind, hash), row) in self.items.range((site, kind, from)) {
+            if (key_site, key_kind) != (site, kind) || next.is_some_and(|next| hash >= next) {
                 break;
             }
             if bytes >= RESOURCE_PAGE_BYTES {
@@ -256,7 +256,10 @@ impl Shard {
             found.insert(key_of(site, kind, &row.item.name), row.item);
             Ok(())
         })?;
-        let cached = self.items.range((site, kind, 0)).take_while(|((of, is, _), _)| (*of, *is) == (site, kind));
+        let cached = self
+            .items
+            .range((site, kind, 0))
+            .take_while(|((key_site, key_kind, _), _)| (*key_site, *key_kind) == (site, kind));
         for (key, row) in cached {
             match row {
                 Some(row) => drop(found.insert(*key, row.item.clone())),

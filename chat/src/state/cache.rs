@@ -7,7 +7,7 @@ use std::ops::Deref;
 
 /// The state of a cached value relative to its row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Mark {
+pub(crate) enum DirtyState {
     #[default]
     Clean,
     Dirty,
@@ -17,14 +17,14 @@ pub(crate) enum Mark {
     Rewritten,
 }
 
-impl Mark {
+impl DirtyState {
     /// Records a change. Returns true if the value must be added to the next checkpoint's list.
     pub(crate) fn touch(&mut self) -> bool {
         let (next, is_newly_dirty) = match self {
-            Mark::Clean => (Mark::Dirty, true),
-            Mark::Writing => (Mark::Rewritten, true),
-            Mark::Dirty => (Mark::Dirty, false),
-            Mark::Rewritten => (Mark::Rewritten, false),
+            DirtyState::Clean => (DirtyState::Dirty, true),
+            DirtyState::Writing => (DirtyState::Rewritten, true),
+            DirtyState::Dirty => (DirtyState::Dirty, false),
+            DirtyState::Rewritten => (DirtyState::Rewritten, false),
         };
         *self = next;
         is_newly_dirty
@@ -32,9 +32,9 @@ impl Mark {
 
     /// Begins a checkpoint. Returns true if it must contain the value.
     pub(crate) fn begin(&mut self) -> bool {
-        let dirty = *self == Mark::Dirty;
+        let dirty = *self == DirtyState::Dirty;
         if dirty {
-            *self = Mark::Writing;
+            *self = DirtyState::Writing;
         }
         dirty
     }
@@ -42,18 +42,18 @@ impl Mark {
     /// Ends a checkpoint.
     pub(crate) fn end(&mut self, written: bool) {
         *self = match (*self, written) {
-            (Mark::Writing, true) | (Mark::Clean, _) => Mark::Clean,
-            _ => Mark::Dirty,
+            (DirtyState::Writing, true) | (DirtyState::Clean, _) => DirtyState::Clean,
+            _ => DirtyState::Dirty,
         };
     }
 
     pub(crate) fn is_clean(self) -> bool {
-        self == Mark::Clean
+        self == DirtyState::Clean
     }
 }
 
 /// The approximate size of a cached value in memory, in bytes. It must be computed in O(1).
-pub(crate) trait Weight {
+pub(crate) trait MemorySize {
     fn bytes(&self) -> usize;
     /// True if the value can be dropped as soon as it is clean: a deleted row, or one that is too large to keep.
     fn is_droppable(&self) -> bool {
@@ -62,9 +62,9 @@ pub(crate) trait Weight {
 }
 
 /// A row that may be absent. `None` means that it must be deleted, or that there is none.
-impl<T: Weight> Weight for Option<T> {
+impl<T: MemorySize> MemorySize for Option<T> {
     fn bytes(&self) -> usize {
-        self.as_ref().map_or(0, Weight::bytes)
+        self.as_ref().map_or(0, MemorySize::bytes)
     }
     fn is_droppable(&self) -> bool {
         self.is_none()
@@ -78,7 +78,7 @@ const ROW_BYTES: usize = 256;
 
 struct Slot<V> {
     value: V,
-    mark: Mark,
+    mark: DirtyState,
     used: u64,
 }
 
@@ -98,14 +98,14 @@ struct ChangeTracker<K> {
 }
 
 /// A cached value in use. Dropping this handle updates the byte counts.
-pub(crate) struct Hold<'a, K: Copy + Ord, V: Weight> {
+pub(crate) struct EntryGuard<'a, K: Copy + Ord, V: MemorySize> {
     key: K,
     slot: &'a mut Slot<V>,
     tracker: &'a mut ChangeTracker<K>,
     before: usize,
 }
 
-impl<K: Copy + Ord, V: Weight> Hold<'_, K, V> {
+impl<K: Copy + Ord, V: MemorySize> EntryGuard<'_, K, V> {
     /// Returns the value for modification, and marks it for the next checkpoint.
     pub(crate) fn change(&mut self) -> &mut V {
         if self.slot.mark.touch() {
@@ -121,14 +121,14 @@ impl<K: Copy + Ord, V: Weight> Hold<'_, K, V> {
     }
 }
 
-impl<K: Copy + Ord, V: Weight> Deref for Hold<'_, K, V> {
+impl<K: Copy + Ord, V: MemorySize> Deref for EntryGuard<'_, K, V> {
     type Target = V;
     fn deref(&self) -> &V {
         &self.slot.value
     }
 }
 
-impl<K: Copy + Ord, V: Weight> Drop for Hold<'_, K, V> {
+impl<K: Copy + Ord, V: MemorySize> Drop for EntryGuard<'_, K, V> {
     fn drop(&mut self) {
         let after = self.slot.value.bytes();
         self.tracker.bytes = (self.tracker.bytes + after).saturating_sub(self.before);
@@ -138,7 +138,7 @@ impl<K: Copy + Ord, V: Weight> Drop for Hold<'_, K, V> {
     }
 }
 
-impl<K: Copy + Ord, V: Weight> Table<K, V> {
+impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     pub(crate) fn new() -> Self {
         let tracker =
             ChangeTracker { dirty: Vec::new(), writing: Vec::new(), bytes: 0, dirty_bytes: 0, writing_bytes: 0 };
@@ -171,18 +171,18 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
         key: K,
         tick: u64,
         load: impl FnOnce() -> Result<Option<V>, E>,
-    ) -> Result<Option<Hold<'_, K, V>>, E> {
+    ) -> Result<Option<EntryGuard<'_, K, V>>, E> {
         let slot = match self.slots.entry(key) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let Some(value) = load()? else { return Ok(None) };
                 self.tracker.bytes += SLOT_BYTES + value.bytes();
-                entry.insert(Slot { value, mark: Mark::Clean, used: tick })
+                entry.insert(Slot { value, mark: DirtyState::Clean, used: tick })
             }
         };
         slot.used = tick;
         let before = slot.value.bytes();
-        Ok(Some(Hold { key, slot, tracker: &mut self.tracker, before }))
+        Ok(Some(EntryGuard { key, slot, tracker: &mut self.tracker, before }))
     }
 
     /// Sets the value, without reading its row.
@@ -197,7 +197,7 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
             }
             Entry::Vacant(entry) => {
                 self.tracker.bytes += SLOT_BYTES;
-                entry.insert(Slot { value, mark: Mark::Clean, used: tick })
+                entry.insert(Slot { value, mark: DirtyState::Clean, used: tick })
             }
         };
         slot.used = tick;
@@ -211,7 +211,7 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
     pub(crate) fn fill(&mut self, key: K, tick: u64, value: V) {
         self.slots.entry(key).or_insert_with(|| {
             self.tracker.bytes += SLOT_BYTES + value.bytes();
-            Slot { value, mark: Mark::Clean, used: tick }
+            Slot { value, mark: DirtyState::Clean, used: tick }
         });
     }
 
@@ -232,7 +232,7 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
         for key in std::mem::take(&mut self.tracker.writing) {
             let slot = self.slots.get_mut(&key).expect("a value being written is never dropped");
             let before = slot.value.bytes();
-            if !written && slot.mark == Mark::Writing {
+            if !written && slot.mark == DirtyState::Writing {
                 self.tracker.dirty.push(key);
             }
             slot.mark.end(written);

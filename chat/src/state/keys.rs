@@ -73,7 +73,7 @@ pub(crate) fn resource_usage(site: SiteId, kind: ItemKind) -> Vec<u8> {
     key(b'J', &[&site.0.to_be_bytes(), &[kind as u8]])
 }
 
-/// The head of a site's audit chain: `ChainRow`.
+/// The head of a site's audit chain: `AuditChainRow`.
 pub(crate) fn chain(site: SiteId) -> Vec<u8> {
     key(b'U', &[&site.0.to_be_bytes()])
 }
@@ -98,7 +98,7 @@ pub(crate) fn attachment_chunk((session, id, variant, number): ChunkKey) -> Vec<
     key(b'N', &[&session.0.to_be_bytes(), &id.0.to_be_bytes(), &[variant as u8], &number.to_be_bytes()])
 }
 
-/// A session's daily upload totals: `DayRow`.
+/// A session's daily upload totals: `DailyUsageRow`.
 pub(crate) fn attachment_day(session: SessionId) -> Vec<u8> {
     key(b'Z', &[&session.0.to_be_bytes()])
 }

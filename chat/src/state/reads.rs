@@ -81,7 +81,7 @@ pub struct OpenView {
     pub agent: Option<AgentId>,
     /// How many times it was transferred, requeued or snoozed.
     pub part: u64,
-    /// The agent who snoozed it, and until when in milliseconds since 1970.
+    /// The agent who snoozed it, and when the snooze ends, in milliseconds since 1970.
     pub snoozed: Option<(AgentId, u64)>,
 }
 
@@ -93,7 +93,7 @@ pub struct BotView {
     /// The visitor's messages after `answered_seq`, up to `asked_seq`, wait for an answer.
     pub asked_seq: u64,
     pub answered_seq: u64,
-    /// Their deadline, in milliseconds since 1970.
+    /// The deadline for that answer, in milliseconds since 1970.
     pub due_ms: u64,
     /// Whether the bot found no answer to the previous question.
     pub has_missed: bool,
@@ -128,7 +128,7 @@ pub struct AgentView {
     /// Details of the logins. Logins from version 1 are missing until they are used.
     pub logins: Vec<Login>,
     /// True if the agent may not have conversations.
-    pub is_barred: bool,
+    pub is_access_revoked: bool,
     /// True if the agent is online, but the last socket closed a moment ago.
     pub is_unreachable: bool,
 }
@@ -268,7 +268,7 @@ impl Shard {
         };
         Ok(row.map(|Agent { row, access }| (row, access.unwrap_or_default())).map(|(row, access)| AgentView {
             logins: access.logins,
-            is_barred: access.is_barred,
+            is_access_revoked: access.is_access_revoked,
             is_unreachable: access.is_unreachable,
             site: row.site,
             name: row.name,
@@ -368,7 +368,7 @@ impl Shard {
     }
 
     /// The seq of the last applied mail from shard `from`.
-    pub fn inbox_seen(&self, from: ShardId) -> u64 {
+    pub fn last_applied_mail_seq(&self, from: ShardId) -> u64 {
         self.inbox.get(&from).copied().unwrap_or(0)
     }
 }

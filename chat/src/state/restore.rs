@@ -17,12 +17,12 @@ use crate::session::channel::PARKED_MS;
 use crate::session::event_log::Log;
 use crate::state::keys;
 use crate::state::rows::{
-    self, AgentRow, Changes, EmailKeyRow, HeaderRow, NeedRow, PlaceRow, QueuedRow, RequestRow, Rows, TimerRow,
-    VersionRow,
+    self, AgentRow, Changes, EmailKeyRow, HeaderRow, QueuedRow, RequestRow, RequestStateRow, RequirementsRow, Rows,
+    TimerRow, VersionRow,
 };
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
-use proto::model::desk::{About, Ask};
+use proto::model::desk::{About, RoutingRequest};
 use proto::version::VERSION_FIRST;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +36,7 @@ pub struct Reconciliation {
     seat_max: u64,
     /// The desks' record of each conversation: its ticket, its arrival time in milliseconds since 1970, and its
     /// requirements.
-    requests: BTreeMap<(SiteId, SessionId, u64), (u64, u64, NeedRow)>,
+    requests: BTreeMap<(SiteId, SessionId, u64), (u64, u64, RequirementsRow)>,
     agents: BTreeSet<AgentId>,
     sessions: u64,
     /// Snoozed conversations.
@@ -75,7 +75,7 @@ pub struct Reconciled {
     /// The numbers of assigned and of queued conversations.
     pub assigned: u64,
     pub waiting: u64,
-    /// Mails between shards that were discarded, because the rows hold the same information.
+    /// The number of mails between shards that were discarded, because the rows hold the same information.
     pub mails: u64,
     /// Agents whose logins were ended.
     pub logins: u64,
@@ -83,7 +83,7 @@ pub struct Reconciled {
 
 /// The highest ids in use, so that none is used again.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct IdsSeen {
+pub struct HighestIds {
     pub agent: u64,
     pub site: u32,
 }
@@ -171,14 +171,14 @@ impl Reconciliation {
     }
 
     /// The highest ids in any row.
-    pub fn ids(&self) -> IdsSeen {
+    pub fn ids(&self) -> HighestIds {
         let assignees = self.conversations.values().flatten().filter_map(|active| active.agent);
-        let of_snoozed = self.snoozed.iter().map(|one| one.agent);
-        let agents = self.agents.iter().copied().chain(assignees).chain(of_snoozed);
+        let snoozed_agents = self.snoozed.iter().map(|one| one.agent);
+        let agents = self.agents.iter().copied().chain(assignees).chain(snoozed_agents);
         let agent = agents.map(|id| id.0).chain([self.seat_max]).max();
-        let of_snoozed = self.snoozed.iter().map(|one| &one.site);
-        let site = self.conversations.keys().chain(&self.desks).chain(of_snoozed).map(|id| id.0).max();
-        IdsSeen { agent: agent.unwrap_or(0), site: site.unwrap_or(0) }
+        let snoozed_sites = self.snoozed.iter().map(|one| &one.site);
+        let site = self.conversations.keys().chain(&self.desks).chain(snoozed_sites).map(|id| id.0).max();
+        HighestIds { agent: agent.unwrap_or(0), site: site.unwrap_or(0) }
     }
 
     /// The agents who have a row or a conversation.
@@ -262,7 +262,7 @@ impl Reconciliation {
         for active in self.conversations.get(&site).into_iter().flatten() {
             let known = self.requests.get(&(site, active.session, active.number)).cloned();
             // The desk's backup may be older than the session's request for an agent.
-            let ask = || Ask::of(&active.about, None);
+            let ask = || RoutingRequest::of(&active.about, None);
             let (ticket, since_ms, need) =
                 known.unwrap_or_else(|| (u64::MAX, active.since_ms, desk.need(&ask(), active.session, version)));
             let Some(agent) = active.agent else {
@@ -270,7 +270,7 @@ impl Reconciliation {
                 continue;
             };
             desk.restore_assignment(agent, &need);
-            let place = PlaceRow::Assigned { agent, offer: 0, turn: 0 };
+            let place = RequestStateRow::Assigned { agent, offer: 0, turn: 0 };
             let (conversation, part, ticket) = (active.number, active.part, desk.allocate_ticket());
             put_request(out, site, active.session, RequestRow { conversation, need, ticket, since_ms, part, place });
             summary.assigned += 1;
@@ -285,7 +285,7 @@ impl Reconciliation {
                 out,
                 site,
                 session,
-                RequestRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } },
+                RequestRow { conversation, need, ticket, since_ms, part, place: RequestStateRow::Queued { lane } },
             );
         }
         let now_ms = rows::read::<HeaderRow>(rows, "header", keys::HEADER)?.map_or(0, |header| header.clock_ms);
@@ -343,7 +343,7 @@ impl Reconciliation {
 fn is_recoverable_from_rows(mail: &Mail) {
     match mail {
         // Open conversations without an agent are queued, and closed ones are removed from the desk.
-        Mail::Want { .. } | Mail::Done { .. } => {}
+        Mail::RequestAssignment { .. } | Mail::ConversationClosed { .. } => {}
         // All agents are offline after a restore, and report their state when they connect.
         Mail::AgentState { .. } => {}
         // A session that did not get this mail still waits.
@@ -353,19 +353,19 @@ fn is_recoverable_from_rows(mail: &Mail) {
         // The agent of a conversation is read from its session.
         Mail::Reassigned { .. } => {}
         // Offered conversations are queued again.
-        Mail::Offered { .. } | Mail::Withdrawn { .. } | Mail::Onward { .. } => {}
+        Mail::Offered { .. } | Mail::OfferWithdrawn { .. } | Mail::ContinueMatching { .. } => {}
         // The session knows whether the conversation has an agent or waits.
-        Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Release { .. } => {}
+        Mail::AssignmentRejected { .. } | Mail::Requeued { .. } | Mail::Transferred { .. } | Mail::Release { .. } => {}
         // The meta group sends this again to the leader of the agent's shard.
-        Mail::Barred { .. } => {}
+        Mail::AgentBarred { .. } => {}
         // All agents are absent after a restore. Those who do not connect in time are reported as absent again.
-        Mail::Absent { .. } => {}
+        Mail::OfflineTimeout { .. } => {}
         // The note stays in its session. Only the notification is lost, as it would be for the oldest mentions.
         Mail::Mentioned { .. } => {}
         // The old session links to the new one, but the new one does not learn of the merge. An open conversation
         // continues only with the visitor's next message.
         Mail::Merged { .. } | Mail::Encrypted { .. } => {}
-        // Only a counter misses the last few events before the backup.
+        // Only a trigger's counters are affected: they miss the last few prompts before the backup.
         Mail::Prompted { .. } => {}
         // Only a suggestion for the knowledge base is lost.
         Mail::Review { .. } => {}

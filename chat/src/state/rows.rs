@@ -152,7 +152,7 @@ pub(crate) struct OpenRow {
     pub first_seq: u64,
     pub agent: Option<AgentId>,
     /// True if it had an agent before, and returned to the queue.
-    pub waits_again: bool,
+    pub is_requeued: bool,
     /// How many times it was transferred, requeued or snoozed.
     pub part: u64,
     /// Set while it is snoozed. It then has no agent and is not queued.
@@ -234,21 +234,21 @@ pub(crate) struct DeskRow {
     /// The number of offers and assignments so far.
     pub turn: u64,
     pub next_ticket: u64,
-    /// True while the desk's `Onward` mail to itself is in flight.
+    /// True while the desk's `ContinueMatching` mail to itself is in flight.
     pub scan_pending: bool,
     /// True if something changed while that mail was in flight.
     pub needs_rescan: bool,
     /// Sorted by team.
-    pub paces: Vec<PaceRow>,
+    pub drain_rates: Vec<DrainRateRow>,
     /// `None` while the site is open. Otherwise when it opens, in milliseconds since 1970, or 0 if unknown.
     pub closed: Option<u64>,
 }
 
 /// How fast a team drains its queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct PaceRow {
+pub(crate) struct DrainRateRow {
     pub team: TeamId,
-    /// When the team last took a conversation, or when its queue started, in milliseconds since 1970.
+    /// When the team last took a conversation, or when its queue began to fill, in milliseconds since 1970.
     pub last_ms: u64,
     /// The average time between two conversations, in milliseconds, or 0 if unknown.
     pub every_ms: u64,
@@ -280,7 +280,7 @@ pub(crate) struct SeatRow {
 /// Queued conversations with the same requirements.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct LaneRow {
-    pub need: NeedRow,
+    pub need: RequirementsRow,
     /// No queued ticket is lower than this.
     pub front: u64,
     pub queued: u64,
@@ -290,7 +290,7 @@ pub(crate) struct LaneRow {
 
 /// A conversation's requirements for an agent, and its priority.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub(crate) struct NeedRow {
+pub(crate) struct RequirementsRow {
     pub team: TeamId,
     pub priority: u8,
     pub channel: Channel,
@@ -312,23 +312,23 @@ pub(crate) struct QueuedRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RequestRow {
     pub conversation: u64,
-    pub need: NeedRow,
+    pub need: RequirementsRow,
     /// Orders conversations by age. A conversation keeps its ticket when it returns to the queue.
     pub ticket: u64,
     /// When it last began to wait, in milliseconds since 1970.
     pub since_ms: u64,
     /// The session's count of transfers, returns and snoozes.
     pub part: u64,
-    pub place: PlaceRow,
+    pub place: RequestStateRow,
 }
 
 /// Where a conversation is at the desk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum PlaceRow {
+pub(crate) enum RequestStateRow {
     /// It waits in this lane.
     Queued { lane: u32 },
     /// All eligible agents have declined it. It is offered again at this time, in milliseconds since 1970.
-    Aside { until_ms: u64 },
+    Deferred { until_ms: u64 },
     /// It is offered to the agent until this time, in milliseconds since 1970. `offer` is the desk's turn.
     Offered { agent: AgentId, offer: u64, until_ms: u64 },
     /// `offer` is the accepted offer's number, or 0. `turn` is the desk's turn, or 0 if an operator assigned it.
@@ -339,18 +339,18 @@ pub(crate) enum PlaceRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum TimerRow {
     /// The agent did not answer this offer in time.
-    Missed { offer: u64 },
+    OfferExpired { offer: u64 },
     /// A declined conversation can be offered again.
-    Again,
+    RetryOffer,
     /// The agent has been offline since this time, in milliseconds since 1970. The key holds the agent ID.
-    Absent { since_ms: u64 },
+    OfflineTimeout { since_ms: u64 },
     /// Wakes a snoozed conversation, if it is still in that part. The session handles this, not the desk.
     Wake { conversation: u64, part: u64 },
     /// Deletes an upload that was never sent. The key holds the attachment ID instead of a session ID.
-    Unsent { session: SessionId },
+    UploadExpired { session: SessionId },
     /// Deletes the site's old rollups.
     Sweep,
-    /// Counts the time of an agent whose state has not changed for long. The key is derived from the agent ID.
+    /// Counts the time of an agent whose state has not changed for a long time. The key is derived from the agent ID.
     AgentTime,
     /// Hands off a bot's pending question, or else closes the idle conversation. Added in version 4.
     Bot { bot: BotId, has_question: bool },
@@ -409,7 +409,8 @@ pub(crate) struct EmailProgressRow {
     pub after: u64,
     /// The number of the last email.
     pub numbers: u64,
-    /// Entries that were deleted before they were read, and emails for which there was no room.
+    /// The number of feed entries that were deleted before they were read, and emails that were dropped because the
+    /// queue was full.
     pub missed: u64,
 }
 

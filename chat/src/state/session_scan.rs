@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 /// A session in an operator's list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SessionBrief {
+pub struct SessionSummary {
     pub session: SessionId,
     pub site: SiteId,
     pub visitor: VisitorId,
@@ -23,14 +23,14 @@ pub struct SessionBrief {
     pub agent: Option<AgentId>,
 }
 
-impl SessionBrief {
+impl SessionSummary {
     /// True if a conversation is open.
     pub fn is_open(&self) -> bool {
         self.standing != Standing::Closed
     }
 }
 
-/// The state of a conversation that no bot has.
+/// The state of a conversation that is not handled by a bot.
 pub(crate) fn standing(open: Option<OpenRow>) -> Standing {
     match open {
         Some(open) if open.agent.is_some() => Standing::Open,
@@ -43,7 +43,7 @@ pub(crate) fn standing(open: Option<OpenRow>) -> Standing {
 /// A page of sessions, in the order of their ids.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SessionsPage {
-    pub sessions: Vec<SessionBrief>,
+    pub sessions: Vec<SessionSummary>,
     /// The session to continue after, or `None` on the last page.
     pub next: Option<SessionId>,
 }
@@ -57,12 +57,12 @@ impl Shard {
         rows: &dyn Rows,
         after: Option<SessionId>,
         scan_max: usize,
-        wanted: impl Fn(&SessionBrief) -> bool,
+        wanted: impl Fn(&SessionSummary) -> bool,
     ) -> Result<SessionsPage, ApplyError> {
         let Some(from) = after.map_or(Some(0), |after| after.0.checked_add(1)).map(SessionId) else {
             return Ok(SessionsPage { sessions: Vec::new(), next: None });
         };
-        let mut found: BTreeMap<SessionId, SessionBrief> = BTreeMap::new();
+        let mut found: BTreeMap<SessionId, SessionSummary> = BTreeMap::new();
         let mut failure = None;
         let mut has_more = false;
         rows.scan(keys::SESSIONS, Some(&keys::session(from)), false, &mut |key, value| {
@@ -71,7 +71,7 @@ impl Shard {
                 return false;
             }
             match (keys::last_session(key), Session::decode_row(value)) {
-                (Some(id), Ok(row)) => drop(found.insert(id, of_row(id, &row))),
+                (Some(id), Ok(row)) => drop(found.insert(id, summary_from_row(id, &row))),
                 (_, Err(error)) => failure = Some(error),
                 (None, Ok(_)) => failure = Some(rows::corrupt("session", "its key is too short")),
             }
@@ -80,9 +80,9 @@ impl Shard {
         if let Some(error) = failure {
             return Err(error);
         }
-        for brief in found.values_mut().filter(|brief| brief.standing == Standing::Waiting) {
-            if BotState::load(rows, brief.session)?.active().is_some() {
-                brief.standing = Standing::Bot;
+        for summary in found.values_mut().filter(|summary| summary.standing == Standing::Waiting) {
+            if BotState::load(rows, summary.session)?.active().is_some() {
+                summary.standing = Standing::Bot;
             }
         }
         let last = found.keys().next_back().copied().filter(|_| has_more);
@@ -90,7 +90,7 @@ impl Shard {
         let in_memory = self.sessions.range(from).take_while(|(id, _)| last.is_none_or(|last| **id <= last));
         // Read one more session than fits on the page, to detect whether more follow.
         for (id, session) in in_memory.take(scan_max.saturating_add(1)) {
-            let brief = SessionBrief {
+            let summary = SessionSummary {
                 session: *id,
                 site: session.site,
                 visitor: session.visitor,
@@ -98,17 +98,17 @@ impl Shard {
                 standing: session.standing(),
                 agent: session.open.map_or(session.last_agent, |open| open.agent),
             };
-            found.insert(*id, brief);
+            found.insert(*id, summary);
         }
         let has_more = has_more || found.len() > scan_max;
-        let sessions: Vec<SessionBrief> = found.into_values().take(scan_max).collect();
-        let next = sessions.last().map(|brief| brief.session).filter(|_| has_more);
-        Ok(SessionsPage { sessions: sessions.into_iter().filter(|brief| wanted(brief)).collect(), next })
+        let sessions: Vec<SessionSummary> = found.into_values().take(scan_max).collect();
+        let next = sessions.last().map(|summary| summary.session).filter(|_| has_more);
+        Ok(SessionsPage { sessions: sessions.into_iter().filter(|summary| wanted(summary)).collect(), next })
     }
 }
 
-fn of_row(id: SessionId, row: &SessionRow) -> SessionBrief {
-    SessionBrief {
+fn summary_from_row(id: SessionId, row: &SessionRow) -> SessionSummary {
+    SessionSummary {
         session: id,
         site: row.site,
         visitor: row.visitor,

@@ -8,17 +8,17 @@ use proto::log::command::{Party, SecretBytes, TokenHash};
 use proto::model::agent::Login;
 use proto::model::archive::{ArchivedRange, FileObject};
 use proto::model::attachment::{Attachment, Variant};
-use proto::model::audit::{AuditLine, ChainPoint};
-use proto::model::bot::BotTerms;
+use proto::model::audit::{AuditLine, ChainPosition};
+use proto::model::bot::BotParameters;
 use proto::model::desk::{Channel, SeatState};
-use proto::peer::report::Figures;
+use proto::peer::report::Metrics;
 use proto::peer::search::Standing;
 
 /// An agent's logins and access, stored beside the agent's row since version 2.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AgentAccessRow {
     /// True for suspended and removed agents and for viewers, who get no conversations.
-    pub is_barred: bool,
+    pub is_access_revoked: bool,
     /// True if the agent is online, but the last socket closed a moment ago.
     pub is_unreachable: bool,
     /// Oldest first. Logins from version 1 are added when they are used.
@@ -30,9 +30,9 @@ pub(crate) struct AgentAccessRow {
 pub(crate) struct InboxRow {
     /// When the conversation last changed, in milliseconds since 1970.
     pub last_ms: u64,
-    /// When the visitor started waiting for an agent or a reply in milliseconds since 1970, or 0 if they are not
+    /// When the visitor started waiting for an agent or a reply (in milliseconds since 1970), or 0 if they are not
     /// waiting.
-    pub waits_ms: u64,
+    pub waiting_since_ms: u64,
     pub standing: Standing,
     /// The agent who has the conversation, or had it last.
     pub agent: Option<AgentId>,
@@ -51,11 +51,11 @@ pub(crate) struct AttachmentRow {
     pub site: SiteId,
     pub by: Party,
     /// When its first chunk arrived, in milliseconds since 1970.
-    pub made_ms: u64,
+    pub created_at_ms: u64,
     /// In the order of their arrival.
     pub pieces: Vec<PieceRow>,
     /// Set when all chunks have arrived.
-    pub done: Option<DoneRow>,
+    pub done: Option<CompletedUploadRow>,
     /// The seq of the message that it was sent in.
     pub seq: Option<u64>,
     /// When that message was sent, in milliseconds since 1970, or 0 if there is none yet.
@@ -77,7 +77,7 @@ pub(crate) struct PieceRow {
 
 /// A finished upload.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct DoneRow {
+pub(crate) struct CompletedUploadRow {
     pub attachment: Attachment,
     /// SHA-256 of the uploaded bytes.
     pub source: TokenHash,
@@ -93,7 +93,7 @@ pub(crate) struct ChunkRow {
 
 /// The uploads of a session in one day.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct DayRow {
+pub(crate) struct DailyUsageRow {
     /// The number of the day since 1970, UTC.
     pub day: u64,
     pub files: u64,
@@ -123,19 +123,19 @@ pub(crate) struct AuditRow {
 
 /// The state of an audit chain.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct ChainRow {
-    pub head: ChainPoint,
+pub(crate) struct AuditChainRow {
+    pub head: ChainPosition,
     /// The last deleted entry. Its seq is 0 if none was deleted.
-    pub cut: ChainPoint,
+    pub cut: ChainPosition,
     /// The time of the head entry, in milliseconds since 1970.
     pub ts_ms: u64,
     /// The newest acts, oldest first, to recognize retries.
-    pub seen: Vec<SeenRow>,
+    pub seen: Vec<AuditDedupRow>,
 }
 
 /// The seq of an act's entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct SeenRow {
+pub(crate) struct AuditDedupRow {
     pub act: u128,
     /// True for the entry with the act's result.
     pub is_end: bool,
@@ -145,7 +145,7 @@ pub(crate) struct SeenRow {
 /// The statistics of one hour for a site, a team, an agent or a label.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RollupRow {
-    pub figures: Figures,
+    pub metrics: Metrics,
     /// The label, in a label's row.
     pub label: String,
     /// In a site's row: how many labels have separate rows in this hour.
@@ -154,20 +154,20 @@ pub(crate) struct RollupRow {
 
 /// An hour's statistics when some of them were counted after its first quarter. Added in version 3.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct QuartersRow {
+pub(crate) struct QuarterHoursRow {
     /// The statistics of the first quarter. Before version 3, this covers the whole hour.
     pub row: RollupRow,
     /// The statistics of quarters 1 to 3, in ascending order and without duplicates.
-    pub later: Vec<(u8, Figures)>,
+    pub later: Vec<(u8, Metrics)>,
 }
 
 /// An agent's current state, for the agent time report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AgentTimeRow {
     pub site: SiteId,
-    /// When it began, in milliseconds since 1970.
+    /// When the uncounted time in this state began, in milliseconds since 1970.
     pub since_ms: u64,
-    /// The latest time at which it is counted, in milliseconds since 1970.
+    /// When a timer next adds the elapsed time to the rollups, in milliseconds since 1970.
     pub due_ms: u64,
     pub state: SeatState,
     /// The number of conversations that the agent has.
@@ -182,14 +182,14 @@ pub(crate) struct StatsRow {
     /// When it was opened. This is reset to 0 by the first agent message.
     pub first_ms: u64,
     /// When the visitor wrote the first unanswered message, or 0 if there is none.
-    pub asked_ms: u64,
+    pub unanswered_since_ms: u64,
     /// When it started waiting for an agent, or 0 if it is not waiting.
-    pub waits_ms: u64,
+    pub waiting_since_ms: u64,
     /// The team that it waited for when it was assigned.
     pub team: Option<TeamId>,
     /// The agent who has it, or had it last.
     pub agent: Option<AgentId>,
-    /// These values are added to the conversation's labels when it is closed.
+    /// This field and the next four are added to the rollups of the conversation's labels when it is closed.
     pub first_response_ms: Option<u64>,
     pub waits: DurationsRow,
     pub responses: DurationsRow,
@@ -294,7 +294,7 @@ pub(crate) struct LegacyEmailRow {
 /// The bot that took the open conversation. The row is deleted when the conversation closes. Added in version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BotRow {
-    pub terms: BotTerms,
+    pub terms: BotParameters,
     /// False after the handoff. It never becomes true again.
     pub is_active: bool,
     /// The team that the visitor or a trigger chose.
@@ -317,10 +317,10 @@ proto::frozen!(
     EmailKeyRow = 190,
     LegacyEmailRow = 191,
     AuditRow = 121,
-    ChainRow = 122,
+    AuditChainRow = 122,
     AttachmentRow = 124,
     ChunkRow = 125,
-    DayRow = 126,
+    DailyUsageRow = 126,
     UsageRow = 127,
     RollupRow = 130,
     AgentTimeRow = 131,
@@ -331,5 +331,5 @@ proto::frozen!(
     StoredFileRow = 150,
     AgentAccessRow = 151,
     InboxRow = 154,
-    QuartersRow = 176,
+    QuarterHoursRow = 176,
 );

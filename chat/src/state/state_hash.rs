@@ -66,13 +66,13 @@ impl Journal {
         self.hash = xxh3_64(&self.bytes);
     }
 
-    /// Adds numbers.
+    /// Adds an entry that consists of numbers to the hash input.
     pub(crate) fn note(&mut self, note: Note, numbers: &[u64]) {
         self.bytes.push(note as u8);
         numbers.iter().for_each(|number| self.number(*number));
     }
 
-    /// Adds numbers that belong to a session.
+    /// Like `note`, but also adds the session's ID.
     pub(crate) fn note_session(&mut self, note: Note, session: SessionId, numbers: &[u64]) {
         self.bytes.push(note as u8);
         self.session(session);
@@ -144,14 +144,14 @@ impl Journal {
     pub(crate) fn note_mail(&mut self, to: ShardId, seq: u64, mail: &Mail) {
         self.note(Note::Mail, &[u64::from(to.0), seq]);
         match mail {
-            Mail::Want { site, session, conversation, ask } => {
+            Mail::RequestAssignment { site, session, conversation, ask } => {
                 self.bytes.push(0);
                 self.session(*session);
                 self.number(u64::from(site.0));
                 self.number(*conversation);
                 self.text(&proto::codec::encode_bare(ask.as_ref()));
             }
-            Mail::Done { site, session, conversation, agent } => {
+            Mail::ConversationClosed { site, session, conversation, agent } => {
                 self.bytes.push(1);
                 self.session(*session);
                 self.number(u64::from(site.0));
@@ -184,18 +184,18 @@ impl Journal {
                 self.agent_mail(7, *session, *offer, *agent);
                 self.number(*until_ms);
             }
-            Mail::Withdrawn { agent, session, offer, missed } => {
+            Mail::OfferWithdrawn { agent, session, offer, missed } => {
                 self.agent_mail(8, *session, *offer, *agent);
                 self.bytes.push(u8::from(*missed));
             }
-            Mail::Onward { site, urgency, lane } => {
+            Mail::ContinueMatching { site, urgency, lane } => {
                 self.bytes.push(9);
                 self.number(u64::from(site.0));
                 self.bytes.push(*urgency);
                 self.number(u64::from(*lane));
             }
             Mail::Release { session, conversation, agent } => self.agent_mail(14, *session, *conversation, *agent),
-            Mail::Barred { session, conversation, agent } => self.agent_mail(18, *session, *conversation, *agent),
+            Mail::AgentBarred { session, conversation, agent } => self.agent_mail(18, *session, *conversation, *agent),
             Mail::Mentioned { agent, site, session, seq } => {
                 self.agent_mail(15, *session, *seq, *agent);
                 self.number(u64::from(site.0));
@@ -207,7 +207,10 @@ impl Journal {
             | Mail::Encrypted { .. } => {
                 self.visitor_mail(mail);
             }
-            Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Absent { .. } => {
+            Mail::AssignmentRejected { .. }
+            | Mail::Requeued { .. }
+            | Mail::Transferred { .. }
+            | Mail::OfflineTimeout { .. } => {
                 self.transfer_mail(mail);
             }
         }
@@ -234,7 +237,7 @@ impl Journal {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));
             }
-            // The caller adds the others.
+            // `note_mail` handles the other kinds.
             _ => {}
         }
     }
@@ -242,7 +245,7 @@ impl Journal {
     /// Adds mails about a conversation that leaves its agent before it is closed.
     fn transfer_mail(&mut self, mail: &Mail) {
         match mail {
-            Mail::Returned { site, session, turn } => {
+            Mail::AssignmentRejected { site, session, turn } => {
                 self.bytes.push(10);
                 self.session(*session);
                 self.number(u64::from(site.0));
@@ -256,17 +259,17 @@ impl Journal {
                 self.number(*conversation);
                 self.text(&proto::codec::encode_bare(ask.as_ref()));
             }
-            Mail::Handed { session, conversation, part, from, agent, turn } => {
+            Mail::Transferred { session, conversation, part, from, agent, turn } => {
                 self.agent_mail(12, *session, *conversation, *agent);
                 self.number(*part);
                 self.number(from.0);
                 self.number(*turn);
             }
-            Mail::Absent { agent } => {
+            Mail::OfflineTimeout { agent } => {
                 self.bytes.push(13);
                 self.number(agent.0);
             }
-            // The caller adds the others.
+            // `note_mail` handles the other kinds.
             _ => {}
         }
     }

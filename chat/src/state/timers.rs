@@ -2,7 +2,7 @@
 //! Invariant: after the first read, all timers are in memory. There are few enough for that.
 
 use crate::outcome::ApplyError;
-use crate::state::cache::{Table, Weight};
+use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, Rows, TimerRow, corrupt};
 use proto::ids::{SessionId, SiteId};
@@ -16,7 +16,7 @@ pub(crate) struct TimerKey {
     pub session: SessionId,
 }
 
-impl Weight for TimerRow {
+impl MemorySize for TimerRow {
     fn bytes(&self) -> usize {
         size_of::<TimerRow>()
     }
@@ -61,8 +61,8 @@ impl TimerQueue {
         Ok(Some((due, timer)))
     }
 
-    /// Returns when the first timer is due in milliseconds since 1970, or `None` if there is no timer. Returns 0 until
-    /// the rows are loaded, which prompts the leader to propose a `Tick`.
+    /// Returns when the first timer is due (in milliseconds since 1970), or `None` if there is no timer. Returns 0
+    /// until the rows are loaded, which prompts the leader to propose a `Tick`.
     pub(crate) fn next_ms(&self) -> Option<u64> {
         if self.is_loaded { self.first().map(|(due, _)| due.due_ms) } else { Some(0) }
     }

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::limits::{
-    EDIT_WITHIN_MS, LABELS_MAX, MENTIONS_PER_AGENT_MAX, RECALL_WITHIN_MS, ROLLUP_SWEEP_AFTER_MS, SNOOZE_MS_MAX,
+    EDIT_WINDOW_MS, LABELS_MAX, MENTIONS_PER_AGENT_MAX, RECALL_WINDOW_MS, ROLLUP_SWEEP_AFTER_MS, SNOOZE_MS_MAX,
 };
 use crate::{HistoryRange, Outcome, Rejection, Reply};
 use proto::ids::{AgentId, SiteId, TeamId};
@@ -110,7 +110,7 @@ fn notes_are_limited_to_the_site_and_notify_mentioned_agents() {
     let mentions = |world: &World, id| world.shard.agent(&world.rows, AgentId(id)).unwrap().unwrap().mentions;
     assert_eq!(mentions(&world, 4), [(session(1), 3)]);
     assert_eq!(mentions(&world, 5), [(session(1), 3)]);
-    let dismiss = Command::Dismiss { agent: AgentId(4), session: session(1), seq: 3 };
+    let dismiss = Command::DismissMention { agent: AgentId(4), session: session(1), seq: 3 };
     assert_eq!(world.reply(dismiss.clone()), Reply::Done);
     assert_eq!(world.reply(dismiss), Reply::Done);
     assert!(mentions(&world, 4).is_empty());
@@ -127,8 +127,8 @@ fn notes_are_limited_to_the_site_and_notify_mentioned_agents() {
     }
     world.settle();
     assert_eq!(mentions(&world, 5).len(), MENTIONS_PER_AGENT_MAX);
-    // Notes also work when no conversation is open. Systems of the site can write them too, but have no conversation to
-    // reopen.
+    // Notes also work when no conversation is open. The site's integrations can write them too, but cannot reopen a
+    // conversation.
     world.apply(close(1, ADA));
     assert!(matches!(world.act(BOB, note("done", &[])).reply, Reply::Sent { .. }));
     let by_system = |device: &str, site, act| {
@@ -149,7 +149,7 @@ fn only_the_author_can_edit_within_the_time_limit() {
     assert_eq!(world.refusal(Party::Visitor, edit(2, "no message")), Rejection::TargetInvalid);
     assert_eq!(world.refusal(Party::Visitor, edit(1, "")), Rejection::TextEmpty);
     assert_eq!(world.refusal(BOB, edit(1, "not there")), Rejection::NotYours);
-    world.now_ms += EDIT_WITHIN_MS;
+    world.now_ms += EDIT_WINDOW_MS;
     assert_eq!(world.refusal(Party::Visitor, edit(1, "too late")), Rejection::TooLate);
 }
 
@@ -206,7 +206,7 @@ fn a_recall_during_a_checkpoint_is_written_by_the_next() {
 #[test]
 fn recalls_expire_and_replies_and_reactions_need_a_message() {
     let mut world = with_conversation();
-    world.now_ms += RECALL_WITHIN_MS;
+    world.now_ms += RECALL_WINDOW_MS;
     assert_eq!(world.refusal(Party::Visitor, Act::Recall { seq: 1 }), Rejection::TooLate);
     for wrong in ["", "abc", "a b", "\u{7}", &"👍".repeat(9)] {
         assert_eq!(world.refusal(ADA, react(1, wrong)), Rejection::ActInvalid, "{wrong:?}");
@@ -214,15 +214,15 @@ fn recalls_expire_and_replies_and_reactions_need_a_message() {
     for good in ["👍", "❤️", "1️⃣", "👩‍👩‍👧‍👦"] {
         assert!(matches!(world.act(ADA, react(1, good)).reply, Reply::Sent { .. }), "{good}");
     }
-    let answer = |cid: &str, to| match say_cid(1, ADA, cid, "yes") {
+    let answer = |cid: &str, to| match send_with_cid(1, ADA, cid, "yes") {
         Command::Send { session, from, device, n, cid, text, .. } => {
             Command::Send { session, from, device, n, cid, text, reply_to: Some(to), attachments: Vec::new() }
         }
         other => other,
     };
     assert!(matches!(world.reply(answer("1", 1)), Reply::Sent { .. }));
-    for nothing in [0, 2, 999] {
-        let reply = world.reply(answer(&format!("to {nothing}"), nothing));
+    for invalid_seq in [0, 2, 999] {
+        let reply = world.reply(answer(&format!("to {invalid_seq}"), invalid_seq));
         assert_eq!(reply, Reply::Rejected(Rejection::TargetInvalid));
     }
 }
@@ -313,8 +313,8 @@ fn only_the_assignee_can_snooze_but_an_operator_can_reassign() {
     world.settle();
     assert_eq!(world.holder(), Some(AgentId(5)));
     let open = world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.unwrap();
-    let given = world.events().last().unwrap().seq;
-    assert_eq!(open.first_seq, given, "an earlier event would end Bob's subscription");
+    let assigned_seq = world.events().last().unwrap().seq;
+    assert_eq!(open.first_seq, assigned_seq, "an earlier event would end Bob's subscription");
     let seats = world.shard.desk(&world.rows, SITE).unwrap().seats;
     let open: Vec<(u64, u32)> = seats.iter().map(|seat| (seat.agent.0, seat.open)).collect();
     assert_eq!(open, [(4, 0), (5, 1)]);
@@ -348,7 +348,7 @@ fn reopened_conversation_goes_to_the_agent_who_reopened_it() {
     assert_eq!(world.holder(), Some(AgentId(5)));
     assert!(matches!(world.reply(say(1, BOB, 1, "I forgot something")), Reply::Sent { .. }));
     // A late retry of the first close does not close the reopened conversation.
-    let late = Command::CloseSeen { session: session(1), by: Party::Visitor, seen: 2, reason: String::new() };
+    let late = Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen: 2, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
     assert_eq!(world.holder(), Some(AgentId(5)));
 }
@@ -387,7 +387,7 @@ fn close_records_its_reason_and_later_notes_open_nothing() {
     let mut world = with_conversation();
     let close = |seen, reason: &str| {
         let reason = reason.to_owned();
-        Command::CloseSeen { session: session(1), by: ADA, seen, reason }
+        Command::CloseIfUnchanged { session: session(1), by: ADA, seen, reason }
     };
     assert_eq!(world.reply(close(2, "\n")), Reply::Rejected(Rejection::ActInvalid));
     assert_eq!(world.reply(close(2, &"x".repeat(257))), Reply::Rejected(Rejection::ActInvalid));
@@ -396,22 +396,23 @@ fn close_records_its_reason_and_later_notes_open_nothing() {
     world.act(BOB, note("well done", &[]));
     world.apply(say(1, Party::Visitor, 2, "one more thing"));
     // The visitor saw the note, and that no conversation was open. Their late close must not end a later one.
-    let late = Command::CloseSeen { session: session(1), by: Party::Visitor, seen: 4, reason: String::new() };
+    let late = Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen: 4, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
-    let waits = Mail::Want { site: SITE, session: session(1), conversation: 2, ask: Box::default() };
-    let is_want = |mail: &Mail| matches!((mail, &waits), (Mail::Want { conversation: a, .. }, Mail::Want { conversation: b, .. }) if a == b);
-    assert!(waiting_mails(&world, ONE).iter().any(is_want));
+    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 2, ask: Box::default() };
+    let is_expected_request = |mail: &Mail| matches!((mail, &request), (Mail::RequestAssignment { conversation: a, .. }, Mail::RequestAssignment { conversation: b, .. }) if a == b);
+    assert!(waiting_mails(&world, ONE).iter().any(is_expected_request));
 }
 
 #[test]
-fn late_close_spares_the_next_conversation_despite_many_acts() {
+fn late_close_leaves_the_next_conversation_open_after_many_acts() {
     // A note comes before the first message.
     let mut world = World::alone();
     world.apply(open(1));
     world.apply(login(4));
     world.act(ADA, note("a regular of the shop", &[]));
     world.apply(say(1, Party::Visitor, 1, "hello"));
-    let close = |seen| Command::CloseSeen { session: session(1), by: Party::Visitor, seen, reason: String::new() };
+    let close =
+        |seen| Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen, reason: String::new() };
     assert_eq!(world.reply(close(1)), Reply::Closed { seq: None });
     // A hundred notes come after a close.
     assert_eq!(world.reply(close(2)), Reply::Closed { seq: Some(3) });

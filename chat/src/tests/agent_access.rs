@@ -48,7 +48,7 @@ fn barred_agent_loses_conversations_with_an_explanatory_note() {
     world.checkpoint_and_evict();
     world.settle();
     assert_eq!(holder(&world, 1), Some(BOB));
-    assert!(agent(&world, ANN).open.is_empty() && agent(&world, ANN).is_barred);
+    assert!(agent(&world, ANN).open.is_empty() && agent(&world, ANN).is_access_revoked);
     let page = world.shard.history(&world.rows, session(1), HistoryRange::After(0), usize::MAX, usize::MAX);
     let bodies: Vec<EventBody> = page.unwrap().unwrap().events.iter().map(|event| event.body.clone()).collect();
     let is_explanation =
@@ -124,7 +124,7 @@ fn legacy_login_is_recorded_on_first_use_and_updated_hourly() {
     let first = agent(&world, ANN).logins[0].seen_ms;
     world.apply(seen());
     assert_eq!(agent(&world, ANN).logins[0].seen_ms, first);
-    world.now_ms += crate::limits::LOGIN_SEEN_EVERY_MS;
+    world.now_ms += crate::limits::LOGIN_TOUCH_INTERVAL_MS;
     world.apply(seen());
     assert!(agent(&world, ANN).logins[0].seen_ms > first);
 }

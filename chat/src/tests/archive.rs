@@ -41,28 +41,34 @@ fn begin(names: &[&str]) -> Command {
     change(ArchiveChange::Begin { objects: names.iter().map(|name| (*name).to_owned()).collect() })
 }
 
-fn of_object(name: &str, events: &[Arc<Event>]) -> ArchivedRange {
+fn range_in_object(name: &str, events: &[Arc<Event>]) -> ArchivedRange {
     let object = ArchivedObject { name: name.to_owned(), sha256: [3; 32], bytes: 10, plain_bytes: 20 };
     ArchivedRange { object: Some(object), ..archived_range(events).unwrap() }
 }
 
 /// Archives everything that can be moved, in objects of `size` events.
 fn archive(world: &mut World, objects: &mut Objects, size: usize) -> Reply {
-    let of =
+    let archivable =
         world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().expect("something can be moved");
     let mut events = Vec::new();
     // Each page has only a few events.
     for step in 0.. {
-        let seq = events.last().map_or(of.after, |event: &Arc<Event>| event.seq);
-        if seq == of.upto {
+        let seq = events.last().map_or(archivable.after, |event: &Arc<Event>| event.seq);
+        if seq == archivable.upto {
             break;
         }
-        let page = world.shard.movable_page(&world.rows, session(1), of, seq, if step % 2 == 0 { 1 } else { 5_000 });
+        let page = world.shard.archivable_page(
+            &world.rows,
+            session(1),
+            archivable,
+            seq,
+            if step % 2 == 0 { 1 } else { 5_000 },
+        );
         events.extend(page.unwrap().expect("the session is unchanged").0);
     }
     assert!(is_worth_archiving(&events));
     let ranges: Vec<ArchivedRange> =
-        events.chunks(size).map(|part| of_object(&format!("o{}", part[0].seq), part)).collect();
+        events.chunks(size).map(|part| range_in_object(&format!("o{}", part[0].seq), part)).collect();
     let names: Vec<String> = ranges.iter().map(|range| range.object.clone().unwrap().name).collect();
     assert_eq!(world.reply(change(ArchiveChange::Begin { objects: names.clone() })), Reply::Done);
     objects.extend(names.into_iter().zip(events.chunks(size).map(|part| Archived::Events(Arc::new(part.to_vec())))));
@@ -156,15 +162,15 @@ fn session_continues_after_archiving_without_loading_objects() {
         assert_eq!(world.reply(act(late)), Reply::Rejected(Rejection::TooLate));
     }
     assert!(matches!(world.reply(act(Act::React { seq: 3, emoji: "👍".into(), on: true })), Reply::Sent { .. }));
-    let none = Act::React { seq: before.len() as u64, emoji: "👍".into(), on: true };
+    let not_a_message = Act::React { seq: before.len() as u64, emoji: "👍".into(), on: true };
     assert_eq!(
-        world.reply(act(none)),
+        world.reply(act(not_a_message)),
         Reply::Rejected(Rejection::TargetInvalid),
         "the last event is the close, not a message"
     );
     // A late retry of an old close does not end the new conversation.
     let seen = before.len() as u64 - 1;
-    let late = Command::CloseSeen { session: session(1), by: ADA, seen, reason: String::new() };
+    let late = Command::CloseIfUnchanged { session: session(1), by: ADA, seen, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
     world.checkpoint();
     let now = all(&world, &objects);
@@ -186,7 +192,7 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
     let mut world = with_conversation(10);
     let events = all(&world, &Objects::new());
     let moved = |ranges: &[ArchivedRange]| change(ArchiveChange::Moved { ranges: ranges.to_vec() });
-    let range = of_object("a", &events);
+    let range = range_in_object("a", &events);
     assert_eq!(
         world.reply(moved(std::slice::from_ref(&range))),
         Reply::Rejected(Rejection::Changed),
@@ -195,23 +201,23 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
     assert_eq!(world.reply(begin(&["a"])), Reply::Done);
     assert_eq!(orphans(&world), [("a".to_owned(), false)]);
     for wrong in [
-        vec![of_object("a", &events[1..])],
-        vec![of_object("a", &events[..5])],
+        vec![range_in_object("a", &events[1..])],
+        vec![range_in_object("a", &events[..5])],
         vec![ArchivedRange { marks: vec![1], ..range.clone() }],
         vec![ArchivedRange { object: None, ..range.clone() }],
         vec![],
     ] {
         assert_eq!(world.reply(moved(&wrong)), Reply::Rejected(Rejection::Changed));
     }
-    let of = world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().unwrap();
-    assert!(world.shard.movable_page(&world.rows, session(1), of, 3, 1).unwrap().is_some());
+    let archivable = world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().unwrap();
+    assert!(world.shard.archivable_page(&world.rows, session(1), archivable, 3, 1).unwrap().is_some());
     assert!(
         world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 5).unwrap().is_none(),
         "the session has more events than the limit"
     );
     world.apply(say(1, Party::Visitor, 11, "wait"));
     world.settle();
-    assert!(world.shard.movable_page(&world.rows, session(1), of, 3, 1).unwrap().is_none());
+    assert!(world.shard.archivable_page(&world.rows, session(1), archivable, 3, 1).unwrap().is_none());
     assert_eq!(world.reply(moved(std::slice::from_ref(&range))), Reply::Rejected(Rejection::Changed));
     assert!(
         world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().is_none(),
@@ -223,7 +229,7 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
     world.checkpoint_and_evict();
     assert_eq!(orphans(&world), dropped(&["a"]));
     let all_events = all(&world, &Objects::new());
-    assert_eq!(world.reply(moved(&[of_object("a", &all_events)])), Reply::Rejected(Rejection::Changed));
+    assert_eq!(world.reply(moved(&[range_in_object("a", &all_events)])), Reply::Rejected(Rejection::Changed));
     assert_eq!(
         world.reply(begin(&["a"])),
         Reply::Rejected(Rejection::Changed),
@@ -232,7 +238,7 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
     assert_eq!(world.reply(change(ArchiveChange::Deleted { object: "a".into() })), Reply::Done);
     assert_eq!(orphans(&world), []);
     assert_eq!(world.reply(begin(&["a"])), Reply::Done);
-    assert_eq!(world.reply(moved(&[of_object("a", &all_events)])), Reply::Done);
+    assert_eq!(world.reply(moved(&[range_in_object("a", &all_events)])), Reply::Done);
     assert_eq!(world.reply(change(ArchiveChange::Dropped { object: "a".into() })), Reply::Done);
     assert_eq!(orphans(&world), [], "a referenced object must not be dropped");
     assert_eq!(world.reply(begin(&["a"])), Reply::Rejected(Rejection::Changed));
@@ -309,7 +315,7 @@ fn retention_erases_whole_objects_and_splits_partly_old_ones() {
     let at = |seq: usize| before[seq - 1].ts_ms;
     let query = |world: &World, before_ms| {
         let whole = world.shard.erasable(&world.rows, session(1), before_ms).unwrap();
-        let part = world.shard.cuttable(&world.rows, session(1), before_ms).unwrap();
+        let part = world.shard.range_to_truncate(&world.rows, session(1), before_ms).unwrap();
         (whole, part.map(|(range, upto)| (range.first, upto)))
     };
     assert_eq!(query(&world, at(1)), (None, None));
@@ -318,10 +324,10 @@ fn retention_erases_whole_objects_and_splits_partly_old_ones() {
     for (upto, name) in [(20, "rest 1"), (30, "rest 2")] {
         assert_eq!(query(&world, at(upto + 1)), (None, Some((if upto == 20 { 1 } else { 21 }, upto as u64))));
         let rest = &before[upto..64];
-        let cut = change(ArchiveChange::Cut { range: of_object(name, rest) });
-        assert_eq!(world.reply(cut.clone()), Reply::Rejected(Rejection::Changed), "the object was not announced");
+        let truncate = change(ArchiveChange::Truncated { range: range_in_object(name, rest) });
+        assert_eq!(world.reply(truncate.clone()), Reply::Rejected(Rejection::Changed), "the object was not announced");
         world.apply(begin(&[name]));
-        assert_eq!(world.reply(cut), Reply::Done);
+        assert_eq!(world.reply(truncate), Reply::Done);
         objects.insert(name.to_owned(), Archived::Events(Arc::new(rest.to_vec())));
         world.checkpoint_and_evict();
         let now = all(&world, &objects);

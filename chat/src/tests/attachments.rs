@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::limits::{
     ATTACHMENT_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_UNSENT_MS,
-    ATTACHMENTS_PER_MESSAGE_MAX, RECALL_WITHIN_MS, UNSENT_PER_COMMAND_MAX,
+    ATTACHMENTS_PER_MESSAGE_MAX, RECALL_WINDOW_MS, UNSENT_PER_COMMAND_MAX,
 };
 use crate::{HistoryRange, Rejection, Reply};
 use proto::ids::{AgentId, AttachmentId};
@@ -14,10 +14,10 @@ use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 const INVALID: Reply = Reply::Rejected(Rejection::AttachmentInvalid);
 const MIB: usize = 1 << 20;
 
-/// A chunk of attachment `id` in session `of`.
-pub(crate) fn chunk(of: u128, id: u128, by: Party, number: u32, bytes: Vec<u8>) -> Command {
+/// A chunk of attachment `id` in session `session_id`.
+pub(crate) fn chunk(session_id: u128, id: u128, by: Party, number: u32, bytes: Vec<u8>) -> Command {
     let (attachment, variant, bytes) = (AttachmentId(id), Variant::Whole, SecretBytes(bytes));
-    Command::AttachmentChunk { session: session(of), attachment, by, variant, number, bytes }
+    Command::AttachmentChunk { session: session(session_id), attachment, by, variant, number, bytes }
 }
 
 pub(crate) fn file(id: u128, bytes: u64) -> Attachment {
@@ -33,15 +33,15 @@ pub(crate) fn file(id: u128, bytes: u64) -> Attachment {
     }
 }
 
-pub(crate) fn done(of: u128, id: u128, by: Party, bytes: u64) -> Command {
+pub(crate) fn done(session_id: u128, id: u128, by: Party, bytes: u64) -> Command {
     let (source, sha256) = ([1; 32], [2; 32]);
-    Command::AttachmentDone { session: session(of), by, attachment: file(id, bytes), source, sha256 }
+    Command::AttachmentDone { session: session(session_id), by, attachment: file(id, bytes), source, sha256 }
 }
 
-pub(crate) fn send(of: u128, from: Party, cid: &str, text: &str, ids: &[u128]) -> Command {
+pub(crate) fn send(session_id: u128, from: Party, cid: &str, text: &str, ids: &[u128]) -> Command {
     let (device, cid, text) = ("d".into(), cid.into(), text.into());
     let attachments = ids.iter().map(|id| AttachmentId(*id)).collect();
-    Command::Send { session: session(of), from, device, n: 0, cid, text, reply_to: None, attachments }
+    Command::Send { session: session(session_id), from, device, n: 0, cid, text, reply_to: None, attachments }
 }
 
 /// The three chunks of a file.
@@ -53,16 +53,16 @@ pub(crate) fn all_bytes() -> u64 {
     pieces().iter().map(|piece| piece.len() as u64).sum()
 }
 
-pub(crate) fn upload(world: &mut World, of: u128, id: u128, by: Party) {
+pub(crate) fn upload(world: &mut World, session_id: u128, id: u128, by: Party) {
     for (number, piece) in (0..).zip(pieces()) {
-        assert_eq!(world.reply(chunk(of, id, by, number, piece)), Reply::Done);
+        assert_eq!(world.reply(chunk(session_id, id, by, number, piece)), Reply::Done);
     }
-    assert_eq!(world.reply(done(of, id, by, all_bytes())), Reply::Done);
+    assert_eq!(world.reply(done(session_id, id, by, all_bytes())), Reply::Done);
 }
 
-pub(crate) fn upload_small(world: &mut World, of: u128, id: u128, by: Party) {
-    assert_eq!(world.reply(chunk(of, id, by, 0, vec![9; 9])), Reply::Done);
-    assert_eq!(world.reply(done(of, id, by, 9)), Reply::Done);
+pub(crate) fn upload_small(world: &mut World, session_id: u128, id: u128, by: Party) {
+    assert_eq!(world.reply(chunk(session_id, id, by, 0, vec![9; 9])), Reply::Done);
+    assert_eq!(world.reply(done(session_id, id, by, 9)), Reply::Done);
 }
 
 pub(crate) fn with_session() -> World {
@@ -73,12 +73,12 @@ pub(crate) fn with_session() -> World {
 }
 
 /// The bytes of the whole file.
-pub(crate) fn read(world: &World, of: u128, id: u128) -> Option<Vec<u8>> {
-    let (of, id) = (session(of), AttachmentId(id));
-    let state = world.shard.attachment(&world.rows, of, id).unwrap()?;
+pub(crate) fn read(world: &World, session_id: u128, id: u128) -> Option<Vec<u8>> {
+    let (session_id, id) = (session(session_id), AttachmentId(id));
+    let state = world.shard.attachment(&world.rows, session_id, id).unwrap()?;
     let mut found = Vec::new();
     for number in 0.. {
-        let piece = world.shard.attachment_piece(&world.rows, of, id, Variant::Whole, number).unwrap();
+        let piece = world.shard.read_attachment_chunk(&world.rows, session_id, id, Variant::Whole, number).unwrap();
         let Some(piece) = piece else { break };
         found.extend(piece);
     }
@@ -87,13 +87,13 @@ pub(crate) fn read(world: &World, of: u128, id: u128) -> Option<Vec<u8>> {
 }
 
 /// The attachments of each message in a session.
-fn attachments_by_message(world: &World, of: u128) -> Vec<Vec<Attachment>> {
-    let page = world.shard.history(&world.rows, session(of), HistoryRange::After(0), 99, MIB).unwrap().unwrap();
-    let of_message = |event: &std::sync::Arc<proto::log::command::Event>| match &event.body {
+fn attachments_by_message(world: &World, session_id: u128) -> Vec<Vec<Attachment>> {
+    let page = world.shard.history(&world.rows, session(session_id), HistoryRange::After(0), 99, MIB).unwrap().unwrap();
+    let message_attachments = |event: &std::sync::Arc<proto::log::command::Event>| match &event.body {
         EventBody::Message { attachments, .. } => Some(attachments.clone()),
         _ => None,
     };
-    page.events.iter().filter_map(of_message).collect()
+    page.events.iter().filter_map(message_attachments).collect()
 }
 
 fn attachment_rows(world: &World) -> usize {
@@ -147,8 +147,8 @@ fn conflicting_or_wrongly_sized_chunks_are_rejected() {
     for (why, command) in refused {
         assert_eq!(world.reply(command), INVALID, "{why}");
     }
-    let nowhere = chunk(3, 7, Party::Visitor, 0, vec![1]);
-    assert_eq!(world.reply(nowhere), Reply::Rejected(Rejection::UnknownSession));
+    let unknown_session = chunk(3, 7, Party::Visitor, 0, vec![1]);
+    assert_eq!(world.reply(unknown_session), Reply::Rejected(Rejection::UnknownSession));
     world.apply(done(1, 7, Party::Visitor, CHUNK_BYTES_MAX as u64));
     assert_eq!(world.reply(chunk(1, 7, Party::Visitor, 1, vec![1])), INVALID, "it is finished");
     assert_eq!(world.reply(done(1, 7, Party::Visitor, 9)), INVALID, "it was already finished with another size");
@@ -206,28 +206,28 @@ fn message_can_attach_only_the_senders_finished_unsent_uploads() {
     upload_small(&mut world, 1, 9, ada);
     upload_small(&mut world, 2, 10, Party::Visitor);
     world.apply(chunk(1, 11, Party::Visitor, 0, vec![1]));
-    let mine = |cid: &str, ids: &[u128]| send(1, Party::Visitor, cid, "look", ids);
+    let visitor_send = |cid: &str, ids: &[u128]| send(1, Party::Visitor, cid, "look", ids);
     let many: Vec<u128> = (100..101 + ATTACHMENTS_PER_MESSAGE_MAX as u128).collect();
     many.iter().for_each(|id| upload_small(&mut world, 1, *id, Party::Visitor));
     for (cid, ids) in [
         ("unknown", &[99][..]),
-        ("of another session", &[10]),
+        ("from another session", &[10]),
         ("unfinished", &[7, 11]),
-        ("of somebody else", &[9]),
-        ("twice in one", &[7, 7]),
+        ("from another sender", &[9]),
+        ("listed twice", &[7, 7]),
         ("too many", &many),
     ] {
-        assert_eq!(world.reply(mine(cid, ids)), INVALID, "{cid}");
+        assert_eq!(world.reply(visitor_send(cid, ids)), INVALID, "{cid}");
         world.checkpoint_and_evict();
         // A refused send stays refused, even if it would be allowed now.
-        assert_eq!(world.reply(mine(cid, &[8])), INVALID, "{cid}");
+        assert_eq!(world.reply(visitor_send(cid, &[8])), INVALID, "{cid}");
     }
-    assert_eq!(world.reply(mine("no text", &[])), sent(3, world.now_ms, false));
+    assert_eq!(world.reply(visitor_send("no text", &[])), sent(3, world.now_ms, false));
     assert_eq!(world.reply(send(1, Party::Visitor, "empty", "", &[])), Reply::Rejected(Rejection::TextEmpty));
     assert_eq!(world.reply(send(1, Party::Visitor, "files only", "", &[7, 8])), sent(4, world.now_ms, false));
     let first_ms = world.now_ms;
     assert_eq!(world.reply(send(1, Party::Visitor, "files only", "", &[7, 8])), sent(4, first_ms, true));
-    assert_eq!(world.reply(mine("again", &[8])), INVALID);
+    assert_eq!(world.reply(visitor_send("again", &[8])), INVALID);
     assert_eq!(world.reply(send(1, ada, "agent", "mine", &[9])), sent(5, world.now_ms, false));
     world.checkpoint_and_evict();
     assert_eq!(attachments_by_message(&world, 1)[2..], [vec![file(7, 9), file(8, 9)], vec![file(9, 9)]]);
@@ -236,7 +236,7 @@ fn message_can_attach_only_the_senders_finished_unsent_uploads() {
 }
 
 #[test]
-fn a_recalled_message_takes_its_attachments_along() {
+fn recalling_a_message_deletes_its_attachments() {
     for evict_at in 0..3 {
         let mut world = with_session();
         upload(&mut world, 1, 7, Party::Visitor);
@@ -314,7 +314,7 @@ fn unsent_uploads_expire_in_batches() {
     assert_eq!(world.shard.next_due_ms(), None);
     // The same file can be uploaded again.
     upload(&mut world, 1, 8, Party::Visitor);
-    world.now_ms += RECALL_WITHIN_MS;
+    world.now_ms += RECALL_WINDOW_MS;
     assert_eq!(world.reply(send(1, Party::Visitor, "b", "", &[8])), sent(2, world.now_ms, false));
 }
 
@@ -324,7 +324,7 @@ fn daily_session_limit_and_site_limit_are_enforced() {
     for id in 0..u128::from(ATTACHMENT_DAY_FILES_MAX) {
         upload_small(&mut world, 1, id, Party::Visitor);
     }
-    let full = Reply::Rejected(Rejection::DayFull);
+    let full = Reply::Rejected(Rejection::DailyUploadLimit);
     assert_eq!(world.reply(chunk(1, 1_000, Party::Visitor, 0, vec![1])), full);
     world.checkpoint_and_evict();
     assert_eq!(world.reply(chunk(1, 1_000, Party::System, 0, vec![1])), full);
@@ -343,7 +343,7 @@ fn daily_session_limit_and_site_limit_are_enforced() {
     world.apply(open(id));
     let mut replies = (0..13).map(|number| world.reply(chunk(id, 7, Party::Visitor, number, vec![1; CHUNK_BYTES_MAX])));
     assert!(replies.by_ref().take(12).all(|reply| reply == Reply::Done));
-    assert_eq!(replies.next(), Some(Reply::Rejected(Rejection::SiteFull)));
+    assert_eq!(replies.next(), Some(Reply::Rejected(Rejection::SiteStorageFull)));
 }
 
 #[test]

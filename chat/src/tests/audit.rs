@@ -1,18 +1,18 @@
 //! Tests of audit chains.
 
 use super::world::*;
-use crate::limits::{AUDIT_KEPT, AUDIT_SEEN_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
+use crate::limits::{AUDIT_DEDUP_MAX, AUDIT_ENTRIES_RETAINED, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
 use crate::state::keys;
-use crate::state::rows::{ChainRow, SeenRow};
+use crate::state::rows::{AuditChainRow, AuditDedupRow};
 use crate::{ApplyError, Rejection, Reply, Shard, audit_offline};
 use proto::codec::encode;
 use proto::ids::SiteId;
 use proto::log::command::Command;
-use proto::model::audit::{AuditAct, AuditPage, AuditPhase, ChainPoint, OPERATORS};
+use proto::model::audit::{AuditAction, AuditPage, AuditPhase, ChainPosition, OPERATORS};
 use sha2::{Digest, Sha256};
 
-fn act(act: u128, phase: AuditPhase) -> AuditAct {
-    AuditAct {
+fn act(act: u128, phase: AuditPhase) -> AuditAction {
+    AuditAction {
         act,
         phase,
         who: "token:ci".into(),
@@ -26,7 +26,7 @@ fn act(act: u128, phase: AuditPhase) -> AuditAct {
     }
 }
 
-fn audit(site: SiteId, act: AuditAct) -> Command {
+fn audit(site: SiteId, act: AuditAction) -> Command {
     Command::Audit { site, act: Box::new(act) }
 }
 
@@ -39,7 +39,7 @@ fn page(world: &World, site: SiteId, after: u64) -> AuditPage {
 }
 
 /// Computes the hash exactly as docs/operate/audit.md describes, without using product code.
-fn documented_hash(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct) -> String {
+fn documented_hash(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAction) -> String {
     let (phase, begun, status) = match act.phase {
         AuditPhase::Begun => ("begun", 0, 0),
         AuditPhase::Done { begun, status } => ("done", begun, status),
@@ -70,14 +70,14 @@ fn documented_hash(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditA
 }
 
 /// Checks that the page continues the chain after `before`.
-fn check(page: &AuditPage, chain: &str, mut before: ChainPoint, mut ts_ms: u64) {
+fn check(page: &AuditPage, chain: &str, mut before: ChainPosition, mut ts_ms: u64) {
     for line in &page.lines {
         assert_eq!(line.entry.seq, before.seq + 1);
         assert!(line.entry.ts_ms >= ts_ms);
         ts_ms = line.entry.ts_ms;
         let hash = documented_hash(&hex::encode(before.hash), chain, line.entry.seq, ts_ms, &line.entry.act);
         assert_eq!(hex::encode(line.hash), hash);
-        before = ChainPoint { seq: line.entry.seq, hash: line.hash };
+        before = ChainPosition { seq: line.entry.seq, hash: line.hash };
     }
     assert_eq!(before, page.head);
 }
@@ -114,11 +114,11 @@ fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
         }
         let (ours, theirs) = (page(&world, SITE, 0), page(&world, OPERATORS, 0));
         assert_eq!((ours.lines.len(), theirs.lines.len()), (120, 60));
-        check(&ours, "site1", ChainPoint::default(), 0);
-        check(&theirs, "operators", ChainPoint::default(), 0);
+        check(&ours, "site1", ChainPosition::default(), 0);
+        check(&theirs, "operators", ChainPosition::default(), 0);
     }
     let empty = page(&world, SiteId(9), 0);
-    assert_eq!((empty.lines.len(), empty.head), (0, ChainPoint::default()));
+    assert_eq!((empty.lines.len(), empty.head), (0, ChainPosition::default()));
     let few = world.shard.audit(&world.rows, SITE, 117, 2, usize::MAX).unwrap();
     assert_eq!(few.lines.iter().map(|line| line.entry.seq).collect::<Vec<_>>(), [118, 119]);
     assert_eq!(world.shard.audit(&world.rows, SITE, 0, 99, 1).unwrap().lines.len(), 1);
@@ -129,7 +129,7 @@ fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
 fn queued_result_is_linked_to_its_own_first_entry() {
     let mut world = World::alone();
     let queued = |id, phase| Command::QueuedAudit { site: SITE, act: Box::new(act(id, phase)), at_ms: 5 };
-    let last = AUDIT_SEEN_MAX as u64 + 10;
+    let last = AUDIT_DEDUP_MAX as u64 + 10;
     (1..=last).for_each(|id| drop(world.apply(queued(u128::from(id), AuditPhase::Begun))));
     world.checkpoint_and_evict();
     // The first entry of action 1,000 was lost in a recovery, and another action now has its seq.
@@ -151,7 +151,7 @@ fn retried_act_keeps_its_seq() {
     assert_eq!(world.reply(begun(SITE, 1)), Reply::Audited { seq: 1 });
     assert_eq!(world.reply(done()), Reply::Audited { seq: 2 });
     assert_eq!(world.reply(begun(OPERATORS, 1)), Reply::Audited { seq: 1 }, "each chain deduplicates separately");
-    for id in 2..=AUDIT_SEEN_MAX as u128 {
+    for id in 2..=AUDIT_DEDUP_MAX as u128 {
         world.apply(begun(SITE, id));
     }
     let head = page(&world, SITE, 0).head;
@@ -165,11 +165,11 @@ fn retried_act_keeps_its_seq() {
 fn oversized_acts_and_results_without_a_start_are_rejected() {
     let mut world = World::alone();
     let invalid = Reply::Rejected(Rejection::RulesInvalid("an audit entry"));
-    let long = AuditAct { target: "x".repeat(AUDIT_TARGET_BYTES_MAX + 1), ..act(1, AuditPhase::Begun) };
+    let long = AuditAction { target: "x".repeat(AUDIT_TARGET_BYTES_MAX + 1), ..act(1, AuditPhase::Begun) };
     assert_eq!(world.reply(audit(SITE, long)), invalid);
-    let longest = AuditAct { target: "x".repeat(AUDIT_TARGET_BYTES_MAX), ..act(1, AuditPhase::Begun) };
+    let longest = AuditAction { target: "x".repeat(AUDIT_TARGET_BYTES_MAX), ..act(1, AuditPhase::Begun) };
     assert_eq!(world.reply(audit(SITE, longest)), Reply::Audited { seq: 1 });
-    let with = |change: fn(&mut AuditAct, String)| {
+    let with = |change: fn(&mut AuditAction, String)| {
         let mut wrong = act(2, AuditPhase::Begun);
         change(&mut wrong, "x".repeat(AUDIT_TEXT_BYTES_MAX + 1));
         wrong
@@ -191,17 +191,18 @@ fn oversized_acts_and_results_without_a_start_are_rejected() {
 }
 
 #[test]
-fn truncated_chain_still_verifies_from_the_cut_point() {
+fn truncated_chain_verifies_from_the_truncation_point() {
     let mut world = World::alone();
     for id in 1..=3 {
         world.apply(begun(SITE, id));
     }
     world.checkpoint_and_evict();
     let first = page(&world, SITE, 0).lines;
-    // Pretends that a million entries exist. Those in between do not matter.
-    let chain: ChainRow = crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();
-    let head = ChainPoint { seq: AUDIT_KEPT, hash: [5; 32] };
-    world.rows.map.insert(keys::chain(SITE), encode(&ChainRow { head, ..chain }));
+    // Pretends that a million entries exist. The test never reads the entries in between.
+    let chain: AuditChainRow =
+        crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();
+    let head = ChainPosition { seq: AUDIT_ENTRIES_RETAINED, hash: [5; 32] };
+    world.rows.map.insert(keys::chain(SITE), encode(&AuditChainRow { head, ..chain }));
     let rows = world.rows.count(b'X');
     for id in 11..=12 {
         world.apply(begun(SITE, id));
@@ -210,11 +211,11 @@ fn truncated_chain_still_verifies_from_the_cut_point() {
     assert_eq!(world.rows.count(b'X'), rows, "two entries were added and two deleted");
     world.checkpoint_and_evict();
     let oldest = world.shard.audit(&world.rows, SITE, 0, 1, usize::MAX).unwrap();
-    assert_eq!(oldest.cut, ChainPoint { seq: 2, hash: first[1].hash });
+    assert_eq!(oldest.cut, ChainPosition { seq: 2, hash: first[1].hash });
     assert_eq!(oldest.lines, first[2..]);
-    let newest = page(&world, SITE, AUDIT_KEPT);
+    let newest = page(&world, SITE, AUDIT_ENTRIES_RETAINED);
     check(&newest, "site1", head, 0);
-    assert_eq!(newest.head.seq, AUDIT_KEPT + 2);
+    assert_eq!(newest.head.seq, AUDIT_ENTRIES_RETAINED + 2);
 }
 
 #[test]
@@ -222,14 +223,14 @@ fn offline_acts_are_appended_to_the_same_chain() {
     let mut world = World::alone();
     world.apply(begun(OPERATORS, 1));
     world.checkpoint();
-    let recovered = AuditAct { node: String::new(), ..act(2, AuditPhase::Single { status: 200 }) };
+    let recovered = AuditAction { node: String::new(), ..act(2, AuditPhase::Single { status: 200 }) };
     let changes = audit_offline(&world.rows, OPERATORS, 5, recovered).unwrap();
     world.rows.write(changes);
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
     world.apply(begun(OPERATORS, 3));
     let page = page(&world, OPERATORS, 0);
     assert_eq!(page.lines.len(), 3);
-    check(&page, "operators", ChainPoint::default(), 0);
+    check(&page, "operators", ChainPosition::default(), 0);
 }
 
 #[test]
@@ -247,13 +248,14 @@ fn chain_that_does_not_match_its_entries_is_corrupt() {
     assert!(is_corrupt(&world), "the row holds a different entry");
     world.rows.map.insert(keys::audit(SITE, 1), entry);
     assert!(!is_corrupt(&world));
-    let chain: ChainRow = crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();
-    let seen = vec![SeenRow { act: 1, is_end: false, seq: 1 }; AUDIT_SEEN_MAX + 1];
-    let (far, head) = (ChainPoint { seq: 1 << 63, hash: [0; 32] }, chain.head);
+    let chain: AuditChainRow =
+        crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();
+    let seen = vec![AuditDedupRow { act: 1, is_end: false, seq: 1 }; AUDIT_DEDUP_MAX + 1];
+    let (far, head) = (ChainPosition { seq: 1 << 63, hash: [0; 32] }, chain.head);
     for wrong in [
-        ChainRow { cut: ChainPoint { seq: 3, hash: [0; 32] }, ..chain.clone() },
-        ChainRow { head: far, ..chain.clone() },
-        ChainRow { seen, head, ..chain.clone() },
+        AuditChainRow { cut: ChainPosition { seq: 3, hash: [0; 32] }, ..chain.clone() },
+        AuditChainRow { head: far, ..chain.clone() },
+        AuditChainRow { seen, head, ..chain.clone() },
     ] {
         world.rows.map.insert(keys::chain(SITE), encode(&wrong));
         assert!(is_corrupt(&world));

@@ -8,7 +8,7 @@ use crate::limits::ASSIGN_PER_COMMAND_MAX;
 use fastrand::Rng;
 use proto::ids::{AgentId, SessionId, ShardId};
 use proto::log::command::{Command, Mail};
-use proto::model::desk::{Ask, SeatRules, SeatState};
+use proto::model::desk::{RoutingRequest, SeatRules, SeatState};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
@@ -29,7 +29,7 @@ struct Chat {
     duration: u64,
 }
 
-/// The agents and conversations of a day, which are the same forevery strategy.
+/// The agents and conversations of a day, which are the same for every strategy.
 struct Day {
     workers: Vec<Worker>,
     chats: Vec<Chat>,
@@ -45,7 +45,7 @@ impl Day {
         // Some agents are always online.
         let mut workers: Vec<Worker> = (0..AGENTS).map(|_| worker(&mut rng)).collect();
         workers.iter_mut().take(20).for_each(|worker| worker.shift = (0, DAY));
-        // Most visitors write around noon and in the evening. A few conversations take long.
+        // Most visitors write around noon and in the evening. A few conversations take a long time.
         let chat = |rng: &mut Rng| {
             let at = match rng.u64(..10) {
                 0..4 => 9 * HOUR + rng.u64(..5 * HOUR),
@@ -90,8 +90,8 @@ impl Desk {
     fn send_mail(&mut self, now: u64, message: Mail) {
         const OTHER_SHARD: ShardId = ShardId(77);
         self.world.now_ms = now * 1_000;
-        let seq = self.world.shard.inbox_seen(OTHER_SHARD) + 1;
-        self.world.apply(Command::Inbox { from: OTHER_SHARD, seq, message });
+        let seq = self.world.shard.last_applied_mail_seq(OTHER_SHARD) + 1;
+        self.world.apply(Command::DeliverMail { from: OTHER_SHARD, seq, message });
     }
 
     fn state(&mut self, agent: usize, now: u64, state: SeatState) {
@@ -109,12 +109,15 @@ impl Balancer for Desk {
     }
 
     fn chat_opened(&mut self, chat: usize, now: u64) {
-        let (session, ask) = (SessionId(chat as u128), Box::new(Ask::default()));
-        self.send_mail(now, Mail::Want { site: SITE, session, conversation: 1, ask });
+        let (session, ask) = (SessionId(chat as u128), Box::new(RoutingRequest::default()));
+        self.send_mail(now, Mail::RequestAssignment { site: SITE, session, conversation: 1, ask });
     }
 
     fn chat_closed(&mut self, chat: usize, _: usize, now: u64) {
-        self.send_mail(now, Mail::Done { site: SITE, session: SessionId(chat as u128), conversation: 1, agent: None });
+        self.send_mail(
+            now,
+            Mail::ConversationClosed { site: SITE, session: SessionId(chat as u128), conversation: 1, agent: None },
+        );
     }
 
     fn assignments(&mut self) -> Vec<(usize, usize)> {
@@ -257,7 +260,7 @@ fn simulate(day: &Day, balancer: &mut dyn Balancer) -> Outcome {
         events.push(Reverse((worker.shift.0, Event::Online(agent))));
         events.push(Reverse((worker.shift.1, Event::Offline(agent))));
     }
-    events.extend(day.chats.iter().enumerate().map(|(chat, of)| Reverse((of.at, Event::Opened(chat)))));
+    events.extend(day.chats.iter().enumerate().map(|(index, chat)| Reverse((chat.at, Event::Opened(index)))));
     let (mut online, mut open) = (BTreeSet::new(), [0_u32; AGENTS]);
     let (mut own, mut fair) = (vec![0.0; AGENTS], vec![0.0; AGENTS]);
     let (mut waits, mut last) = (Vec::with_capacity(CHATS), 0);

@@ -1,7 +1,7 @@
 //! Tests of the bot rules: which bot takes a conversation, one answer per question, handoffs, timers, reports and the
 //! review queue.
 
-use super::reports::of_hours;
+use super::reports::hourly_sums;
 use super::world::*;
 use crate::limits::{KNOWLEDGE_MAX, RESOURCE_ITEMS_MAX};
 use crate::{HistoryRange, Reconciliation, Rejection, Reply, Review, SessionView, Shard};
@@ -9,10 +9,10 @@ use proptest::prelude::*;
 use proto::ids::{AgentId, BotId, SessionId, ShardId, TeamId};
 use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::action::Act;
-use proto::model::bot::{BotAnswer, BotRecord, BotTerms, Candidate, HandoffReason, Step};
-use proto::model::desk::{About, Condition, Test};
+use proto::model::bot::{BotAnswer, BotCandidate, BotParameters, BotRecord, HandoffReason, Step};
+use proto::model::desk::{About, Condition, Predicate};
 use proto::model::resources::ItemKind;
-use proto::peer::report::{Figures, ReportKind};
+use proto::peer::report::{Metrics, ReportKind};
 use proto::peer::search::Standing;
 
 const BOT: BotId = BotId(7);
@@ -21,12 +21,12 @@ const ANSWER_MS: u32 = 5_000;
 const IDLE_MS: u32 = 20_000;
 const COOLDOWN_MS: u64 = 500;
 
-fn candidate(bot: BotId) -> Candidate {
-    let terms = BotTerms { bot, name: "Helper".into(), answer_ms: ANSWER_MS, idle_ms: IDLE_MS, team: None };
-    Candidate { when: Vec::new(), cooldown_ms: COOLDOWN_MS, terms }
+fn candidate(bot: BotId) -> BotCandidate {
+    let terms = BotParameters { bot, name: "Helper".into(), answer_ms: ANSWER_MS, idle_ms: IDLE_MS, team: None };
+    BotCandidate { when: Vec::new(), cooldown_ms: COOLDOWN_MS, terms }
 }
 
-fn ask_with(id: u128, cid: &str, bots: Vec<Candidate>) -> Command {
+fn ask_with(id: u128, cid: &str, bots: Vec<BotCandidate>) -> Command {
     let (session, device, cid, text, bots) = (session(id), "d".into(), cid.into(), "why?".into(), bots.into());
     Command::SendOpening { session, device, n: 0, cid, text, reply_to: None, attachments: Vec::new(), bots }
 }
@@ -98,9 +98,9 @@ fn wait(world: &mut World, ms: u32) {
     world.settle();
 }
 
-fn figures(world: &World, kind: ReportKind) -> Figures {
-    let mut sum = Figures::default();
-    of_hours(world, kind).iter().for_each(|hour| sum.merge(&hour.figures));
+fn metrics(world: &World, kind: ReportKind) -> Metrics {
+    let mut sum = Metrics::default();
+    hourly_sums(world, kind).iter().for_each(|hour| sum.merge(&hour.metrics));
     sum
 }
 
@@ -120,7 +120,7 @@ fn question_is_answered_once_without_involving_the_desk() {
 
 #[test]
 fn bot_is_silent_after_handoff_takeover_and_close() {
-    let take_over = Command::ReassignSeen { session: session(1), agent: ANN, seen: 1 };
+    let take_over = Command::ReassignIfUnchanged { session: session(1), agent: ANN, seen: 1 };
     let release = Command::Release { session: session(1), by: Party::System, seen: 1, team: None };
     for (end, expected) in [
         (handoff(1, 1), "question queued requested assigned"),
@@ -149,7 +149,7 @@ fn follow_up_keeps_the_deadline_and_a_timeout_hands_off() {
     assert_eq!(world.shard.bot_conversations(), Some(vec![(session(1), BOT, true)]));
     wait(&mut world, 100);
     assert_eq!(event_summary(&world), "question question queued timeout assigned");
-    assert!(figures(&world, ReportKind::Site).wait.max_ms < 100, "waiting starts at the handoff");
+    assert!(metrics(&world, ReportKind::Site).wait.max_ms < 100, "waiting starts at the handoff");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn idle_conversation_closes_as_resolved_and_an_unanswered_one_as_abandoned() {
     assert_eq!(event_summary(&world), "question answer record closed");
     world.apply(ask(1, "q2"));
     world.apply(close(1, Party::Visitor));
-    let (site, bot) = (figures(&world, ReportKind::Site), figures(&world, ReportKind::Bot));
+    let (site, bot) = (metrics(&world, ReportKind::Site), metrics(&world, ReportKind::Bot));
     assert_eq!((site.closed, site.abandoned, site.resolution.count), (2, 1, 0));
     assert_eq!((bot.opened, bot.from_system, bot.closed, bot.requeued), (2, 1, 1, 0));
     world.checkpoint_and_evict();
@@ -179,8 +179,10 @@ fn answer_with_actions_and_a_handoff_is_atomic() {
         (event_summary(&world).as_str(), view(&world).labels),
         ("question answer act queued entry", vec!["damage".into()])
     );
-    assert!(matches!(&waiting_mails(&world, ONE)[..], [Mail::Want { ask, .. }] if ask.team == Some(TeamId(3))));
-    let entry = figures(&world, ReportKind::Entry);
+    assert!(
+        matches!(&waiting_mails(&world, ONE)[..], [Mail::RequestAssignment { ask, .. }] if ask.team == Some(TeamId(3)))
+    );
+    let entry = metrics(&world, ReportKind::Entry);
     assert_eq!((entry.from_system, entry.requeued), (1, 1));
 }
 
@@ -190,9 +192,9 @@ fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
     world.apply(handoff(1, 1));
     world.settle();
     let facts = vec![("page".to_owned(), "/cart".to_owned())];
-    world.apply(Command::About { session: session(1), about: About { facts, ..About::default() } });
-    let on_page = |bot, page: &str| Candidate {
-        when: vec![Condition { fact: "page".into(), test: Test::Contains(page.into()) }],
+    world.apply(Command::SetVisitorInfo { session: session(1), about: About { facts, ..About::default() } });
+    let on_page = |bot, page: &str| BotCandidate {
+        when: vec![Condition { fact: "page".into(), test: Predicate::Contains(page.into()) }],
         ..candidate(BotId(bot))
     };
     let mut next_bot = |cid: &str, after_ms: u32| {
@@ -248,7 +250,7 @@ fn full_review_queue_drops_its_oldest() {
     let mut world = with_question();
     for seq in 1..=RESOURCE_ITEMS_MAX + 1 {
         let message = Mail::Review { site: SITE, session: SessionId(9), question_seq: seq, closed_seq: seq };
-        world.apply(Command::Inbox { from: ShardId(9), seq, message });
+        world.apply(Command::DeliverMail { from: ShardId(9), seq, message });
     }
     let items = world.shard.items(&world.rows, SITE, ItemKind::Review).unwrap();
     let seqs: Vec<u64> = items.into_iter().filter_map(Review::of).map(|review| review.question_seq).collect();
@@ -298,7 +300,7 @@ fn knowledge_base_is_paged_from_rows_and_memory_up_to_its_limit() {
 }
 
 #[test]
-fn token_count_starts_again_each_day() {
+fn token_count_resets_daily() {
     let mut world = with_question();
     let count = |world: &mut World| {
         world.apply(Command::CountTokens { site: SITE, connector: "main".into(), tokens: 40 });

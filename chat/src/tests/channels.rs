@@ -1,7 +1,7 @@
 //! Tests of the link between a session and a messaging platform, and of its queue.
 
 use super::world::*;
-use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WITHIN_MS};
+use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WINDOW_MS};
 use crate::session::channel::ChannelRow;
 use crate::state::keys;
 use crate::state::rows::TimerRow;
@@ -41,7 +41,7 @@ fn download() -> Download {
 /// Session 1 is linked. The visitor's message has seq 1, and a reply with seq 2 is queued.
 fn world() -> World {
     let mut world = World::alone();
-    let messages = [from_platform(Party::Visitor, "m1", "hi"), say_cid(1, Party::System, "r1", "hello")];
+    let messages = [from_platform(Party::Visitor, "m1", "hi"), send_with_cid(1, Party::System, "r1", "hello")];
     for command in [Command::SetShardVersion { version: 4 }, Command::Tick, link(1)].into_iter().chain(messages) {
         assert!(!matches!(world.reply(command), Reply::Rejected(_)));
     }
@@ -87,7 +87,7 @@ fn queue_survives_a_restart_and_counts_each_part_once() {
 }
 
 #[test]
-fn pitfall_16_notes_and_echoes_are_not_sent() {
+fn notes_and_echoes_are_not_sent() {
     let mut world = world();
     let (act, from) = (Act::Note { text: "secret".into(), mentions: Vec::new() }, Party::System);
     world.apply(Command::Act {
@@ -104,7 +104,7 @@ fn pitfall_16_notes_and_echoes_are_not_sent() {
 }
 
 #[test]
-fn pitfall_17_a_late_failure_counts_once_and_not_against_a_resend() {
+fn late_failure_counts_once_and_not_against_a_resend() {
     use DeliveryState::{Failed, Queued, Sent};
     let mut world = world();
     let resend = change(1, ChannelChange::Resend { seq: 2 });
@@ -119,9 +119,9 @@ fn pitfall_17_a_late_failure_counts_once_and_not_against_a_resend() {
 }
 
 #[test]
-fn pitfall_15_a_platform_edits_after_the_time_limit() {
+fn platform_can_edit_after_the_time_limit() {
     let mut world = world();
-    world.now_ms += 2 * EDIT_WITHIN_MS;
+    world.now_ms += 2 * EDIT_WINDOW_MS;
     let edit = |of: &str| change(1, ChannelChange::Amend { of: of.into(), cid: "e".into(), text: Some("hey".into()) });
     assert_eq!(world.reply(edit("unknown")), Reply::Rejected(Rejection::TargetInvalid));
     assert!(matches!(world.reply(edit("m1")), Reply::Sent { seq: 3, dup: false, .. }));
@@ -155,7 +155,7 @@ fn an_account_can_access_only_its_own_sessions() {
 fn a_full_queue_fails_new_messages() {
     let mut world = world();
     for number in 0..CHANNEL_QUEUE_MAX {
-        world.apply(say_cid(1, Party::System, &number.to_string(), "more"));
+        world.apply(send_with_cid(1, Party::System, &number.to_string(), "more"));
     }
     assert_eq!(link_of(&world).unwrap().queue.len(), CHANNEL_QUEUE_MAX);
     assert_eq!(states(&world), [(CHANNEL_QUEUE_MAX as u64 + 2, DeliveryState::Failed)]);
@@ -173,7 +173,7 @@ fn erasure_removes_the_address_and_the_waiting_work() {
     assert_eq!((link_of(&world), world.shard.channel_tasks(), world.rows.count(b'm')), (None, vec![], 0));
 }
 
-/// No page uses this session, so it can be linked.
+/// This session has no visitor token, so it can be linked to a platform.
 pub(super) const LINKED: u128 = 7;
 
 /// Commands for the test of checkpoints.
@@ -181,7 +181,7 @@ pub(super) fn commands() -> impl Strategy<Value = Command> {
     let party = prop_oneof![Just(Party::Visitor), Just(Party::System)];
     prop_oneof![
         Just(link(LINKED)),
-        (party, 0..9_u8).prop_map(|(from, cid)| say_cid(LINKED, from, &cid.to_string(), "hi")),
+        (party, 0..9_u8).prop_map(|(from, cid)| send_with_cid(LINKED, from, &cid.to_string(), "hi")),
         (0..5_u64, 0..2_u32).prop_map(|(seq, attempt)| failed(LINKED, seq, attempt)),
         (0..5_u64).prop_map(|seq| change(LINKED, ChannelChange::Resend { seq })),
         Just(change(LINKED, ChannelChange::Defer(download()))),

@@ -9,7 +9,7 @@ use crate::{Changes, HistoryRange, Outcome, Shard};
 use proptest::prelude::*;
 use proto::ids::{AgentId, AttachmentId, SessionId, ShardId, TeamId, VisitorId};
 use proto::log::command::{Command, Mail, Party};
-use proto::model::action::{Act, Again, Prompt, Whose};
+use proto::model::action::{Act, Prompt, RepeatPolicy, Whose};
 use proto::model::attachment::Variant;
 use proto::model::desk::{SeatRules, SeatState, TeamRules};
 use proto::peer::report::ReportKind;
@@ -111,7 +111,7 @@ fn visitor_command() -> impl Strategy<Value = Command> {
         1 => (session(), prop::option::of(1_000..40_000_u64))
             .prop_map(|(session, until_ms)| Command::Block { session, until_ms }),
         2 => (session(), 0..3_u8, 0..4_u64).prop_map(|(session, trigger, visit)| {
-            let (trigger, text, again) = (format!("t{trigger}"), "hello".into(), Again::NextVisit);
+            let (trigger, text, again) = (format!("t{trigger}"), "hello".into(), RepeatPolicy::NextVisit);
             let prompt = Box::new(Prompt { trigger, name: None, text, again, visit, team: None });
             Command::Prompt { session, site: SITE, prompt }
         }),
@@ -168,14 +168,14 @@ fn desk_command() -> impl Strategy<Value = Command> {
 
 fn attachment_command() -> impl Strategy<Value = Command> {
     let file = (0..SESSIONS, 0..4_u128, 0..2_u8, 1..3_000_usize);
-    (file, 0..4_u8, 0..40_u8).prop_map(|((of, id, by, len), how, cid)| {
-        let (id, by) = (of * 10 + id, party(by));
+    (file, 0..4_u8, 0..40_u8).prop_map(|((session_id, id, by, len), how, cid)| {
+        let (id, by) = (session_id * 10 + id, party(by));
         // Only the first of these chunks has the length that `done` declares.
         match how {
-            0 => attachments::chunk(of, id, by, 0, vec![7; 900]),
-            1 => attachments::chunk(of, id, by, cid.into(), vec![cid; len]),
-            2 => attachments::done(of, id, by, 900),
-            _ => attachments::send(of, by, &format!("cid {cid}"), "", &[id]),
+            0 => attachments::chunk(session_id, id, by, 0, vec![7; 900]),
+            1 => attachments::chunk(session_id, id, by, cid.into(), vec![cid; len]),
+            2 => attachments::done(session_id, id, by, 900),
+            _ => attachments::send(session_id, by, &format!("cid {cid}"), "", &[id]),
         }
     })
 }
@@ -213,12 +213,12 @@ impl Pair {
     }
 
     fn deliver(&mut self) -> bool {
-        let after = self.model.shard.inbox_seen(ONE);
+        let after = self.model.shard.last_applied_mail_seq(ONE);
         let mail = |world: &World| world.shard.outbox(&world.rows, ONE, after, 1).unwrap().pop();
         let next = mail(&self.model);
         assert_eq!(mail(&self.real), next);
         let Some((seq, message)) = next else { return false };
-        self.apply(Command::Inbox { from: ONE, seq, message });
+        self.apply(Command::DeliverMail { from: ONE, seq, message });
         if seq % 3 == 0 {
             self.apply(Command::OutboxAcked { to: ONE, upto: seq });
         }
@@ -250,21 +250,21 @@ impl Pair {
         assert_eq!(self.model.shard.state_hash(), self.real.shard.state_hash());
     }
 
-    /// A mail from an actor of another shard.
+    /// Delivers a mail from another shard.
     fn foreign(&mut self, id: u128, conversation: u64) {
         let message = match id % 3 {
             0 => {
                 let (session, conversation) = (SessionId(100 + id), conversation + 1);
-                Mail::Want { site: SITE, session, conversation, ask: Box::default() }
+                Mail::RequestAssignment { site: SITE, session, conversation, ask: Box::default() }
             }
-            1 => Mail::Done { site: SITE, session: SessionId(99 + id), conversation, agent: None },
+            1 => Mail::ConversationClosed { site: SITE, session: SessionId(99 + id), conversation, agent: None },
             _ => {
                 let (session, agent) = (SessionId(id % SESSIONS), AgentId(conversation));
                 Mail::Assign { session, conversation, part: 0, agent, turn: 1, team: TeamId(1) }
             }
         };
-        let seq = self.model.shard.inbox_seen(ShardId(9)) + 1;
-        self.apply(Command::Inbox { from: ShardId(9), seq, message });
+        let seq = self.model.shard.last_applied_mail_seq(ShardId(9)) + 1;
+        self.apply(Command::DeliverMail { from: ShardId(9), seq, message });
     }
 
     fn step(&mut self, step: Step) {
@@ -344,7 +344,7 @@ impl Pair {
                 let find = |world: &World| world.shard.attachment(&world.rows, id, file).unwrap();
                 assert_eq!(find(real), find(model));
                 let piece = |world: &World, number| {
-                    world.shard.attachment_piece(&world.rows, id, file, Variant::Whole, number).unwrap()
+                    world.shard.read_attachment_chunk(&world.rows, id, file, Variant::Whole, number).unwrap()
                 };
                 (0..40).for_each(|number| assert_eq!(piece(real, number), piece(model, number)));
             }
@@ -381,7 +381,7 @@ impl Pair {
             ReportKind::Bot,
             ReportKind::Entry,
         ] {
-            let report = |world: &World| reports::of_hours(world, kind);
+            let report = |world: &World| reports::hourly_sums(world, kind);
             assert_eq!(report(real), report(model));
         }
         let feed = |world: &World, after| world.shard.feed(&world.rows, SITE, after, 300, 90_000).unwrap();
@@ -400,7 +400,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_outcome_depends_on_checkpoints_evictions_or_restarts(steps in steps()) {
+    fn outcomes_are_independent_of_checkpoints_evictions_and_restarts(steps in steps()) {
         let mut pair = Pair::new();
         for id in 0..SESSIONS {
             pair.step(Step::Open(id, 0));

@@ -88,7 +88,7 @@ fn changing_or_removing_an_email_address_revokes_its_links() {
         let mut world = world(4);
         let about = About { facts: vec![("email".into(), "mai@home.example".into())], ..About::default() };
         world.apply(open(1));
-        world.apply(Command::About { session: session(1), about });
+        world.apply(Command::SetVisitorInfo { session: session(1), about });
         let key = SecretBytes(vec![7; crate::limits::EMAIL_SECRET_BYTES]);
         world.shard.offer_email_key(&world.rows, session(1), key).unwrap();
         let has_key = |world: &World| world.shard.email_preferences(&world.rows, session(1)).unwrap().key.is_some();

@@ -11,16 +11,16 @@ const DESK: ShardId = ShardId(77);
 
 /// Sends a mail to the desk, as another shard would.
 fn send_mail(world: &mut World, message: Mail) -> crate::Outcome {
-    let seq = world.shard.inbox_seen(DESK) + 1;
-    world.apply(Command::Inbox { from: DESK, seq, message })
+    let seq = world.shard.last_applied_mail_seq(DESK) + 1;
+    world.apply(Command::DeliverMail { from: DESK, seq, message })
 }
 
-fn want(id: u128, conversation: u64) -> Mail {
-    Mail::Want { site: SITE, session: session(id), conversation, ask: Box::default() }
+fn request_agent(id: u128, conversation: u64) -> Mail {
+    Mail::RequestAssignment { site: SITE, session: session(id), conversation, ask: Box::default() }
 }
 
-fn done(id: u128, conversation: u64, agent: Option<u64>) -> Mail {
-    Mail::Done { site: SITE, session: session(id), conversation, agent: agent.map(AgentId) }
+fn conversation_closed(id: u128, conversation: u64, agent: Option<u64>) -> Mail {
+    Mail::ConversationClosed { site: SITE, session: session(id), conversation, agent: agent.map(AgentId) }
 }
 
 fn state(agent: u64, online: bool) -> Mail {
@@ -52,13 +52,13 @@ fn least_loaded_agent_is_chosen_and_ties_go_round_robin() {
         send_mail(&mut world, state(agent, true));
     }
     for id in 1..=5 {
-        send_mail(&mut world, want(id, 1));
+        send_mail(&mut world, request_agent(id, 1));
     }
     assert_eq!(assignments(&mut world), [(1, 1), (2, 2), (3, 3), (4, 1), (5, 2)]);
-    send_mail(&mut world, done(1, 1, Some(1)));
+    send_mail(&mut world, conversation_closed(1, 1, Some(1)));
     // Agents 1 and 3 have one conversation each, but agent 3 has waited longer for a new one.
-    send_mail(&mut world, want(6, 1));
-    send_mail(&mut world, want(7, 1));
+    send_mail(&mut world, request_agent(6, 1));
+    send_mail(&mut world, request_agent(7, 1));
     assert_eq!(assignments(&mut world), [(6, 3), (7, 1)]);
     assert_eq!(world.rows.count(b'Q'), 0);
 }
@@ -67,9 +67,9 @@ fn least_loaded_agent_is_chosen_and_ties_go_round_robin() {
 fn offline_agent_keeps_conversations_but_gets_no_new_ones() {
     let mut world = World::alone();
     send_mail(&mut world, state(1, true));
-    send_mail(&mut world, want(1, 1));
+    send_mail(&mut world, request_agent(1, 1));
     send_mail(&mut world, state(1, false));
-    send_mail(&mut world, want(2, 1));
+    send_mail(&mut world, request_agent(2, 1));
     assert_eq!(assignments(&mut world), [(1, 1)]);
     assert_eq!(counts(&world), (vec![(1, 1)], 1));
     send_mail(&mut world, state(1, true));
@@ -80,7 +80,7 @@ fn offline_agent_keeps_conversations_but_gets_no_new_ones() {
 fn queue_stays_first_in_first_out_after_eviction() {
     let mut world = World::alone();
     for id in 1..=700 {
-        send_mail(&mut world, want(id, 1));
+        send_mail(&mut world, request_agent(id, 1));
         if id % 100 == 50 {
             world.checkpoint_and_evict();
         }
@@ -90,15 +90,15 @@ fn queue_stays_first_in_first_out_after_eviction() {
     }
     // Every seventh visitor leaves. Some of their rows are not in memory.
     for id in (7..=700).step_by(7) {
-        send_mail(&mut world, done(id, 1, None));
-        send_mail(&mut world, done(id, 1, None));
+        send_mail(&mut world, conversation_closed(id, 1, None));
+        send_mail(&mut world, conversation_closed(id, 1, None));
     }
     assert_eq!(counts(&world).1, 600);
     send_mail(&mut world, state(1, true));
     world.checkpoint_and_evict();
     let mut served = Vec::new();
     while counts(&world).1 > 0 {
-        send_mail(&mut world, Mail::Onward { site: SITE, urgency: u8::MAX, lane: 0 });
+        send_mail(&mut world, Mail::ContinueMatching { site: SITE, urgency: u8::MAX, lane: 0 });
         if served.len() % 2 == 0 {
             world.checkpoint_and_evict();
         }
@@ -112,23 +112,23 @@ fn queue_stays_first_in_first_out_after_eviction() {
 }
 
 #[test]
-fn duplicate_want_and_done_mails_count_once() {
+fn duplicate_assignment_and_close_mails_count_once() {
     let mut world = World::alone();
     send_mail(&mut world, state(1, true));
     for _ in 0..3 {
-        send_mail(&mut world, want(1, 1));
+        send_mail(&mut world, request_agent(1, 1));
     }
     assert_eq!(counts(&world), (vec![(1, 1)], 0));
-    send_mail(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 7 });
+    send_mail(&mut world, Mail::AssignmentRejected { site: SITE, session: session(1), turn: 7 });
     assert_eq!(counts(&world), (vec![(1, 1)], 0), "the returned assignment is from another turn");
-    send_mail(&mut world, done(1, 2, None));
-    assert_eq!(counts(&world), (vec![(1, 1)], 0), "another conversation");
+    send_mail(&mut world, conversation_closed(1, 2, None));
+    assert_eq!(counts(&world), (vec![(1, 1)], 0), "the close refers to another conversation");
     for _ in 0..3 {
-        send_mail(&mut world, done(1, 1, Some(1)));
+        send_mail(&mut world, conversation_closed(1, 1, Some(1)));
     }
     assert_eq!(counts(&world), (vec![(1, 0)], 0));
-    send_mail(&mut world, want(1, 2));
-    send_mail(&mut world, done(1, 1, Some(1)));
+    send_mail(&mut world, request_agent(1, 2));
+    send_mail(&mut world, conversation_closed(1, 1, Some(1)));
     assert_eq!(counts(&world), (vec![(1, 1)], 0), "the late mail refers to the previous conversation");
 }
 
@@ -137,7 +137,7 @@ fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
     let mut world = World::alone();
     let count = 100_000_u64;
     for id in 1..=count {
-        send_mail(&mut world, want(id.into(), 1));
+        send_mail(&mut world, request_agent(id.into(), 1));
     }
     world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'Q'), count as usize);
@@ -145,9 +145,9 @@ fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
     for agent in 2..=4 {
         send_mail(&mut world, state(agent, true));
     }
-    // Only one `Onward` mail is in flight, regardless of how many commands ran.
+    // Only one `ContinueMatching` mail is in flight, regardless of how many commands ran.
     let mails = waiting_mails(&world, ONE);
-    assert_eq!(mails.iter().filter(|mail| matches!(mail, Mail::Onward { .. })).count(), 1);
+    assert_eq!(mails.iter().filter(|mail| matches!(mail, Mail::ContinueMatching { .. })).count(), 1);
     assert_eq!(mails.len(), 4 * ASSIGN_PER_COMMAND_MAX + 1);
     let mut steps = 0;
     while world.deliver_one() {
@@ -167,7 +167,7 @@ fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
 }
 
 #[test]
-fn a_reopened_shard_has_its_outbox_and_forgets_what_was_acknowledged() {
+fn reopened_shard_keeps_only_unacknowledged_outbox_mails() {
     let mut world = World::alone();
     world.apply(open(1));
     for n in 1..=9 {
@@ -204,7 +204,7 @@ fn reassignment_frees_the_previous_queue_entry_or_seat() {
         agent: AgentId(agent),
     };
     for id in 1..=3 {
-        send_mail(&mut world, want(id, 1));
+        send_mail(&mut world, request_agent(id, 1));
     }
     send_mail(&mut world, moved(2, 1, 9));
     assert_eq!(counts(&world), (vec![(9, 1)], 2));
@@ -213,9 +213,9 @@ fn reassignment_frees_the_previous_queue_entry_or_seat() {
     send_mail(&mut world, moved(1, 1, 9));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));
     // Both come too late: agent 1 no longer has the conversation, and the other conversation is unknown.
-    send_mail(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 1 });
+    send_mail(&mut world, Mail::AssignmentRejected { site: SITE, session: session(1), turn: 1 });
     send_mail(&mut world, moved(1, 7, 1));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));
-    send_mail(&mut world, done(1, 1, Some(9)));
+    send_mail(&mut world, conversation_closed(1, 1, Some(9)));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 1)], 0));
 }

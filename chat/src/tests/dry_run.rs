@@ -7,21 +7,21 @@ use crate::desk::{DryRun, TeamDryRun};
 use fastrand::Rng;
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::Command;
-use proto::model::desk::{Ask, Condition, Route, SeatState, SiteRules, TeamRules, Test};
+use proto::model::desk::{Condition, Predicate, Route, RoutingRequest, SeatState, SiteRules, TeamRules};
 
 const TEAMS: [TeamId; 3] = [SALES, TeamId(2), TeamId(3)];
 const SKILLS: [&str; 3] = ["de", "en", "zh"];
 
-fn random_subset<T: Copy>(rng: &mut Rng, of: &[T]) -> Vec<T> {
-    of.iter().copied().filter(|_| rng.bool()).collect()
+fn random_subset<T: Copy>(rng: &mut Rng, items: &[T]) -> Vec<T> {
+    items.iter().copied().filter(|_| rng.bool()).collect()
 }
 
-fn dry_run(desk: &Desk, ask: &Ask) -> DryRun {
+fn dry_run(desk: &Desk, ask: &RoutingRequest) -> DryRun {
     desk.world.shard.dry_run(&desk.world.rows, SITE, ask).unwrap()
 }
 
-fn of_language(language: &str) -> Ask {
-    Ask { facts: vec![("language".into(), language.into())], ..Ask::default() }
+fn request_with_language(language: &str) -> RoutingRequest {
+    RoutingRequest { facts: vec![("language".into(), language.into())], ..RoutingRequest::default() }
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn dry_run_predicts_the_assigned_agent() {
             desk.team(team, TeamRules { helps: rng.u8(..4) == 0, hashed: rng.bool(), ..TeamRules::default() });
         }
         let route = |language: &str, team: Option<TeamId>, skills: Vec<&str>| Route {
-            when: vec![Condition { fact: "language".into(), test: Test::Is(vec![language.into()]) }],
+            when: vec![Condition { fact: "language".into(), test: Predicate::Is(vec![language.into()]) }],
             team,
             skills: skills.into_iter().map(str::to_owned).collect(),
             priority: 0,
@@ -52,7 +52,7 @@ fn dry_run_predicts_the_assigned_agent() {
             desk.seat(agent, rng.u32(1..4), &teams, &skills);
         }
         for id in 1..=12 {
-            let ask = of_language(SKILLS[rng.usize(..3)]);
+            let ask = request_with_language(SKILLS[rng.usize(..3)]);
             let found = dry_run(&desk, &ask);
             assert_eq!(found, dry_run(&desk, &ask), "a dry run changes nothing");
             desk.want(id, ask);
@@ -77,9 +77,11 @@ fn dry_run_predicts_the_assigned_agent() {
 fn dry_run_reports_the_route_and_whether_any_agent_is_eligible() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
-    let when = vec![Condition { fact: "language".into(), test: Test::Is(vec!["zh".into()]) }];
-    let other =
-        Route { when: vec![Condition { fact: "page".into(), test: Test::Contains("x".into()) }], ..Route::default() };
+    let when = vec![Condition { fact: "language".into(), test: Predicate::Is(vec!["zh".into()]) }];
+    let other = Route {
+        when: vec![Condition { fact: "page".into(), test: Predicate::Contains("x".into()) }],
+        ..Route::default()
+    };
     let route = Route { when, team: Some(SALES), skills: vec!["zh".into()], priority: 0 };
     let rules = SiteRules { routes: vec![other, route], ..SiteRules::default() };
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
@@ -89,16 +91,16 @@ fn dry_run_reports_the_route_and_whether_any_agent_is_eligible() {
         closed: None,
     };
     desk.seat(1, 1, &[SALES], &["en"]);
-    assert_eq!(dry_run(&desk, &of_language("zh")), to_sales(None, false), "nobody has the skill");
+    assert_eq!(dry_run(&desk, &request_with_language("zh")), to_sales(None, false), "nobody has the skill");
     desk.seat(2, 1, &[SALES], &["zh"]);
-    assert_eq!(dry_run(&desk, &of_language("zh")), to_sales(Some(2), true));
-    desk.want(1, of_language("zh"));
+    assert_eq!(dry_run(&desk, &request_with_language("zh")), to_sales(Some(2), true));
+    desk.want(1, request_with_language("zh"));
     desk.state(2, SeatState::Away);
     assert_eq!(
-        dry_run(&desk, &of_language("zh")),
+        dry_run(&desk, &request_with_language("zh")),
         to_sales(None, true),
         "the agent is full and away, but still eligible"
     );
     let to_all = TeamDryRun { team: None, agent: Some(AgentId(1)), is_possible: true };
-    assert_eq!(dry_run(&desk, &of_language("en")), DryRun { route: None, teams: vec![to_all], closed: None });
+    assert_eq!(dry_run(&desk, &request_with_language("en")), DryRun { route: None, teams: vec![to_all], closed: None });
 }

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::limits::{
-    EMAIL_ASKS_PER_HOUR_MAX, EMAIL_ASKS_UNLIMITED_MAX, EMAIL_SECRET_BYTES, EMAILS_MAX, EMAILS_OF_SITE_MAX,
+    EMAIL_SECRET_BYTES, EMAILS_MAX, EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
 };
 use crate::{EmailKey, EmailPreferences, Rejection, Reply};
 use proto::ids::{SessionId, SiteId};
@@ -15,12 +15,12 @@ fn change(world: &mut World, change: EmailChange) -> Reply {
     world.apply(Command::Email { change }).reply
 }
 
-fn found(id: u128, kind: EmailKind, seq: u64, due_ms: u64) -> EmailFound {
-    EmailFound { site: SITE, session: session(id), kind, seq, due_ms }
+fn found(id: u128, kind: EmailKind, seq: u64, due_ms: u64) -> EmailCandidate {
+    EmailCandidate { site: SITE, session: session(id), kind, seq, due_ms }
 }
 
 /// A step that reads the feed to its end.
-fn step(world: &mut World, found: Vec<EmailFound>) -> Reply {
+fn step(world: &mut World, found: Vec<EmailCandidate>) -> Reply {
     let progress = world.shard.email_progress(&world.rows).unwrap();
     let version = progress.position.map_or(0, |(version, _)| version);
     let step = EmailStep { version, after: progress.head, missed: 0, found };
@@ -31,9 +31,9 @@ fn all(world: &mut World) -> Vec<Email> {
     world.shard.emails(&world.rows, SITE, EMAILS_MAX).unwrap().0
 }
 
-fn report(email: &Email, fate: EmailOutcome) -> EmailChange {
+fn report(email: &Email, delivery_outcome: EmailOutcome) -> EmailChange {
     let Email { session, kind, number, tries, .. } = *email;
-    EmailChange::Told(vec![EmailResult { session, kind, number, tries, fate }])
+    EmailChange::Results(vec![EmailResult { session, kind, number, tries, delivery_outcome }])
 }
 
 fn with_messages() -> World {
@@ -62,19 +62,19 @@ fn messages_are_batched_into_one_email_until_it_is_sealed() {
         Reply::Done
     );
     let waiting = all(&mut world);
-    let brief: Vec<_> = waiting.iter().map(|one| (one.kind, one.number, one.first, one.upto, one.due_ms)).collect();
-    assert_eq!(brief, [(EmailKind::Missed, 1, 1, 5, 50), (EmailKind::Form, 2, 4, 4, 70)]);
+    let summaries: Vec<_> = waiting.iter().map(|one| (one.kind, one.number, one.first, one.upto, one.due_ms)).collect();
+    assert_eq!(summaries, [(EmailKind::Missed, 1, 1, 5, 50), (EmailKind::Form, 2, 4, 4, 70)]);
     // Messages after the seal go into the next email.
     assert_eq!(change(&mut world, report(&waiting[0], sealed())), Reply::Done);
     step(&mut world, vec![found(1, EmailKind::Missed, 7, 100)]);
     world.checkpoint_and_evict();
     let waiting = all(&mut world);
-    let brief: Vec<_> = waiting.iter().map(|one| (one.number, one.first, one.upto, one.stage)).collect();
-    let (gathers, is_sealed) = (EmailStage::Gathers, EmailStage::Sealed);
-    assert_eq!(brief, [(1, 1, 5, is_sealed), (2, 4, 4, gathers), (3, 7, 7, gathers)]);
+    let summaries: Vec<_> = waiting.iter().map(|one| (one.number, one.first, one.upto, one.stage)).collect();
+    let (collecting, is_sealed) = (EmailStage::Collecting, EmailStage::Sealed);
+    assert_eq!(summaries, [(1, 1, 5, is_sealed), (2, 4, 4, collecting), (3, 7, 7, collecting)]);
     let due = world.shard.emails_due(&world.rows, 70, 9).unwrap();
     assert_eq!(due.iter().map(|one| one.number).collect::<Vec<_>>(), [1, 2]);
-    change(&mut world, report(&waiting[0], EmailOutcome::Over));
+    change(&mut world, report(&waiting[0], EmailOutcome::Finished));
     assert_eq!(all(&mut world).len(), 2);
     assert_eq!(world.shard.emails_count(&world.rows).unwrap(), (2, 0));
 }
@@ -110,46 +110,59 @@ fn failed_email_can_be_retried_and_stale_results_are_ignored() {
     let second = all(&mut world).remove(0);
     assert_eq!((second.tries, second.due_ms, second.why.as_str()), (1, 900, "452 later"));
     // A deposed leader repeats an outdated result.
-    change(&mut world, report(&first, EmailOutcome::Over));
+    change(&mut world, report(&first, EmailOutcome::Finished));
     assert_eq!(all(&mut world), std::slice::from_ref(&second));
     change(&mut world, report(&second, EmailOutcome::Dead { why, due_ms: 9_000 }));
     let dead = all(&mut world).remove(0);
     assert_eq!((dead.stage, dead.tries, world.shard.emails_count(&world.rows).unwrap()), (EmailStage::Dead, 2, (0, 1)));
     let (session, number) = (dead.session, dead.number);
-    assert_eq!(change(&mut world, EmailChange::Again { session, number: number + 1 }), Reply::Done);
+    assert_eq!(change(&mut world, EmailChange::Retry { session, number: number + 1 }), Reply::Done);
     assert_eq!(all(&mut world)[0].stage, EmailStage::Dead);
-    change(&mut world, EmailChange::Again { session, number });
+    change(&mut world, EmailChange::Retry { session, number });
     let again = all(&mut world).remove(0);
     assert_eq!((again.stage, again.since_ms, again.first), (EmailStage::Sealed, 0, 1));
-    assert_eq!(change(&mut world, EmailChange::Forget { session, number }), Reply::Done, "it is not dead");
+    assert_eq!(
+        change(&mut world, EmailChange::Discard { session, number }),
+        Reply::Done,
+        "discarding an email that is not dead does nothing"
+    );
     assert_eq!(all(&mut world).len(), 1);
     change(&mut world, report(&again, EmailOutcome::Dead { why: String::new(), due_ms: 9_000 }));
-    change(&mut world, EmailChange::Forget { session, number });
+    change(&mut world, EmailChange::Discard { session, number });
     assert!(all(&mut world).is_empty());
 }
 
 #[test]
 fn transcript_requests_are_deduplicated_and_rate_limited() {
     let mut world = with_messages();
-    let ask = |id: u128, limited: bool| EmailChange::Ask { session: session(1), id, to: "a@b.example".into(), limited };
-    for id in 0..EMAIL_ASKS_PER_HOUR_MAX as u128 {
+    let ask = |id: u128, limited: bool| EmailChange::RequestTranscript {
+        session: session(1),
+        id,
+        to: "a@b.example".into(),
+        limited,
+    };
+    for id in 0..TRANSCRIPTS_PER_HOUR_MAX as u128 {
         assert_eq!(change(&mut world, ask(id, true)), Reply::Done);
         assert_eq!(change(&mut world, ask(id, true)), Reply::Done, "a retry succeeds");
     }
-    assert_eq!(all(&mut world).len(), EMAIL_ASKS_PER_HOUR_MAX);
+    assert_eq!(all(&mut world).len(), TRANSCRIPTS_PER_HOUR_MAX);
     let limited = Reply::Rejected(Rejection::LimitReached("transcripts by e-mail"));
     assert_eq!(change(&mut world, ask(99, true)), limited);
-    for id in 100..100 + (EMAIL_ASKS_UNLIMITED_MAX - EMAIL_ASKS_PER_HOUR_MAX) as u128 {
+    for id in 100..100 + (TRANSCRIPTS_UNLIMITED_MAX - TRANSCRIPTS_PER_HOUR_MAX) as u128 {
         assert_eq!(change(&mut world, ask(id, false)), Reply::Done, "agents have a higher limit");
     }
     world.checkpoint_and_evict();
     assert_eq!(change(&mut world, ask(999, false)), limited);
     world.now_ms += HOUR_MS;
     assert_eq!(change(&mut world, ask(99, true)), Reply::Done);
-    let unknown = EmailChange::Ask { session: session(9), id: 1, to: String::new(), limited: true };
+    let unknown = EmailChange::RequestTranscript { session: session(9), id: 1, to: String::new(), limited: true };
     assert_eq!(change(&mut world, unknown), Reply::Rejected(Rejection::UnknownSession));
-    let hostile =
-        EmailChange::Ask { session: session(2), id: 1, to: "a@b.example\r\nBcc: c@d.example".into(), limited: true };
+    let hostile = EmailChange::RequestTranscript {
+        session: session(2),
+        id: 1,
+        to: "a@b.example\r\nBcc: c@d.example".into(),
+        limited: true,
+    };
     assert!(matches!(change(&mut world, hostile), Reply::Rejected(Rejection::RulesInvalid(_))));
     let one = all(&mut world).remove(0);
     assert_eq!((one.first, one.upto, one.to.as_str(), one.stage), (1, 1, "a@b.example", EmailStage::Sealed));
@@ -162,15 +175,18 @@ fn batched_email_is_due_once_the_address_is_confirmed() {
     let secret = SecretBytes(vec![5; EMAIL_SECRET_BYTES]);
     let one = all(&mut world).remove(0);
     change(&mut world, report(&one, EmailOutcome::Sealed { secret: secret.clone() }));
-    change(&mut world, report(&one, EmailOutcome::Asked { due_ms: 9_000_000 }));
+    change(&mut world, report(&one, EmailOutcome::ConfirmationRequested { due_ms: 9_000_000 }));
     // New missed messages wait in the same email, and the visitor is not asked to confirm twice.
     step(&mut world, vec![found(1, EmailKind::Missed, 2, 20)]);
-    let asked = all(&mut world);
-    assert_eq!((asked.len(), asked[0].upto, asked[0].stage, asked[0].due_ms), (1, 2, EmailStage::Gathers, 9_000_000));
-    let confirm = |address: &str, of: &str| EmailChange::Confirm {
+    let unconfirmed = all(&mut world);
+    assert_eq!(
+        (unconfirmed.len(), unconfirmed[0].upto, unconfirmed[0].stage, unconfirmed[0].due_ms),
+        (1, 2, EmailStage::Collecting, 9_000_000)
+    );
+    let confirm = |address: &str, signed_address: &str| EmailChange::Confirm {
         session: session(1),
         address: address.into(),
-        proof: SecretBytes(EmailKey::Legacy(secret.clone()).sign(of)),
+        proof: SecretBytes(EmailKey::Legacy(secret.clone()).sign(signed_address)),
     };
     let wrong = change(&mut world, confirm("victim@b.example", "a@b.example"));
     assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "a proof is valid only for its own address");
@@ -184,7 +200,7 @@ fn partial_transcript_requires_an_existing_range() {
     let mut world = with_messages();
     let ask = |first, upto| {
         let (session, to) = (session(1), "a@b.example".into());
-        EmailChange::AskPart {
+        EmailChange::RequestPartialTranscript {
             session,
             id: u128::from(first) << 64 | u128::from(upto),
             to,
@@ -269,7 +285,7 @@ fn ending_all_logins_revokes_links_and_reply_addresses() {
     let mut world = with_messages();
     let legacy = key_of(&mut world, 7);
     world.apply(Command::EndVisitorLogins { session: session(1) });
-    assert!(is_valid(&mut world, &legacy), "older versions keep their outcome");
+    assert!(is_valid(&mut world, &legacy), "before version 4, ending logins does not revoke the key");
     upgrade(&mut world);
     let key = key_of(&mut world, 8);
     world.apply(Command::EndVisitorLogins { session: session(1) });
@@ -300,7 +316,7 @@ fn a_restore_revokes_links_and_reply_addresses() {
 fn erasing_a_visitor_deletes_their_emails_and_settings() {
     let mut world = with_messages();
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 50), found(2, EmailKind::Missed, 1, 50)]);
-    let ask = EmailChange::Ask { session: session(1), id: 1, to: "a@b.example".into(), limited: true };
+    let ask = EmailChange::RequestTranscript { session: session(1), id: 1, to: "a@b.example".into(), limited: true };
     change(&mut world, ask);
     world.checkpoint();
     world.apply(close(1, Party::Visitor));
@@ -318,13 +334,13 @@ fn emails_beyond_the_site_or_shard_limit_count_as_missed() {
     let mut find = |site, ids: std::ops::Range<usize>| {
         let ids: Vec<u128> = ids.map(|id| id as u128).collect();
         for ids in ids.chunks(1_000) {
-            let found = ids.iter().map(|id| EmailFound { site, ..found(*id, EmailKind::Missed, 1, 50) });
+            let found = ids.iter().map(|id| EmailCandidate { site, ..found(*id, EmailKind::Missed, 1, 50) });
             step(&mut world, found.collect());
         }
         let count = world.shard.emails_count(&world.rows).unwrap().0;
         (count, world.shard.email_progress(&world.rows).unwrap().missed)
     };
-    assert_eq!(find(SITE, 0..EMAILS_OF_SITE_MAX + 10), (EMAILS_OF_SITE_MAX, 10));
+    assert_eq!(find(SITE, 0..EMAILS_PER_SITE_MAX + 10), (EMAILS_PER_SITE_MAX, 10));
     assert_eq!(find(SiteId(7), 10_000..12_010), (EMAILS_MAX, 20));
     world.checkpoint_and_evict();
     assert_eq!(world.shard.emails_count(&world.rows).unwrap().0, EMAILS_MAX);

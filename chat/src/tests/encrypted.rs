@@ -50,16 +50,16 @@ fn plain_text_is_refused_until_a_plain_conversation_begins() {
     let mut world = with_conversation();
     let edit = |cid| act(VISITOR, cid, Act::Edit { seq: 1, text: "plain".into() });
     for from in [VISITOR, ADA, Party::System] {
-        assert_eq!(world.reply(say_cid(1, from, "a", "plain")), PLAIN_TEXT);
+        assert_eq!(world.reply(send_with_cid(1, from, "a", "plain")), PLAIN_TEXT);
     }
     assert_eq!(world.reply(edit("b")), PLAIN_TEXT);
     world.apply(close(1, ADA));
     let rate = |cid, comment: &str| act(VISITOR, cid, Act::Rate { conversation: 1, score: 5, comment: comment.into() });
     assert_eq!(world.reply(rate("c", "plain")), PLAIN_TEXT);
     accepted(&mut world, rate("d", ""));
-    assert_eq!(world.reply(say_cid(1, VISITOR, "a", "plain")), PLAIN_TEXT, "a retry gets the first answer");
-    accepted(&mut world, say_cid(1, VISITOR, "e", "plain"));
-    accepted(&mut world, say_cid(1, Party::System, "f", "plain"));
+    assert_eq!(world.reply(send_with_cid(1, VISITOR, "a", "plain")), PLAIN_TEXT, "a retry gets the first answer");
+    accepted(&mut world, send_with_cid(1, VISITOR, "e", "plain"));
+    accepted(&mut world, send_with_cid(1, Party::System, "f", "plain"));
     assert_eq!(world.reply(edit("g")), PLAIN_TEXT);
     assert_eq!(world.reply(encrypted(ADA, "note")), Reply::Rejected(Rejection::NotEncrypted));
 }
@@ -92,5 +92,5 @@ fn a_conversation_stays_encrypted_after_a_merge() {
     world.apply(open(2));
     world.apply(Command::Merge { session: session(1), token: TOKEN, into: session(2) });
     world.settle();
-    assert_eq!(world.reply(say_cid(2, ADA, "a", "plain")), PLAIN_TEXT);
+    assert_eq!(world.reply(send_with_cid(2, ADA, "a", "plain")), PLAIN_TEXT);
 }

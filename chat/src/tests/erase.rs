@@ -102,7 +102,7 @@ fn visitor_attributes_persist_and_conversation_attributes_do_not() {
     world.settle();
     world.apply(say(1, Party::Visitor, 2, "again"));
     let mails: Vec<Mail> = waiting_mails(&world, ONE);
-    let Some(Mail::Want { ask, .. }) = mails.first() else { panic!("no agent was requested: {mails:?}") };
+    let Some(Mail::RequestAssignment { ask, .. }) = mails.first() else { panic!("no agent was requested: {mails:?}") };
     assert!(ask.facts.contains(&("attribute.plan".into(), "pro".into())));
     world.checkpoint_and_evict();
     assert!(known(&world).contains(&plan) && known(&world).iter().all(|(whose, ..)| *whose == Whose::Visitor));
@@ -127,28 +127,28 @@ fn blocked_visitor_is_rejected_until_the_block_expires() {
 }
 
 #[test]
-fn barred_send_uses_its_number_and_stays_rejected() {
+fn blocked_send_uses_its_number_and_stays_rejected() {
     let mut world = with_conversation();
-    let bar = |n: u64| {
+    let reject_send = |n: u64| {
         let (device, cid) = ("d".into(), format!("c{n}").into());
-        Command::Bar { session: session(1), from: Party::Visitor, device, n, cid }
+        Command::RejectSend { session: session(1), from: Party::Visitor, device, n, cid }
     };
     let refused = Reply::Rejected(Rejection::Blocked);
-    assert_eq!(world.reply(bar(2)), refused);
+    assert_eq!(world.reply(reject_send(2)), refused);
     assert_eq!(world.reply(say(1, Party::Visitor, 2, "word")), refused, "a retry gets the original reply");
     assert!(matches!(world.reply(say(1, Party::Visitor, 3, "fine")), Reply::Sent { seq, dup: false, .. } if seq > 2));
     let Reply::Sent { seq, .. } = world.reply(say(1, Party::Visitor, 3, "fine")) else {
         panic!("the retry was not acknowledged")
     };
-    assert!(matches!(world.reply(bar(3)), Reply::Sent { seq: first, dup: true, .. } if first == seq));
-    assert_eq!(world.reply(bar(9)), Reply::Rejected(Rejection::CidGap { expected: 4 }));
+    assert!(matches!(world.reply(reject_send(3)), Reply::Sent { seq: first, dup: true, .. } if first == seq));
+    assert_eq!(world.reply(reject_send(9)), Reply::Rejected(Rejection::CidGap { expected: 4 }));
 }
 
 #[test]
 fn erasure_removes_all_content_but_keeps_seqs() {
     let mut world = with_conversation();
     let facts = vec![("email".to_owned(), "ada@example.org".to_owned())];
-    world.apply(Command::About { session: session(1), about: About { facts, ..About::default() } });
+    world.apply(Command::SetVisitorInfo { session: session(1), about: About { facts, ..About::default() } });
     world.apply(say(1, ADA, 1, "secret one"));
     act(&mut world, ADA, Act::Note { text: "secret two".into(), mentions: Vec::new() });
     act(&mut world, ADA, Act::Attribute { whose: Whose::Visitor, name: "plan".into(), value: Some("secret".into()) });
@@ -173,7 +173,7 @@ fn erasure_removes_all_content_but_keeps_seqs() {
             assert!(!value.windows(secret.len()).any(|part| part == secret), "{key:?} still contains erased text");
         }
     }
-    // Repetitions of erased sends are still recognized, and numbers continue.
+    // Retries of erased sends are still detected as duplicates, and new messages get the next seq.
     assert!(matches!(world.reply(say(1, Party::Visitor, 1, "hello")), Reply::Sent { seq: 1, dup: true, .. }));
     assert!(
         matches!(world.reply(say(1, Party::Visitor, 2, "new")), Reply::Sent { seq, dup: false, .. } if seq == head + 2)
@@ -215,7 +215,7 @@ fn long_session_is_erased_in_batches_up_to_the_cutoff() {
 }
 
 #[test]
-fn identity_proof_is_single_use_except_for_prompt_retries() {
+fn identity_proof_is_single_use_except_for_quick_retries() {
     let mut world = World::alone();
     let identify = |token: u8, proof: u8, until_ms| {
         let (token, proof) = ([token; 32], [proof; 32]);
@@ -223,11 +223,11 @@ fn identity_proof_is_single_use_except_for_prompt_retries() {
     };
     let is_open = |reply: Reply| matches!(reply, Reply::Opened { .. } | Reply::Done);
     assert!(is_open(world.reply(identify(1, 1, 900_000))));
-    assert!(is_open(world.reply(identify(2, 1, 900_000))), "the first answer was lost");
+    assert!(is_open(world.reply(identify(2, 1, 900_000))), "a retry after a lost reply succeeds");
     world.checkpoint_and_evict();
     world.now_ms += PROOF_RETRY_MS + 1;
     assert_eq!(world.reply(identify(3, 1, 900_000)), Reply::Rejected(Rejection::ProofUsed));
-    assert!(is_open(world.reply(identify(2, 1, 900_000))), "the same command again");
+    assert!(is_open(world.reply(identify(2, 1, 900_000))), "a retry with a known token succeeds");
     assert!(is_open(world.reply(identify(4, 2, 900_000))));
     assert_eq!(view(&world).tokens, [[1; 32], [2; 32], [4; 32]]);
     assert!(view(&world).is_identified);

@@ -1,7 +1,7 @@
 //! Tests that the feed returns every event of a site once and in order, whether it is in memory or not.
 
 use super::world::*;
-use crate::limits::{FEED_BLOCK, FEED_KEPT, FEED_SCAN_MAX};
+use crate::limits::{FEED_BLOCK, FEED_ENTRIES_RETAINED, FEED_SCAN_MAX};
 use crate::state::keys;
 use crate::state::rows::{FeedBlockRow, FeedEntryRow, HeaderRow};
 use crate::{ApplyError, Shard};
@@ -117,7 +117,7 @@ fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
     }
     world.checkpoint_and_evict();
     world.rows.reads.set(0);
-    let page = world.shard.feed_of_all(&world.rows, 100, 64).unwrap();
+    let page = world.shard.feed_for_all_sites(&world.rows, 100, 64).unwrap();
     let reads = world.rows.reads.get();
     assert!(reads < 32, "64 events took {reads} reads");
     assert_eq!((page.events.len(), page.next), (64, 164));
@@ -137,9 +137,9 @@ fn feed_of_all_sites_returns_events_in_their_current_form() {
     }
     world.apply(act(1, 2, Act::Recall { seq: 1 }));
     for _ in 0..2 {
-        let first = world.shard.feed_of_all(&world.rows, 0, 2).unwrap();
+        let first = world.shard.feed_for_all_sites(&world.rows, 0, 2).unwrap();
         assert_eq!((first.events.len(), first.next, first.head, first.first), (2, 2, 3, 1));
-        let rest = world.shard.feed_of_all(&world.rows, first.next, 2).unwrap();
+        let rest = world.shard.feed_for_all_sites(&world.rows, first.next, 2).unwrap();
         assert_eq!((rest.events.len(), rest.next), (1, 3));
         let events: Vec<_> = first.events.into_iter().chain(rest.events).collect();
         let facts: Vec<_> = events.iter().map(|event| (event.number, event.site, event.session.0, event.seq)).collect();
@@ -162,7 +162,7 @@ fn old_entries_are_dropped_and_lagging_readers_can_detect_it() {
     world.apply(say(1, Party::Visitor, 1, "x"));
     world.checkpoint_and_evict();
     // Pretends that a million more events exist.
-    let head = FEED_KEPT + 3 * FEED_BLOCK - 1;
+    let head = FEED_ENTRIES_RETAINED + 3 * FEED_BLOCK - 1;
     let entry = FeedEntryRow { site: SITE, session: SessionId(1), seq: 1 };
     for block in 1..=head / FEED_BLOCK {
         let len = FEED_BLOCK.min(head - block * FEED_BLOCK) as usize;

@@ -2,7 +2,7 @@
 
 use super::attachments::{all_bytes, file, read, send, upload, upload_small, with_session};
 use super::world::*;
-use crate::limits::RECALL_WITHIN_MS;
+use crate::limits::RECALL_WINDOW_MS;
 use crate::{LocalFile, Rejection, Reply, Shard};
 use proto::ids::AttachmentId;
 use proto::log::command::{Command, Party, SecretBytes};
@@ -12,13 +12,13 @@ use proto::model::attachment::{Attachment, Variant};
 
 const CHANGED: Reply = Reply::Rejected(Rejection::Changed);
 
-fn change(of: u128, change: ArchiveChange) -> Command {
-    Command::Archive { session: session(of), change: Box::new(change) }
+fn change(session_id: u128, change: ArchiveChange) -> Command {
+    Command::Archive { session: session(session_id), change: Box::new(change) }
 }
 
-fn begin(of: u128, file: u128, names: &[&str]) -> Command {
+fn begin(session_id: u128, file: u128, names: &[&str]) -> Command {
     let objects = names.iter().map(|name| (*name).to_owned()).collect();
-    change(of, ArchiveChange::BeginFile { file: AttachmentId(file), objects })
+    change(session_id, ArchiveChange::BeginFile { file: AttachmentId(file), objects })
 }
 
 fn object(name: &str, bytes: u64) -> FileObject {
@@ -26,8 +26,8 @@ fn object(name: &str, bytes: u64) -> FileObject {
     FileObject { name: name.into(), bytes: bytes as u32, parts }
 }
 
-fn moved(of: u128, file: u128, objects: &[FileObject]) -> Command {
-    change(of, ArchiveChange::FileMoved { file: AttachmentId(file), objects: objects.to_vec() })
+fn moved(session_id: u128, file: u128, objects: &[FileObject]) -> Command {
+    change(session_id, ArchiveChange::FileMoved { file: AttachmentId(file), objects: objects.to_vec() })
 }
 
 fn local_file_ids(world: &World) -> Vec<u128> {
@@ -35,8 +35,8 @@ fn local_file_ids(world: &World) -> Vec<u128> {
     found.into_iter().map(|local| local.file.0).collect()
 }
 
-fn objects_of(world: &World, of: u128, id: u128) -> Option<Vec<FileObject>> {
-    let found = world.shard.attachment(&world.rows, session(of), AttachmentId(id)).unwrap();
+fn objects_of(world: &World, session_id: u128, id: u128) -> Option<Vec<FileObject>> {
+    let found = world.shard.attachment(&world.rows, session(session_id), AttachmentId(id)).unwrap();
     found.map(|state| state.objects)
 }
 
@@ -85,7 +85,8 @@ fn archived_file_keeps_its_metadata_and_leaves_no_chunks() {
         assert_eq!(now.objects, [object("f7", all_bytes())]);
         assert_eq!(proto::model::attachment::AttachmentState { objects: Vec::new(), ..now }, before);
         for number in 0..4 {
-            let piece = world.shard.attachment_piece(&world.rows, session(1), AttachmentId(7), Variant::Whole, number);
+            let piece =
+                world.shard.read_attachment_chunk(&world.rows, session(1), AttachmentId(7), Variant::Whole, number);
             assert_eq!(piece.unwrap(), None);
         }
         assert_eq!(read(&world, 1, 8), Some(vec![9; 9]), "the other file stays local");
@@ -120,9 +121,9 @@ fn sent_files_are_listed_for_archiving_in_send_order() {
     upload_small(&mut world, 2, 6, Party::Visitor);
     assert_eq!(local_file_ids(&world), [], "no file was sent yet");
     assert_eq!(world.reply(begin(1, 7, &["f7"])), CHANGED);
-    for (of, id) in [(1, 8), (2, 6), (1, 9)] {
+    for (session_id, id) in [(1, 8), (2, 6), (1, 9)] {
         world.now_ms += 1_000;
-        world.apply(send(of, Party::Visitor, &format!("c{id}"), "", &[id]));
+        world.apply(send(session_id, Party::Visitor, &format!("c{id}"), "", &[id]));
     }
     let upto = |world: &World, upto_ms: u64, limit: usize| {
         let found = world.shard.local_files(&world.rows, SITE, upto_ms, limit).unwrap();
@@ -213,7 +214,7 @@ fn late_or_mismatched_file_move_changes_nothing() {
 #[test]
 fn recall_or_erasure_marks_the_file_object_for_deletion() {
     let mut recalled = with_moved();
-    recalled.now_ms += RECALL_WITHIN_MS / 2;
+    recalled.now_ms += RECALL_WINDOW_MS / 2;
     assert!(matches!(recalled.reply(recall(1)), Reply::Sent { .. }));
     let mut erased = with_moved();
     erased.apply(login(4));

@@ -15,7 +15,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId, VisitorId, Webhook
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::{
-    About, Channel, Condition, Hours, Route, SeatRules, SeatState, SiteRules, Stretch, TeamRules, Test, Weekday,
+    About, Channel, Condition, Hours, Predicate, Route, SeatRules, SeatState, SiteRules, TeamRules, TimeRange, Weekday,
 };
 use proto::model::email::Email;
 use proto::model::resources::{Item, ItemKind};
@@ -39,7 +39,7 @@ fn session_row() -> SessionRow {
             number: 3,
             first_seq: 69_000,
             agent: Some(AGENT),
-            waits_again: false,
+            is_requeued: false,
             part: 1,
             snoozed: None,
             team: Some(TeamId(2)),
@@ -98,13 +98,16 @@ fn team_row() -> TeamRow {
 }
 
 fn desk_row() -> DeskRow {
-    let tests =
-        [Test::Is(vec!["de".into(), "fr".into()]), Test::StartsWith("/shop".into()), Test::Contains("x".into())];
+    let tests = [
+        Predicate::Is(vec!["de".into(), "fr".into()]),
+        Predicate::StartsWith("/shop".into()),
+        Predicate::Contains("x".into()),
+    ];
     let when = tests.map(|test| Condition { fact: "page".into(), test }).to_vec();
-    let hours = Hours { zone: "UTC".into(), week: vec![(Weekday(0), Stretch { from: 1, to: 2 })], days: Vec::new() };
+    let hours = Hours { zone: "UTC".into(), week: vec![(Weekday(0), TimeRange { from: 1, to: 2 })], days: Vec::new() };
     let route = Route { when, team: Some(TeamId(2)), skills: vec!["zh".into()], priority: 1 };
     let rules = SiteRules { routes: vec![route], sticky_ms: 86_400_000, requeue_ms: 180_000, hours: Some(hours) };
-    let paces = vec![PaceRow { team: TeamId(2), last_ms: 1_763_700_000_000, every_ms: 9_000 }];
+    let drain_rates = vec![DrainRateRow { team: TeamId(2), last_ms: 1_763_700_000_000, every_ms: 9_000 }];
     DeskRow {
         rules,
         aside: 2,
@@ -112,7 +115,7 @@ fn desk_row() -> DeskRow {
         next_ticket: 1_000,
         scan_pending: true,
         needs_rescan: false,
-        paces,
+        drain_rates,
         closed: Some(9),
     }
 }
@@ -133,7 +136,7 @@ fn golden_text() -> String {
         offers: vec![(SESSION, 4, 1_763_700_000_000)],
         mentions: vec![(SESSION, 251)],
     };
-    let need = NeedRow { team: TeamId(2), priority: 1, channel: Channel(3), skills: vec!["zh".into()] };
+    let need = RequirementsRow { team: TeamId(2), priority: 1, channel: Channel(3), skills: vec!["zh".into()] };
     let want =
         |place| encode(&RequestRow { conversation: 3, need: need.clone(), ticket: 990, since_ms: 9, part: 1, place });
     let lines = [
@@ -164,14 +167,14 @@ fn golden_text() -> String {
         ("queued key", keys::queued(SiteId(7), 5, 990)),
         ("queued", encode(&QueuedRow { session: SESSION, conversation: 3, since_ms: 9, part: 1 })),
         ("want key", keys::request(SiteId(7), SESSION)),
-        ("want queued", want(PlaceRow::Queued { lane: 5 })),
-        ("want aside", want(PlaceRow::Aside { until_ms: 1_763_700_000_000 })),
-        ("want offered", want(PlaceRow::Offered { agent: AGENT, offer: 41, until_ms: 1_763_700_000_000 })),
-        ("want assigned", want(PlaceRow::Assigned { agent: AGENT, offer: 41, turn: 42 })),
+        ("want queued", want(RequestStateRow::Queued { lane: 5 })),
+        ("want aside", want(RequestStateRow::Deferred { until_ms: 1_763_700_000_000 })),
+        ("want offered", want(RequestStateRow::Offered { agent: AGENT, offer: 41, until_ms: 1_763_700_000_000 })),
+        ("want assigned", want(RequestStateRow::Assigned { agent: AGENT, offer: 41, turn: 42 })),
         ("due key", keys::timer(1_763_700_000_000, SiteId(7), SESSION)),
-        ("due missed", encode(&TimerRow::Missed { offer: 41 })),
-        ("due again", encode(&TimerRow::Again)),
-        ("due absent", encode(&TimerRow::Absent { since_ms: 9 })),
+        ("due missed", encode(&TimerRow::OfferExpired { offer: 41 })),
+        ("due again", encode(&TimerRow::RetryOffer)),
+        ("due absent", encode(&TimerRow::OfflineTimeout { since_ms: 9 })),
         ("due wake", encode(&TimerRow::Wake { conversation: 3, part: 2 })),
         ("mail key", keys::mail(ShardId(2), 6)),
         ("item key", keys::item((SiteId(7), ItemKind::Macro, 300))),
@@ -217,7 +220,7 @@ fn the_state_hash_of_a_known_history_stays_the_same() {
     }
     world.settle();
     let cursor = Command::Cursor { session: session(1), party: Party::Visitor, received: 2, read: 1 };
-    let unassigned = say_cid(2, Party::Visitor, "c", "wait for me");
+    let unassigned = send_with_cid(2, Party::Visitor, "c", "wait for me");
     for command in
         [say(1, agent, 1, "good day"), cursor, say(1, agent, 1, "again"), say(1, agent, 3, "gap"), unassigned]
     {
@@ -291,7 +294,7 @@ proptest! {
         open in prop::option::of((any::<(u64, u64)>(), agents())),
         (last_agent, visitor_cursor, agent_cursor) in (agents(), cursors(), cursors()),
     ) {
-        let open = open.map(|((number, first_seq), agent)| OpenRow { number, first_seq, agent, waits_again: number % 2 == 0, part: number,
+        let open = open.map(|((number, first_seq), agent)| OpenRow { number, first_seq, agent, is_requeued: number % 2 == 0, part: number,
             snoozed: (number % 3 == 0).then_some(SnoozeRow { agent: AgentId(number), until_ms: first_seq }), team: (number % 2 == 0).then_some(TeamId(3)) });
         round_trips(&SessionRow {
             site: SiteId(site), visitor: VisitorId(visitor), tokens, head, block_first: head / 2, conversations, open,
@@ -335,7 +338,7 @@ proptest! {
         (session, conversation, place, assigned) in any::<(u128, u64, u32, bool)>(),
         skills in vec(".{0,9}", 0..4),
     ) {
-        let need = NeedRow { team: TeamId(place), priority: 3, channel: Channel(1), skills };
+        let need = RequirementsRow { team: TeamId(place), priority: 3, channel: Channel(1), skills };
         let seat = |(agent, busy, open, last_turn)| {
             let state = if busy { SeatState::Busy } else { SeatState::Online };
             SeatRow { state, open, last_turn, offers: vec![SessionId(agent)], ..seat_row() }
@@ -347,25 +350,25 @@ proptest! {
         round_trips(&DeskRow { turn, next_ticket, scan_pending, ..desk_row() });
         round_trips(&QueuedRow { session: SessionId(session), conversation, since_ms: queued, part: turn });
         let agent = AgentId(u64::from(place));
-        let place = if assigned { PlaceRow::Assigned { agent, offer: turn, turn: front } } else { PlaceRow::Queued { lane: place } };
+        let place = if assigned { RequestStateRow::Assigned { agent, offer: turn, turn: front } } else { RequestStateRow::Queued { lane: place } };
         round_trips(&RequestRow { conversation, need, ticket: front, since_ms: queued, part: turn, place });
-        round_trips(&TimerRow::Missed { offer: turn });
+        round_trips(&TimerRow::OfferExpired { offer: turn });
         round_trips(&BotRow { asked_seq: turn, due_ms: front, missed: vec![front; queued as usize % 3], ..bot_row() });
         round_trips(&ItemRow { item: Item { name: "n".repeat(turn as usize % 9), text: "t".into() } });
         round_trips(&ResourceUsageRow { items: turn, bytes: front });
-        round_trips(&ChainRow { ts_ms: turn, seen: vec![SeenRow { act: front.into(), is_end: scan_pending, seq: turn }; queued as usize % 9], ..chain_row() });
+        round_trips(&AuditChainRow { ts_ms: turn, seen: vec![AuditDedupRow { act: front.into(), is_end: scan_pending, seq: turn }; queued as usize % 9], ..chain_row() });
         round_trips(&audit_row());
         round_trips(&archived_row());
         round_trips(&ObjectRow { name: "n".repeat(turn as usize % 9), since_ms: front, is_dropped: scan_pending });
-        round_trips(&AttachmentRow { made_ms: turn, seq: None, sent_ms: front, ..attachment_row() });
+        round_trips(&AttachmentRow { created_at_ms: turn, seq: None, sent_ms: front, ..attachment_row() });
         round_trips(&StoredFileRow { bytes: front });
         round_trips(&ChunkRow { bytes: vec![7; turn as usize % 300] });
-        round_trips(&DayRow { day: turn, files: front, bytes: queued });
+        round_trips(&DailyUsageRow { day: turn, files: front, bytes: queued });
         round_trips(&UsageRow { files: front, bytes: queued, moved: turn });
         round_trips(&RollupRow { labels: turn, ..rollup_row() });
-        round_trips(&QuartersRow { later: vec![(3, rollup_row().figures); turn as usize % 3], ..quarters_row() });
+        round_trips(&QuarterHoursRow { later: vec![(3, rollup_row().metrics); turn as usize % 3], ..quarters_row() });
         round_trips(&AgentTimeRow { since_ms: turn, held: front, ..agent_time_row() });
-        round_trips(&StatsRow { asked_ms: turn, waits_ms: front, team: None, ..stats_row() });
+        round_trips(&StatsRow { unanswered_since_ms: turn, waiting_since_ms: front, team: None, ..stats_row() });
         round_trips(&EmailRow { email: Email { number: turn, due_ms: front, ..email() } });
         round_trips(&EmailPreferencesRow { asked: vec![(turn, front.into()); queued as usize % 9], ..email_preferences() });
         round_trips(&EmailProgressRow { version: turn, after: front, numbers: queued, missed: turn });

@@ -10,20 +10,20 @@ use proto::log::command::{Party, SecretBytes};
 use proto::model::agent::Login;
 use proto::model::archive::{ArchivedObject, ArchivedRange, FileObject};
 use proto::model::attachment::{Attachment, UrlSecret, Variant};
-use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPhase, ChainPoint};
-use proto::model::bot::BotTerms;
+use proto::model::audit::{AuditAction, AuditEntry, AuditLine, AuditPhase, ChainPosition};
+use proto::model::bot::BotParameters;
 use proto::model::desk::{Channel, SeatState};
 use proto::model::email::{Email, EmailKind, EmailStage};
 use proto::model::resources::ItemKind;
-use proto::model::webhook::{DeadLetter, Lag, WebhookState};
-use proto::peer::report::{Figures, ReportKind};
+use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookState};
+use proto::peer::report::{Metrics, ReportKind};
 use proto::peer::search::Standing;
 
 pub(super) fn rollup_row() -> RollupRow {
-    let mut figures = Figures { opened: 3, scores: [0, 0, -1, 0, 300], online_ms: 3_600_000, ..Figures::default() };
-    (figures.held_max, figures.from_system) = (4, 2);
-    [250, 90_000, 90_001].into_iter().for_each(|ms| figures.wait.add(ms));
-    RollupRow { figures, label: "refund".into(), labels: 2 }
+    let mut metrics = Metrics { opened: 3, scores: [0, 0, -1, 0, 300], online_ms: 3_600_000, ..Metrics::default() };
+    (metrics.concurrent_max, metrics.from_system) = (4, 2);
+    [250, 90_000, 90_001].into_iter().for_each(|ms| metrics.wait.add(ms));
+    RollupRow { metrics, label: "refund".into(), labels: 2 }
 }
 
 pub(super) fn agent_time_row() -> AgentTimeRow {
@@ -36,8 +36,8 @@ pub(super) fn stats_row() -> StatsRow {
     StatsRow {
         opened_ms: 1_763_700_000_000,
         first_ms: 1_763_700_000_000,
-        asked_ms: 1_763_700_000_001,
-        waits_ms: 1_763_700_000_002,
+        unanswered_since_ms: 1_763_700_000_001,
+        waiting_since_ms: 1_763_700_000_002,
         team,
         agent,
         first_response_ms: Some(9_000),
@@ -49,9 +49,14 @@ pub(super) fn stats_row() -> StatsRow {
     }
 }
 
-pub(super) fn chain_row() -> ChainRow {
-    let (head, cut) = (ChainPoint { seq: 300, hash: [8; 32] }, ChainPoint { seq: 9, hash: [9; 32] });
-    ChainRow { head, cut, ts_ms: 1_763_700_000_000, seen: vec![SeenRow { act: 1 << 100, is_end: true, seq: 300 }] }
+pub(super) fn chain_row() -> AuditChainRow {
+    let (head, cut) = (ChainPosition { seq: 300, hash: [8; 32] }, ChainPosition { seq: 9, hash: [9; 32] });
+    AuditChainRow {
+        head,
+        cut,
+        ts_ms: 1_763_700_000_000,
+        seen: vec![AuditDedupRow { act: 1 << 100, is_end: true, seq: 300 }],
+    }
 }
 
 pub(super) fn archived_row() -> ArchivedRow {
@@ -63,7 +68,7 @@ pub(super) fn archived_row() -> ArchivedRow {
 }
 
 pub(super) fn audit_row() -> AuditRow {
-    let act = AuditAct {
+    let act = AuditAction {
         act: 1 << 100,
         phase: AuditPhase::Done { begun: 299, status: 204 },
         who: "key:crm".into(),
@@ -93,10 +98,10 @@ pub(super) fn attachment() -> Attachment {
 
 pub(super) fn attachment_row() -> AttachmentRow {
     let pieces = vec![PieceRow { variant: Variant::Thumbnail, number: 0, bytes: 250, hash: u64::MAX }];
-    let done = Some(DoneRow { attachment: attachment(), source: [1; 32], sha256: [2; 32] });
-    let (site, by, made_ms) = (SiteId(7), AGENT_PARTY, 1_763_700_000_000);
+    let done = Some(CompletedUploadRow { attachment: attachment(), source: [1; 32], sha256: [2; 32] });
+    let (site, by, created_at_ms) = (SiteId(7), AGENT_PARTY, 1_763_700_000_000);
     let objects = vec![FileObject { name: "c/1/s/f-1-h".into(), bytes: 300, parts: vec![[8; 32]] }];
-    AttachmentRow { site, by, made_ms, pieces, done, seq: Some(300), sent_ms: 1_763_700_000_000, objects }
+    AttachmentRow { site, by, created_at_ms, pieces, done, seq: Some(300), sent_ms: 1_763_700_000_000, objects }
 }
 
 pub(super) fn outreach_row() -> OutreachRow {
@@ -153,13 +158,13 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
 pub(super) fn attachment_lines() -> Vec<(&'static str, Vec<u8>)> {
     let key = (SESSION, AttachmentId(300));
     vec![
-        ("due unsent", encode(&TimerRow::Unsent { session: SESSION })),
+        ("due unsent", encode(&TimerRow::UploadExpired { session: SESSION })),
         ("attachment key", keys::attachment(key)),
         ("attachment", encode(&attachment_row())),
         ("attachment chunk key", keys::attachment_chunk((key.0, key.1, Variant::Thumbnail, 258))),
         ("attachment chunk", encode(&ChunkRow { bytes: vec![0, 255] })),
         ("attachment day key", keys::attachment_day(SESSION)),
-        ("attachment day", encode(&DayRow { day: 20_413, files: 9, bytes: 300 })),
+        ("attachment day", encode(&DailyUsageRow { day: 20_413, files: 9, bytes: 300 })),
         ("attachment usage key", keys::attachment_usage(SiteId(7))),
         ("attachment usage", encode(&UsageRow { files: 9, bytes: 300, moved: 4 })),
         ("here key", keys::local_file((SiteId(7), 300, SESSION, AttachmentId(300)))),
@@ -183,7 +188,7 @@ pub(super) fn report_lines() -> Vec<(&'static str, Vec<u8>)> {
 
 pub(super) fn webhook_state() -> WebhookState {
     let why = String::from("status 500");
-    let lag = Lag { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: 9, why: why.clone() };
+    let lag = SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: 9, why: why.clone() };
     let letter = DeadLetter { number: 9, session: SESSION, seq: 248, at_ms: 10, why, again: true };
     let (version, after, letters, dropped, missed) = (8, 70_000, 9, 2, 250);
     WebhookState { version, after, lags: vec![lag], dead: vec![letter], letters, dropped, missed }
@@ -193,14 +198,14 @@ pub(super) fn outreach_lines() -> [(&'static str, Vec<u8>); 2] {
     [("reach key", keys::outreach(SESSION)), ("reach", encode(&outreach_row()))]
 }
 
-pub(super) fn quarters_row() -> QuartersRow {
-    QuartersRow { row: rollup_row(), later: vec![(2, Figures { opened: 1, ..Figures::default() })] }
+pub(super) fn quarters_row() -> QuarterHoursRow {
+    QuarterHoursRow { row: rollup_row(), later: vec![(2, Metrics { opened: 1, ..Metrics::default() })] }
 }
 
 pub(super) fn bot_row() -> BotRow {
     let (bot, team) = (BotId(300), Some(TeamId(2)));
     BotRow {
-        terms: BotTerms { bot, name: "Ada".into(), answer_ms: 30_000, idle_ms: 900_000, team },
+        terms: BotParameters { bot, name: "Ada".into(), answer_ms: 30_000, idle_ms: 900_000, team },
         is_active: true,
         team: Some(TeamId(3)),
         asked_seq: 251,
@@ -236,12 +241,12 @@ pub(super) fn version_3_lines() -> Vec<(&'static str, Vec<u8>)> {
 
 /// The rows that were introduced with version 2.
 pub(super) fn version_2_lines() -> Vec<(&'static str, Vec<u8>)> {
-    let (made_ms, seen_ms) = (1_763_700_000_000, 1_763_700_000_300);
-    let login = Login { token: [7; 32], made_ms, seen_ms, device: "Firefox".into() };
-    let access = AgentAccessRow { is_barred: true, is_unreachable: false, logins: vec![login] };
+    let (created_at_ms, seen_ms) = (1_763_700_000_000, 1_763_700_000_300);
+    let login = Login { token: [7; 32], created_at_ms, seen_ms, device: "Firefox".into() };
+    let access = AgentAccessRow { is_access_revoked: true, is_unreachable: false, logins: vec![login] };
     let inbox = InboxRow {
         last_ms: 1_763_700_000_300,
-        waits_ms: 251,
+        waiting_since_ms: 251,
         standing: Standing::Open,
         agent: Some(AGENT),
         team: Some(TeamId(2)),

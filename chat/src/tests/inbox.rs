@@ -111,10 +111,10 @@ fn line_shows_the_agent_waiting_time_and_last_message() {
     world.apply(login(1));
     world.apply(presence(1, true));
     send_messages(&mut world, 7, &["hello", "  where is\n my parcel? "]);
-    let waits = line(&world, 7).unwrap();
-    assert_eq!((waits.state, waits.agent), (Standing::Open, Some(AgentId(1))));
-    assert_eq!((&*waits.text, waits.by, waits.unread), ("where is my parcel?", Some(SaidBy::Visitor), 2));
-    assert!(waits.waits_since_ms.is_some());
+    let waiting = line(&world, 7).unwrap();
+    assert_eq!((waiting.state, waiting.agent), (Standing::Open, Some(AgentId(1))));
+    assert_eq!((&*waiting.text, waiting.by, waiting.unread), ("where is my parcel?", Some(SaidBy::Visitor), 2));
+    assert!(waiting.waits_since_ms.is_some());
     world.apply(say(7, Party::Agent(AgentId(1)), 1, "on its way"));
     let answered = line(&world, 7).unwrap();
     assert_eq!((&*answered.text, answered.unread, answered.waits_since_ms), ("on its way", 0, None));
@@ -149,7 +149,7 @@ fn visitors_are_found_by_their_form_fields_but_not_by_their_page() {
     send_messages(&mut world, 1, &["hello"]);
     let facts = [("order", "A-1001"), ("page", "/checkout"), ("phone", "+1 202 555 0147")];
     let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    world.apply(Command::About {
+    world.apply(Command::SetVisitorInfo {
         session: SessionId(1),
         about: proto::model::desk::About { facts, ..Default::default() },
     });

@@ -67,11 +67,11 @@ impl Cluster {
 
     /// Delivers mails, and returns how many were new.
     fn deliver(&mut self, from: u32, to: u32, count: u64, again: u64) -> usize {
-        let seen = self.world(to).shard.inbox_seen(ShardId(from));
+        let seen = self.world(to).shard.last_applied_mail_seq(ShardId(from));
         let mails = self.mails(from, to, seen.saturating_sub(again));
         let mut new = 0;
         for (seq, message) in mails.into_iter().take((count + again) as usize) {
-            let outcome = self.world(to).apply(Command::Inbox { from: ShardId(from), seq, message });
+            let outcome = self.world(to).apply(Command::DeliverMail { from: ShardId(from), seq, message });
             assert_eq!(outcome.reply, Reply::Done);
             assert!(seq > seen || outcome.effects.is_empty(), "a duplicate mail had an effect");
             new += usize::from(seq > seen);
@@ -109,14 +109,14 @@ impl Cluster {
             }
             Step::Deliver { from, to, count, again } => drop(self.deliver(from, to, count, again)),
             Step::Skip { from, to } => {
-                let seen = self.world(to).shard.inbox_seen(ShardId(from));
+                let seen = self.world(to).shard.last_applied_mail_seq(ShardId(from));
                 if let Some((seq, message)) = self.mails(from, to, seen).into_iter().nth(1) {
-                    let reply = self.world(to).reply(Command::Inbox { from: ShardId(from), seq, message });
+                    let reply = self.world(to).reply(Command::DeliverMail { from: ShardId(from), seq, message });
                     assert_eq!(reply, Reply::Rejected(Rejection::InboxGap { expected: seen + 1 }));
                 }
             }
             Step::Acknowledge { from, to } => {
-                let upto = self.world(to).shard.inbox_seen(ShardId(from));
+                let upto = self.world(to).shard.last_applied_mail_seq(ShardId(from));
                 self.world(from).apply(Command::OutboxAcked { to: ShardId(to), upto });
             }
             Step::Checkpoint(id) => self.world(id).checkpoint(),
@@ -146,8 +146,8 @@ impl Cluster {
             }
             Step::Transfer(id, to) => self.transfer(SessionId(id), AgentId(to)),
             Step::Snooze(id, ms) => {
-                let held = self.open().into_iter().find(|((of, _), _)| of.0 == id);
-                let Some(((session, conversation), (_, Some(agent)))) = held else { return };
+                let found = self.open().into_iter().find(|((session, _), _)| session.0 == id);
+                let Some(((session, conversation), (_, Some(agent)))) = found else { return };
                 let until_ms = self.at(Target::Session(session)).now_ms + ms;
                 self.act(session, agent, Act::Snooze { conversation, until_ms });
             }
@@ -162,7 +162,7 @@ impl Cluster {
                     let hours = Hours { zone: "UTC".into(), ..Hours::default() };
                     let rules = SiteRules { hours: Some(hours), ..SiteRules::default() };
                     self.apply(Command::PutSite { site, rules });
-                    self.apply(Command::Hours { site, closed: (!is_open).then_some(0) });
+                    self.apply(Command::SetOpenState { site, closed: (!is_open).then_some(0) });
                 }
             }
             Step::Seat(agent, rules) => {
@@ -209,14 +209,14 @@ impl Cluster {
     }
 
     fn transfer(&mut self, session: SessionId, to: AgentId) {
-        let held = self.open().into_iter().find(|((id, _), _)| *id == session);
-        let Some(((_, conversation), (site, Some(agent)))) = held.filter(|(_, (site, _))| *site == site_of(to.0))
+        let found = self.open().into_iter().find(|((id, _), _)| *id == session);
+        let Some(((_, conversation), (site, Some(agent)))) = found.filter(|(_, (site, _))| *site == site_of(to.0))
         else {
             return;
         };
         let world = self.at(Target::Session(session));
         let part = world.shard.session(&world.rows, session).unwrap().unwrap().open.unwrap().part;
-        let command = Command::Hand { site, agent, session, conversation, part, to };
+        let command = Command::Transfer { site, agent, session, conversation, part, to };
         let first = self.apply(command.clone());
         let again = self.apply(command);
         assert!(
@@ -331,12 +331,12 @@ impl Cluster {
         for site in [SiteId(1), SiteId(2)] {
             let world = self.at(Target::Desk(site));
             let desk = world.shard.desk(&world.rows, site).unwrap();
-            let waiting = open.values().filter(|(of, agent)| *of == site && agent.is_none()).count();
+            let waiting = open.values().filter(|(open_site, agent)| *open_site == site && agent.is_none()).count();
             let offered: usize = desk.seats.iter().map(|seat| seat.offered).sum();
             assert_eq!(desk.queue_len + offered as u64, waiting as u64);
             world.shard.check_desk(site, &self.lowered);
             for seat in desk.seats {
-                let theirs = open.values().filter(|(_, of)| *of == Some(seat.agent)).count();
+                let theirs = open.values().filter(|(_, assignee)| *assignee == Some(seat.agent)).count();
                 assert_eq!(seat.open as usize, theirs + seat.offered, "seats of {}", seat.agent);
                 let home = self.at(Target::Agent(seat.agent));
                 let agent = home.shard.agent(&home.rows, seat.agent).unwrap().unwrap();

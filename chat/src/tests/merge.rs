@@ -57,19 +57,19 @@ fn open_conversation_continues_with_the_same_agent_after_a_merge() {
     attribute(&mut world, 2, "plan", "pro");
     let facts = vec![("page".into(), "/shop".into())];
     let about = About { facts, ..About::default() };
-    world.apply(Command::About { session: session(1), about: about.clone() });
+    world.apply(Command::SetVisitorInfo { session: session(1), about: about.clone() });
     let head = view(&world, 1).head;
     assert_eq!(view(&world, 1).open.unwrap().agent, Some(AgentId(4)));
     world.checkpoint_and_evict();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     world.checkpoint_and_evict();
-    assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "again");
+    assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "a retry succeeds");
     world.settle();
     let (before, own) = (view(&world, 1), view(&world, 2));
     assert_eq!((before.open, before.merged_into, before.head), (None, Some(OWN), head + 1));
     assert_eq!((own.merged.as_slice(), own.open.unwrap().agent), (&[session(1)][..], Some(AgentId(4))));
-    let of_visitor: Vec<_> = own.attributes.iter().map(|(_, name, value)| (name.as_str(), value.as_str())).collect();
-    assert_eq!(of_visitor, [("plan", "pro"), ("size", "9")], "attributes of the verified session take precedence");
+    let attributes: Vec<_> = own.attributes.iter().map(|(_, name, value)| (name.as_str(), value.as_str())).collect();
+    assert_eq!(attributes, [("plan", "pro"), ("size", "9")], "attributes of the verified session take precedence");
     assert_eq!(own.facts, about.facts);
     let events = bodies(&world, 2);
     let is_merge = |body: &&EventBody| matches!(body, EventBody::Act { act: Act::Merge { session: earlier, upto }, .. } if (*earlier, *upto) == (session(1), head + 1));
@@ -87,7 +87,10 @@ fn merge_does_not_copy_the_email_address() {
     let (device, cid) = ("d".into(), "c".into());
     world.apply(Command::Act { session: session(1), site: Some(SITE), from: Party::System, device, n: 0, cid, act });
     let facts = vec![("email".into(), "first@example.com".into()), ("page".into(), "/shop".into())];
-    world.apply(Command::About { session: session(1), about: About { facts: facts.clone(), ..About::default() } });
+    world.apply(Command::SetVisitorInfo {
+        session: session(1),
+        about: About { facts: facts.clone(), ..About::default() },
+    });
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     world.settle();
     let own = view(&world, 2);

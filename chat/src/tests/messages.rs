@@ -1,7 +1,7 @@
 //! Tests of sends: seqs, retries, refusals and history.
 
 use super::world::*;
-use crate::limits::{BLOCK_SEAL_EVENTS, CID_BYTES_MAX, DEVICE_BYTES_MAX, PAGE_SENDS, TEXT_BYTES_MAX};
+use crate::limits::{BLOCK_SEAL_EVENTS, CID_BYTES_MAX, DEVICE_BYTES_MAX, SENDS_PER_PAGE, TEXT_BYTES_MAX};
 use crate::{HistoryRange, Rejection, Reply};
 use proto::ids::AgentId;
 use proto::log::command::{Command, EventBody, Mail, Party};
@@ -15,13 +15,13 @@ fn with_session() -> World {
 }
 
 #[test]
-fn a_first_message_opens_a_conversation_and_asks_for_an_agent() {
+fn first_message_opens_a_conversation_and_requests_an_agent() {
     let mut world = with_session();
     let outcome = world.apply(say(1, VISITOR, 1, "hello"));
     assert_eq!(outcome.reply, sent(1, 1_002, false));
     assert_eq!(event_count(&outcome.effects), 1);
-    let want = Mail::Want { site: SITE, session: session(1), conversation: 1, ask: Box::default() };
-    assert_eq!(waiting_mails(&world, ONE), [want]);
+    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 1, ask: Box::default() };
+    assert_eq!(waiting_mails(&world, ONE), [request]);
     world.apply(say(1, VISITOR, 2, "anyone?"));
     assert_eq!(waiting_mails(&world, ONE).len(), 1);
     let open = world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.unwrap();
@@ -29,9 +29,9 @@ fn a_first_message_opens_a_conversation_and_asks_for_an_agent() {
 }
 
 #[test]
-fn a_repeated_numbered_send_gets_its_first_answer_for_ever() {
+fn retried_numbered_send_always_gets_the_original_reply() {
     let mut world = with_session();
-    let count = 3 * PAGE_SENDS + 5;
+    let count = 3 * SENDS_PER_PAGE + 5;
     let first: Vec<Reply> = (1..=count).map(|n| world.reply(say(1, VISITOR, n, "first"))).collect();
     for round in 0..3 {
         for n in 1..=count {
@@ -49,15 +49,15 @@ fn a_repeated_numbered_send_gets_its_first_answer_for_ever() {
 }
 
 #[test]
-fn a_repeated_unnumbered_send_gets_its_first_answer_for_ever() {
+fn retried_unnumbered_send_always_gets_the_original_reply() {
     let mut world = with_session();
     let cids: Vec<String> = (0..300).map(|i| format!("id {i}")).collect();
     for cid in &cids {
-        assert!(matches!(world.reply(say_cid(1, VISITOR, cid, "first")), Reply::Sent { dup: false, .. }));
+        assert!(matches!(world.reply(send_with_cid(1, VISITOR, cid, "first")), Reply::Sent { dup: false, .. }));
     }
     for _ in 0..2 {
         for (index, cid) in cids.iter().enumerate() {
-            let reply = world.reply(say_cid(1, VISITOR, cid, "again"));
+            let reply = world.reply(send_with_cid(1, VISITOR, cid, "again"));
             assert!(matches!(reply, Reply::Sent { seq, dup: true, .. } if seq == index as u64 + 1));
             let found = world.shard.find_sent(&world.rows, session(1), VISITOR, "d", 0, cid).unwrap();
             assert_eq!(found.map(|(seq, _)| seq), Some(index as u64 + 1));
@@ -88,7 +88,7 @@ fn parties_and_devices_do_not_share_their_numbers() {
 }
 
 #[test]
-fn a_gap_in_a_devices_numbers_is_refused_with_the_number_expected() {
+fn device_counter_gap_is_rejected_with_the_expected_number() {
     let mut world = with_session();
     assert_eq!(world.reply(say(1, VISITOR, 2, "x")), Reply::Rejected(Rejection::CidGap { expected: 1 }));
     world.apply(say(1, VISITOR, 1, "x"));
@@ -193,7 +193,7 @@ fn slow_conversations_rewrite_small_blocks_only() {
 }
 
 #[test]
-fn a_message_keeps_what_was_said_and_time_never_goes_back() {
+fn message_content_is_preserved_and_timestamps_are_monotonic() {
     let mut world = with_session();
     world.apply(say(1, VISITOR, 1, "later"));
     world.now_ms = 5;
@@ -215,12 +215,12 @@ fn a_message_keeps_what_was_said_and_time_never_goes_back() {
 }
 
 #[test]
-fn a_warm_send_touches_no_row() {
+fn send_to_a_cached_session_reads_no_rows() {
     let mut world = with_session();
     // The first send of an hour may read the rollups of that hour.
-    world.apply(say_cid(1, VISITOR, "first", "hello"));
+    world.apply(send_with_cid(1, VISITOR, "first", "hello"));
     let commands =
-        [say(1, VISITOR, 1, "a"), say(1, VISITOR, 2, "b"), say_cid(1, VISITOR, "c", "d"), say(1, VISITOR, 1, "")];
+        [say(1, VISITOR, 1, "a"), say(1, VISITOR, 2, "b"), send_with_cid(1, VISITOR, "c", "d"), say(1, VISITOR, 1, "")];
     for command in commands {
         let before = world.rows.reads.get();
         world.apply(command);
@@ -230,23 +230,23 @@ fn a_warm_send_touches_no_row() {
 }
 
 #[test]
-fn a_refusal_is_the_answer_for_ever_and_uses_its_number() {
+fn rejected_send_consumes_its_number_and_stays_rejected() {
     for cold in [false, true] {
         let mut world = World::alone();
         world.apply(open(1));
         world.apply(say(1, Party::Visitor, 1, "hello"));
         let agent = Party::Agent(AgentId(5));
-        let no = Reply::Rejected(Rejection::NotYours);
-        assert_eq!(world.reply(say(1, agent, 1, "too early")), no);
-        assert_eq!(world.reply(say_cid(1, agent, "c", "too early")), no);
+        let rejected = Reply::Rejected(Rejection::NotYours);
+        assert_eq!(world.reply(say(1, agent, 1, "too early")), rejected);
+        assert_eq!(world.reply(send_with_cid(1, agent, "c", "too early")), rejected);
         world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
         if cold {
             world.checkpoint();
             world.checkpoint_and_evict();
         }
         // Late copies do not become messages, and the next message is not mistaken for one of them.
-        assert_eq!(world.reply(say(1, agent, 1, "too early")), no);
-        assert_eq!(world.reply(say_cid(1, agent, "c", "too early")), no);
+        assert_eq!(world.reply(say(1, agent, 1, "too early")), rejected);
+        assert_eq!(world.reply(send_with_cid(1, agent, "c", "too early")), rejected);
         assert!(matches!(world.reply(say(1, agent, 2, "now")), Reply::Sent { seq: 3, dup: false, .. }));
         let found = |n, cid| world.shard.find_sent(&world.rows, session(1), agent, "d", n, cid).unwrap();
         assert_eq!((found(1, ""), found(0, "c")), (None, None));

@@ -1,18 +1,18 @@
 //! Tests of prompts and invitations. The rules of triggers are evaluated in `node`.
 
 use super::world::*;
-use crate::limits::{DECLINED_MS, INVITES_PER_DAY_MAX, PROMPT_ANSWER_MS, PROMPT_PAUSE_MS};
+use crate::limits::{INVITE_COOLDOWN_MS, INVITES_PER_DAY_MAX, PROMPT_ANSWER_MS, PROMPT_PAUSE_MS};
 use crate::{Effect, Rejection, Reply};
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::log::command::{Command, EventBody, Party};
-use proto::model::action::{Act, Again, Prompt};
+use proto::model::action::{Act, Prompt, RepeatPolicy};
 use proto::model::desk::{SeatRules, TeamRules};
 use proto::model::resources::ItemKind;
 
 const MINUTE_MS: u64 = 60_000;
 const TEAM: TeamId = TeamId(2);
 
-fn fire(trigger: &str, again: Again, visit: u64) -> Command {
+fn fire(trigger: &str, again: RepeatPolicy, visit: u64) -> Command {
     let (trigger, text) = (trigger.to_owned(), "May I help?".to_owned());
     let prompt = Prompt { trigger, name: Some("Ada".into()), text, again, visit, team: Some(TEAM) };
     Command::Prompt { session: session(1), site: SITE, prompt: Box::new(prompt) }
@@ -29,7 +29,7 @@ fn invite(world: &World, agent: u64, cid: &str) -> Command {
 }
 
 fn visitor_message(cid: &str) -> Command {
-    say_cid(1, Party::Visitor, cid, "yes")
+    send_with_cid(1, Party::Visitor, cid, "yes")
 }
 
 fn head(world: &World) -> u64 {
@@ -63,7 +63,7 @@ fn refused(refusal: Rejection) -> Reply {
 #[test]
 fn prompt_is_appended_without_opening_a_conversation() {
     let mut world = with_agents();
-    let outcome = world.apply(fire("shoes", Again::Never, 1));
+    let outcome = world.apply(fire("shoes", RepeatPolicy::Never, 1));
     assert_eq!((outcome.reply, event_count(&outcome.effects)), (Reply::Done, 1));
     let Some(Effect::Event { event, .. }) =
         outcome.effects.iter().find(|effect| matches!(effect, Effect::Event { .. }))
@@ -81,7 +81,7 @@ fn prompt_is_appended_without_opening_a_conversation() {
     world.settle();
     assert!(agent(&world).is_some());
     assert_eq!(first_seq(&world), Some(1));
-    // The next conversation answers no prompt.
+    // The next conversation is not a reply to the prompt.
     world.apply(close(1, Party::Visitor));
     world.apply(visitor_message("c2"));
     world.settle();
@@ -90,9 +90,11 @@ fn prompt_is_appended_without_opening_a_conversation() {
 
 #[test]
 fn trigger_frequency_is_enforced_across_evictions() {
-    for (again, later_visit, later_day) in
-        [(Again::Never, 1, 1), (Again::NextVisit, 2, 2), (Again::After { ms: 1_440 * MINUTE_MS }, 1, 2)]
-    {
+    for (again, later_visit, later_day) in [
+        (RepeatPolicy::Never, 1, 1),
+        (RepeatPolicy::NextVisit, 2, 2),
+        (RepeatPolicy::After { ms: 1_440 * MINUTE_MS }, 1, 2),
+    ] {
         let mut world = with_agents();
         for _ in 0..3 {
             assert_eq!(world.reply(fire("shoes", again, 1)), Reply::Done);
@@ -114,20 +116,20 @@ fn trigger_frequency_is_enforced_across_evictions() {
 #[test]
 fn prompt_is_rejected_when_too_soon_invalid_or_unwanted() {
     let mut world = with_agents();
-    world.apply(fire("shoes", Again::Never, 1));
-    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::TooOften));
+    world.apply(fire("shoes", RepeatPolicy::Never, 1));
+    assert_eq!(world.reply(fire("hats", RepeatPolicy::Never, 1)), refused(Rejection::TooOften));
     world.now_ms += PROMPT_PAUSE_MS;
     let foreign = |command| match command {
         Command::Prompt { session, prompt, .. } => Command::Prompt { session, site: SiteId(9), prompt },
         other => other,
     };
-    assert_eq!(world.reply(foreign(fire("hats", Again::Never, 1))), refused(Rejection::SiteMismatch));
-    assert_eq!(world.reply(fire("", Again::Never, 1)), refused(Rejection::ActInvalid));
+    assert_eq!(world.reply(foreign(fire("hats", RepeatPolicy::Never, 1))), refused(Rejection::SiteMismatch));
+    assert_eq!(world.reply(fire("", RepeatPolicy::Never, 1)), refused(Rejection::ActInvalid));
     world.apply(visitor_message("c1"));
-    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::Talking));
+    assert_eq!(world.reply(fire("hats", RepeatPolicy::Never, 1)), refused(Rejection::AlreadyInConversation));
     world.apply(close(1, Party::Visitor));
     world.apply(Command::Block { session: session(1), until_ms: Some(u64::MAX) });
-    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::Blocked));
+    assert_eq!(world.reply(fire("hats", RepeatPolicy::Never, 1)), refused(Rejection::Blocked));
     // No client can send a prompt as an act.
     let forged = Act::Prompt { trigger: "hats".into(), name: None, text: "x".into() };
     assert_eq!(world.reply(act(Party::System, "c2", forged)), refused(Rejection::ActInvalid));
@@ -146,14 +148,14 @@ fn prompts_and_their_answers_are_counted_per_trigger() {
         let items = world.shard.items(&world.rows, SITE, ItemKind::TriggerCount).unwrap();
         items.into_iter().map(|item| item.text).collect::<Vec<_>>()
     };
-    world.apply(fire("shoes", Again::NextVisit, 1));
+    world.apply(fire("shoes", RepeatPolicy::NextVisit, 1));
     world.settle();
     assert!(counts(&world).is_empty(), "there is no such trigger");
     world.apply(put_resource(Some("{}")));
     for visit in 2..5 {
         world.now_ms += PROMPT_PAUSE_MS;
-        world.apply(fire("shoes", Again::NextVisit, visit));
-        world.apply(fire("shoes", Again::NextVisit, visit));
+        world.apply(fire("shoes", RepeatPolicy::NextVisit, visit));
+        world.apply(fire("shoes", RepeatPolicy::NextVisit, visit));
         world.settle();
     }
     assert_eq!(counts(&world), ["[3,0]"]);
@@ -166,7 +168,7 @@ fn prompts_and_their_answers_are_counted_per_trigger() {
     // A message a day later does not count as an answer.
     world.apply(close(1, Party::Visitor));
     world.now_ms += PROMPT_PAUSE_MS;
-    world.apply(fire("shoes", Again::NextVisit, 5));
+    world.apply(fire("shoes", RepeatPolicy::NextVisit, 5));
     world.now_ms += PROMPT_ANSWER_MS;
     world.apply(visitor_message("c4"));
     world.settle();
@@ -181,7 +183,7 @@ fn reply_to_a_prompt_is_routed_to_the_triggers_team() {
     world.apply(Command::PutTeam { site: SITE, team: TEAM, rules: Some(rules) });
     let rules = SeatRules { teams: vec![TEAM], capacity: 9, channels: Vec::new(), skills: Vec::new() };
     world.apply(Command::PutSeat { site: SITE, agent: AgentId(5), rules });
-    world.apply(fire("shoes", Again::Never, 1));
+    world.apply(fire("shoes", RepeatPolicy::Never, 1));
     world.apply(visitor_message("c1"));
     world.settle();
     assert_eq!(agent(&world), Some(5));
@@ -192,21 +194,21 @@ fn first_inviting_agent_wins_and_gets_the_reply() {
     let mut world = with_agents();
     let (first, second) = (invite(&world, 5, "i5"), invite(&world, 4, "i4"));
     assert!(matches!(world.reply(first.clone()), Reply::Sent { seq: 1, dup: false, .. }));
-    assert_eq!(world.reply(second.clone()), refused(Rejection::Invited));
+    assert_eq!(world.reply(second.clone()), refused(Rejection::AlreadyInvited));
     // The first agent retries, because the reply was lost.
     world.checkpoint_and_evict();
     assert!(matches!(world.reply(first), Reply::Sent { seq: 1, dup: true, .. }));
-    assert_eq!(world.reply(second.clone()), refused(Rejection::Invited));
-    assert_eq!(world.reply(fire("shoes", Again::Never, 1)), refused(Rejection::Invited));
+    assert_eq!(world.reply(second.clone()), refused(Rejection::AlreadyInvited));
+    assert_eq!(world.reply(fire("shoes", RepeatPolicy::Never, 1)), refused(Rejection::AlreadyInvited));
     world.settle();
     assert_eq!((agent(&world), head(&world)), (None, 1));
     world.apply(visitor_message("c1"));
     world.settle();
     assert_eq!(agent(&world), Some(5));
-    assert_eq!(world.reply(invite(&world, 4, "i4b")), refused(Rejection::Talking));
+    assert_eq!(world.reply(invite(&world, 4, "i4b")), refused(Rejection::AlreadyInConversation));
     // A refused invitation stays refused, even when it would be allowed.
     world.apply(close(1, Party::Visitor));
-    assert_eq!(world.reply(second), refused(Rejection::Invited));
+    assert_eq!(world.reply(second), refused(Rejection::AlreadyInvited));
 }
 
 #[test]
@@ -216,7 +218,7 @@ fn reply_is_routed_normally_if_late_or_the_inviter_is_offline() {
         // Agent 5 had a conversation last, so agent 4 would normally be next.
         world.apply(open(2));
         let to_five = Command::Reassign { session: session(2), agent: AgentId(5) };
-        world.apply(say_cid(2, Party::Visitor, "c", "hello"));
+        world.apply(send_with_cid(2, Party::Visitor, "c", "hello"));
         world.settle();
         world.apply(to_five);
         world.settle();
@@ -242,7 +244,7 @@ fn declining_pauses_invitations_and_a_daily_limit_applies() {
     assert!(matches!(world.reply(act(Party::Visitor, "d2", decline(1))), Reply::Sent { seq: 2, .. }));
     assert_eq!(world.reply(act(Party::Visitor, "d3", decline(1))), refused(Rejection::TargetInvalid));
     assert_eq!(world.reply(invite(&world, 4, "i2")), refused(Rejection::TooOften));
-    world.now_ms += DECLINED_MS;
+    world.now_ms += INVITE_COOLDOWN_MS;
     for n in 1..INVITES_PER_DAY_MAX {
         assert!(matches!(world.reply(invite(&world, 4, &format!("j{n}"))), Reply::Sent { .. }), "{n}");
         world.now_ms += 11 * MINUTE_MS;
@@ -271,7 +273,7 @@ fn prompt_before_a_reopen_is_not_answered_by_a_later_message() {
         world.apply(visitor_message("c1"));
         world.settle();
         world.apply(close(1, Party::Visitor));
-        let first = if by_agent { invite(&world, 5, "i5") } else { fire("shoes", Again::Never, 1) };
+        let first = if by_agent { invite(&world, 5, "i5") } else { fire("shoes", RepeatPolicy::Never, 1) };
         world.apply(first);
         let reopened = act(Party::Agent(AgentId(4)), "r", Act::Reopen { conversation: 1 });
         assert!(matches!(world.reply(reopened), Reply::Sent { .. }));
@@ -287,7 +289,7 @@ fn prompt_before_a_reopen_is_not_answered_by_a_later_message() {
 #[test]
 fn erasing_a_visitor_deletes_their_prompt_history() {
     let mut world = with_agents();
-    world.apply(fire("shoes", Again::Never, 1));
+    world.apply(fire("shoes", RepeatPolicy::Never, 1));
     world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'e'), 1);
     world.apply(Command::Erase { session: session(1), upto: u64::MAX, forget: true });

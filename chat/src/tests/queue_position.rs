@@ -3,7 +3,7 @@
 use super::routing::{Desk, SALES, of};
 use super::world::*;
 use proto::ids::SessionId;
-use proto::model::desk::{Ask, SeatState, TeamRules};
+use proto::model::desk::{RoutingRequest, SeatState, TeamRules};
 
 impl Desk {
     /// The position and waiting time of each session.
@@ -19,8 +19,8 @@ impl Desk {
     }
 }
 
-fn urgent(priority: u8) -> Ask {
-    Ask { priority, ..Ask::default() }
+fn urgent(priority: u8) -> RoutingRequest {
+    RoutingRequest { priority, ..RoutingRequest::default() }
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn positions_match_the_order_of_the_queue_list() {
     assert_eq!((listed.0.iter().map(|one| one.0).collect::<Vec<_>>(), listed.1), (order.to_vec(), 5));
     assert!(listed.0.iter().all(|(id, since)| *since == 1_000 + *id as u64), "{listed:?}");
     assert_eq!(desk.listed(2), (listed.0[..2].to_vec(), 5));
-    // Rows give the same answer.
+    // The result is the same when it is read from rows.
     desk.world.checkpoint_and_evict();
     assert_eq!((desk.listed(10), desk.listed(2).0), (listed.clone(), listed.0[..2].to_vec()));
     desk.seat(1, 2, &[], &[]);
@@ -46,11 +46,11 @@ fn positions_match_the_order_of_the_queue_list() {
 }
 
 #[test]
-fn expected_wait_follows_the_team_pace_and_an_offer_is_position_0() {
+fn expected_wait_follows_the_drain_rate_and_an_offer_is_position_0() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     (1..=10).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!(desk.places([1, 3]), [(1, 1, None), (3, 3, None)], "the pace is not known yet");
+    assert_eq!(desk.places([1, 3]), [(1, 1, None), (3, 3, None)], "the drain rate is not known yet");
     desk.world.now_ms += 20_000;
     desk.seat(1, 1, &[SALES], &[]);
     assert_eq!(desk.assignments(), [(1, 1, false)]);
@@ -70,7 +70,7 @@ fn expected_wait_follows_the_team_pace_and_an_offer_is_position_0() {
 #[test]
 fn positions_stay_accurate_in_a_queue_of_a_hundred_thousand() {
     let mut desk = Desk::new();
-    (1..=100_000).for_each(|id| desk.want(id, Ask::default()));
+    (1..=100_000).for_each(|id| desk.want(id, RoutingRequest::default()));
     // Every third visitor leaves.
     (1..=100_000).filter(|id| id % 3 == 0).for_each(|id| desk.done(id));
     let exact = |id: u128| id as u64 - id as u64 / 3;
@@ -83,7 +83,7 @@ fn positions_stay_accurate_in_a_queue_of_a_hundred_thousand() {
         let place = desk.places([id])[0].1;
         assert!(place.abs_diff(exact(id)) < 256, "{id}: {place}");
     }
-    // Each call reads only the desk's own rows and that of the session.
+    // Each call reads only the desk's own rows and the session's request row.
     assert!(desk.world.rows.reads.get() - reads <= 4 * 6, "{}", desk.world.rows.reads.get() - reads);
     assert_eq!(desk.listed(3).0.iter().map(|one| one.0).collect::<Vec<_>>(), [1, 2, 4]);
 }

@@ -60,7 +60,7 @@ fn restore(mut backups: BTreeMap<ShardId, Backup>) -> Cluster {
 }
 
 /// Checks that every send that was acknowledged before its shard's backup is still recognized by its number.
-fn check_repeats(cluster: &mut Cluster) {
+fn check_retries(cluster: &mut Cluster) {
     for ((session, party), last) in cluster.last_sent.clone() {
         let shard = proto::log::command::Target::Session(session).shard(SHARDS);
         let world = cluster.worlds.get_mut(&shard).unwrap();
@@ -90,13 +90,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn shards_cut_at_any_moments_go_on_together_once_reconciled(
+    fn shards_backed_up_at_different_times_are_reconciled(
         before in steps(), after in steps_without_operator(), moments in prop::collection::vec(any::<prop::sample::Index>(), SHARDS as usize),
     ) {
         let mut restored = restore(run_and_back_up(before, &moments));
         restored.check_settled();
         restored.check_histories();
-        check_repeats(&mut restored);
+        check_retries(&mut restored);
         for step in after {
             restored.step(step);
             restored.assignments_by_agents();
@@ -190,10 +190,10 @@ fn mail_is_accepted_from_a_sender_with_an_older_backup() {
     let mut restored = restore(backups);
     restored.say(id, Party::Visitor);
     let site = restored.open()[&(SessionId(id), 1)].0;
-    let mail = Mail::Want { site, session: SessionId(id), conversation: 1, ask: Box::default() };
+    let mail = Mail::RequestAssignment { site, session: SessionId(id), conversation: 1, ask: Box::default() };
     assert_eq!(restored.mails(home, desk, 0), [(1, mail.clone())], "mail seqs restart at 1");
     let world = restored.worlds.get_mut(&ShardId(desk)).unwrap();
-    assert_eq!(world.reply(Command::Inbox { from: ShardId(home), seq: 1, message: mail }), Reply::Done);
+    assert_eq!(world.reply(Command::DeliverMail { from: ShardId(home), seq: 1, message: mail }), Reply::Done);
     (0..AGENTS).for_each(|agent| restored.step(Step::Presence(agent, true)));
     restored.settle();
     restored.check_settled();
@@ -201,7 +201,7 @@ fn mail_is_accepted_from_a_sender_with_an_older_backup() {
 }
 
 #[test]
-fn agent_missing_from_their_shards_backup_keeps_conversations() {
+fn agent_missing_from_the_backup_keeps_conversations() {
     let mut cluster = Cluster::new();
     let (agent, site) = (AgentId(77), proto::ids::SiteId(1));
     let home = proto::log::command::Target::Agent(agent).shard(SHARDS);
@@ -219,8 +219,8 @@ fn agent_missing_from_their_shards_backup_keeps_conversations() {
     }
     let restored = restore(backups);
     let world = &restored.worlds[&home];
-    let held = restored.open().values().filter(|(_, of)| *of == Some(agent)).count();
-    assert!(held > 0, "the test needs a session on another shard that is assigned to the agent");
+    let assigned = restored.open().values().filter(|(_, assignee)| *assignee == Some(agent)).count();
+    assert!(assigned > 0, "the test needs a session on another shard that is assigned to the agent");
     let view = world.shard.agent(&world.rows, agent).unwrap().unwrap();
-    assert_eq!((view.open.len(), view.name.as_str(), view.online), (held, "agent a77", false));
+    assert_eq!((view.open.len(), view.name.as_str(), view.online), (assigned, "agent a77", false));
 }

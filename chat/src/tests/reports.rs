@@ -2,13 +2,13 @@
 //! days.
 
 use super::world::*;
-use crate::limits::{AGENT_TIME_MS_MAX, ROLLUP_HOURS_KEPT, ROLLUP_LABELS_MAX, ROLLUP_SWEEP_MAX};
+use crate::limits::{AGENT_TIME_MS_MAX, ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_MAX};
 use crate::{Reply, Shard};
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::desk::{SeatState, TeamRules};
-use proto::peer::report::{Figures, HOUR_MS, ReportKind, ReportRequest, ReportSum, Times, hour_of};
+use proto::peer::report::{DurationStats, HOUR_MS, Metrics, ReportKind, ReportRequest, ReportSum, hour_of};
 
 const VISITOR: Party = Party::Visitor;
 const ANN: u64 = 4;
@@ -33,29 +33,29 @@ fn rate(score: u8) -> Act {
 }
 
 /// The statistics of every hour, as one page.
-pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
+pub(crate) fn hourly_sums(world: &World, kind: ReportKind) -> Vec<ReportSum> {
     let end = hour_of(world.now_ms) + 1;
     let starts: Vec<u32> = (0..end).collect();
-    let ask = ReportRequest { site: SITE, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
-    world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums
+    let request = ReportRequest { site: SITE, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
+    world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums
 }
 
 /// The statistics of a range of hours.
-pub(super) fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Figures {
+pub(super) fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Metrics {
     let (starts, from, end) = (vec![hours.start], hours.start, hours.end);
     let (id, now_ms) = (Some(id), world.now_ms);
-    let ask = ReportRequest { site: SITE, kind, id, label: None, starts, end, from, now_ms };
-    let mut sums = world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums;
-    sums.pop().map(|sum| sum.figures).unwrap_or_default()
+    let request = ReportRequest { site: SITE, kind, id, label: None, starts, end, from, now_ms };
+    let mut sums = world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums;
+    sums.pop().map(|sum| sum.metrics).unwrap_or_default()
 }
 
-pub(super) fn all(world: &World, kind: ReportKind, id: u64) -> Figures {
+pub(super) fn all(world: &World, kind: ReportKind, id: u64) -> Metrics {
     between(world, kind, 0..10_000_000, id)
 }
 
-fn of_label(world: &World, label: &str) -> Figures {
+fn label_metrics(world: &World, label: &str) -> Metrics {
     let (starts, from, end, now_ms) = (vec![0], 0, 10_000_000, world.now_ms);
-    let ask = ReportRequest {
+    let request = ReportRequest {
         site: SITE,
         kind: ReportKind::Label,
         id: None,
@@ -65,11 +65,11 @@ fn of_label(world: &World, label: &str) -> Figures {
         from,
         now_ms,
     };
-    world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums.pop().map(|sum| sum.figures).unwrap_or_default()
+    world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums.pop().map(|sum| sum.metrics).unwrap_or_default()
 }
 
 /// Returns the count, sum and maximum.
-fn summary(times: &Times) -> (u64, u64, u64) {
+fn summary(times: &DurationStats) -> (u64, u64, u64) {
     (times.count, times.sum_ms, times.max_ms)
 }
 
@@ -81,9 +81,9 @@ impl World {
         let reply = apply(self, command);
         let me = self.shard.me;
         loop {
-            let after = self.shard.inbox_seen(me);
+            let after = self.shard.last_applied_mail_seq(me);
             let Some((seq, message)) = self.shard.outbox(&self.rows, me, after, 1).unwrap().pop() else { return reply };
-            apply(self, Command::Inbox { from: me, seq, message });
+            apply(self, Command::DeliverMail { from: me, seq, message });
         }
     }
 }
@@ -140,7 +140,7 @@ fn scripted_morning_yields_exact_statistics() {
         assert_eq!((site.opened, site.closed, site.abandoned, site.unanswered), (2, 2, 1, 0));
         assert_eq!((site.assigned, site.transferred, site.requeued, site.reopened), (2, 1, 0, 0));
         assert_eq!((site.from_visitors, site.from_agents, site.from_system, site.labelled), (4, 3, 1, 1));
-        let minutes = |times: &Times| {
+        let minutes = |times: &DurationStats| {
             let (count, sum_ms, max_ms) = summary(times);
             (count, sum_ms / MINUTE_MS, max_ms / MINUTE_MS)
         };
@@ -156,7 +156,7 @@ fn scripted_morning_yields_exact_statistics() {
         assert_eq!((minutes(&ann.wait), minutes(&ann.response), ann.scores), ((1, 5, 5), (2, 18, 10), [0, 0, 0, 0, 1]));
         let bob = all(&world, ReportKind::Agent, BOB);
         assert_eq!((bob.assigned, bob.closed, minutes(&bob.resolution), bob.scores), (1, 1, (1, 40, 40), [0; 5]));
-        let label = of_label(&world, "parcel");
+        let label = label_metrics(&world, "parcel");
         assert_eq!((label.closed, label.abandoned, label.from_visitors, label.from_agents), (1, 0, 3, 3));
         assert_eq!((minutes(&label.first_response), minutes(&label.resolution)), ((1, 8, 8), (1, 40, 40)));
         assert_eq!((minutes(&label.wait), minutes(&label.response)), ((1, 5, 5), (2, 18, 10)));
@@ -169,15 +169,15 @@ fn agent_time_is_split_by_hour_and_includes_ongoing_time() {
     for cold in [false, true] {
         let world = morning(cold);
         let ann = |hour| between(&world, ReportKind::Agent, hour..hour + 1, ANN);
-        let minutes = |figures: &Figures| {
-            [figures.online_ms, figures.busy_ms, figures.away_ms, figures.held_ms].map(|ms| ms / MINUTE_MS)
+        let minutes = |metrics: &Metrics| {
+            [metrics.online_ms, metrics.busy_ms, metrics.away_ms, metrics.load_ms].map(|ms| ms / MINUTE_MS)
         };
         // Ann is online from 9:15, busy from 9:55 and offline from 11:20. She has one visitor from 9:15 to 9:40.
         assert_eq!(minutes(&ann(9)), [40, 5, 0, 25]);
         assert_eq!((minutes(&ann(10)), minutes(&ann(11)), minutes(&ann(12))), ([0, 60, 0, 0], [0, 20, 0, 0], [0; 4]));
-        assert_eq!((ann(9).held_max, ann(10).held_max), (1, 0));
+        assert_eq!((ann(9).concurrent_max, ann(10).concurrent_max), (1, 0));
         let bob = between(&world, ReportKind::Agent, 9..10, BOB);
-        assert_eq!((minutes(&bob), bob.held_max), ([15, 0, 0, 10], 1));
+        assert_eq!((minutes(&bob), bob.concurrent_max), ([15, 0, 0, 10], 1));
         assert_eq!(minutes(&between(&world, ReportKind::Site, 9..10, 0)), [55, 5, 0, 35]);
         // The time of agents who are still online counts up to now.
         let mut world = world;
@@ -203,8 +203,8 @@ fn team_report_counts_its_queue_and_its_agents_work() {
         open(1),
         open(2),
         login(ANN),
-        Command::About { session: session(1), about: about.clone() },
-        Command::About { session: session(2), about },
+        Command::SetVisitorInfo { session: session(1), about: about.clone() },
+        Command::SetVisitorInfo { session: session(2), about },
         say(1, VISITOR, 1, "hello"),
         say(2, VISITOR, 1, "hello"),
         close(2, VISITOR),
@@ -217,7 +217,7 @@ fn team_report_counts_its_queue_and_its_agents_work() {
     let team = all(&world, ReportKind::Team, 7);
     assert_eq!((team.opened, team.closed, team.abandoned, team.assigned, team.from_agents), (2, 2, 1, 1, 1));
     assert_eq!((team.wait.count, team.first_response.count, team.abandonment.count), (1, 1, 1));
-    assert_eq!(all(&world, ReportKind::Team, 0), Figures::default());
+    assert_eq!(all(&world, ReportKind::Team, 0), Metrics::default());
 }
 
 #[test]
@@ -312,16 +312,18 @@ fn day_can_start_at_any_quarter_hour_from_version_3() {
         // In Kolkata, the next day begins at 18:30 UTC.
         let days = |world: &World| {
             let (site, kind, starts, end) = (SITE, ReportKind::Site, vec![0, 18 * 4 + 2], 19 * 4);
-            let ask = ReportRequest { site, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
-            let sums = world.shard.report_by_quarters(&world.rows, &ask, usize::MAX).unwrap().sums;
-            let of_day = |sum: &ReportSum| (sum.stretch, sum.figures.from_visitors, sum.figures.online_ms / MINUTE_MS);
-            sums.iter().map(of_day).collect::<Vec<_>>()
+            let request =
+                ReportRequest { site, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
+            let sums = world.shard.report_by_quarter_hour(&world.rows, &request, usize::MAX).unwrap().sums;
+            let day_summary =
+                |sum: &ReportSum| (sum.stretch, sum.metrics.from_visitors, sum.metrics.online_ms / MINUTE_MS);
+            sums.iter().map(day_summary).collect::<Vec<_>>()
         };
         let (before, since) = (evening(2), evening(3));
         assert_eq!(days(&before), [(0, 3, 60)]);
         assert_eq!(days(&since), [(0, 2, 30), (1, 1, 30)]);
         for kind in [ReportKind::Site, ReportKind::Team, ReportKind::Agent] {
-            assert_eq!(of_hours(&before, kind), of_hours(&since, kind), "an hour is the sum of its quarters");
+            assert_eq!(hourly_sums(&before, kind), hourly_sums(&since, kind), "an hour is the sum of its quarters");
         }
     }
 }
@@ -334,9 +336,10 @@ fn messages_of_one_hour_share_one_rollup_row() {
     world.checkpoint();
     (2..500).for_each(|n| drop(world.apply(say(1, VISITOR, n, "and"))));
     let rows = world.shard.begin_checkpoint();
-    let of_kind = |kind: u8| rows.iter().filter(|(key, _)| key[0] == kind).collect::<Vec<_>>();
-    assert_eq!((of_kind(b'a').len(), of_kind(b'c').len()), (1, 1));
-    let bytes: usize = of_kind(b'a').iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len)).sum();
+    let rows_of_kind = |kind: u8| rows.iter().filter(|(key, _)| key[0] == kind).collect::<Vec<_>>();
+    assert_eq!((rows_of_kind(b'a').len(), rows_of_kind(b'c').len()), (1, 1));
+    let bytes: usize =
+        rows_of_kind(b'a').iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len)).sum();
     assert!(bytes < 128, "{bytes} bytes");
 }
 
@@ -354,11 +357,11 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
                 world.checkpoint_and_evict();
             }
         }
-        let sums = of_hours(&world, ReportKind::Label);
+        let sums = hourly_sums(&world, ReportKind::Label);
         assert_eq!(sums.len() as u64, ROLLUP_LABELS_MAX + 1);
         let other = sums.iter().find(|sum| sum.label.is_empty()).unwrap();
-        assert_eq!((other.figures.closed, other.figures.labelled), (40, 40));
-        assert_eq!(sums.iter().map(|sum| sum.figures.closed).sum::<u64>(), many as u64);
+        assert_eq!((other.metrics.closed, other.metrics.labelled), (40, 40));
+        assert_eq!(sums.iter().map(|sum| sum.metrics.closed).sum::<u64>(), many as u64);
     }
 }
 
@@ -379,9 +382,9 @@ fn rollups_older_than_400_days_are_deleted_in_batches() {
             }
         }
         world.settle();
-        let rows = |world: &World| of_hours(world, ReportKind::Agent).len() as u64;
+        let rows = |world: &World| hourly_sums(world, ReportKind::Agent).len() as u64;
         assert_eq!(rows(&world), many);
-        world.now_ms = u64::from(ROLLUP_HOURS_KEPT) * HOUR_MS;
+        world.now_ms = u64::from(ROLLUP_RETENTION_HOURS) * HOUR_MS;
         // Other timers are due by then, too.
         (0..5).for_each(|_| drop(world.apply(Command::Tick)));
         assert_eq!(rows(&world), many, "rollups at the retention limit are kept");
@@ -431,15 +434,15 @@ fn always_online_agent_is_counted_in_bounded_steps() {
 fn pages_of_a_report_add_up_to_the_whole() {
     for cold in [false, true] {
         let world = morning(cold);
-        let ask = |from| {
+        let request = |from| {
             let (site, kind, starts, end, now_ms) = (SITE, ReportKind::Agent, vec![9, 10, 11], 12, world.now_ms);
             ReportRequest { site, kind, id: None, label: None, starts, end, from, now_ms }
         };
-        let whole = world.shard.report(&world.rows, &ask(9), usize::MAX).unwrap();
+        let whole = world.shard.report(&world.rows, &request(9), usize::MAX).unwrap();
         assert_eq!((whole.next, whole.sums.len()), (None, 4));
         let (mut sums, mut from, mut pages) = (Vec::new(), Some(9), 0);
         while let Some(first) = from {
-            let page = world.shard.report(&world.rows, &ask(first), 1).unwrap();
+            let page = world.shard.report(&world.rows, &request(first), 1).unwrap();
             sums.extend(page.sums);
             (from, pages) = (page.next, pages + 1);
         }
@@ -448,7 +451,7 @@ fn pages_of_a_report_add_up_to_the_whole() {
 }
 
 #[test]
-fn a_corrupt_roll_up_stops_the_replica() {
+fn corrupt_rollup_stops_the_replica() {
     let mut world = morning(true);
     let keys: Vec<Vec<u8>> =
         world.rows.map.keys().filter(|key| [b'a', b'b', b'c'].contains(&key[0])).cloned().collect();

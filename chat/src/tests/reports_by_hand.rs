@@ -1,7 +1,7 @@
 //! Proves that rollups are correct by recounting random days independently, from the events and from the agents' state
 //! after every command.
 
-use super::reports::{act, agent, label, of_hours};
+use super::reports::{act, agent, hourly_sums, label};
 use super::world::*;
 use crate::HistoryRange;
 use proptest::prelude::*;
@@ -9,7 +9,7 @@ use proto::ids::{AgentId, SessionId};
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::desk::SeatState;
-use proto::peer::report::{Figures, HOUR_MS, ReportKind, hour_of};
+use proto::peer::report::{HOUR_MS, Metrics, ReportKind, hour_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SESSIONS: u128 = 3;
@@ -59,7 +59,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 /// The statistics by kind, hour, and number or label.
-type Totals = BTreeMap<(ReportKind, u32, String), Figures>;
+type Totals = BTreeMap<(ReportKind, u32, String), Metrics>;
 
 #[derive(Default)]
 struct Model {
@@ -69,20 +69,20 @@ struct Model {
 }
 
 impl Model {
-    fn figures(&mut self, kind: ReportKind, ms: u64, of: String) -> &mut Figures {
-        self.totals.entry((kind, hour_of(ms), of)).or_default()
+    fn metrics(&mut self, kind: ReportKind, ms: u64, subject: String) -> &mut Metrics {
+        self.totals.entry((kind, hour_of(ms), subject)).or_default()
     }
 
     /// Adds to the statistics of the site and of the agent.
-    fn add(&mut self, ms: u64, agent: Option<AgentId>, add: impl Fn(&mut Figures)) {
-        add(self.figures(ReportKind::Site, ms, String::new()));
+    fn add(&mut self, ms: u64, agent: Option<AgentId>, add: impl Fn(&mut Metrics)) {
+        add(self.metrics(ReportKind::Site, ms, String::new()));
         if let Some(agent) = agent {
-            add(self.figures(ReportKind::Agent, ms, agent.to_string()));
+            add(self.metrics(ReportKind::Agent, ms, agent.to_string()));
         }
     }
 
-    fn add_to_labels(&mut self, ms: u64, labels: &BTreeSet<String>, add: impl Fn(&mut Figures)) {
-        labels.iter().for_each(|label| add(self.figures(ReportKind::Label, ms, label.clone())));
+    fn add_to_labels(&mut self, ms: u64, labels: &BTreeSet<String>, add: impl Fn(&mut Metrics)) {
+        labels.iter().for_each(|label| add(self.metrics(ReportKind::Label, ms, label.clone())));
     }
 
     /// Counts an agent's time hour by hour, because going minute by minute would be too slow.
@@ -91,21 +91,21 @@ impl Model {
         let Some(view) = world.shard.agent(&world.rows, id).unwrap() else { return };
         let state = if view.online { view.state } else { SeatState::Offline };
         let next = (now_ms, state, view.open.len() as u64);
-        let Some((mut from, state, held)) = self.seen.insert(id, next) else { return };
+        let Some((mut from, state, open_count)) = self.seen.insert(id, next) else { return };
         while from < now_ms {
             let to = now_ms.min((from / HOUR_MS + 1) * HOUR_MS);
             for kind in [ReportKind::Agent, ReportKind::Site] {
-                let of = if kind == ReportKind::Agent { id.to_string() } else { String::new() };
-                let figures = self.figures(kind, from, of);
+                let subject = if kind == ReportKind::Agent { id.to_string() } else { String::new() };
+                let metrics = self.metrics(kind, from, subject);
                 match state {
-                    SeatState::Online | SeatState::Unreachable => figures.online_ms += to - from,
-                    SeatState::Busy => figures.busy_ms += to - from,
-                    SeatState::Away => figures.away_ms += to - from,
+                    SeatState::Online | SeatState::Unreachable => metrics.online_ms += to - from,
+                    SeatState::Busy => metrics.busy_ms += to - from,
+                    SeatState::Away => metrics.away_ms += to - from,
                     SeatState::Offline => {}
                 }
-                figures.held_ms += held * (to - from);
+                metrics.load_ms += open_count * (to - from);
                 if kind == ReportKind::Agent {
-                    figures.held_max = figures.held_max.max(held);
+                    metrics.concurrent_max = metrics.concurrent_max.max(open_count);
                 }
             }
             from = to;
@@ -120,8 +120,8 @@ struct Conversation {
     opened_ms: u64,
     /// When it was opened, as long as no agent has written.
     first_ms: Option<u64>,
-    asked_ms: Option<u64>,
-    waits_ms: Option<u64>,
+    unanswered_since_ms: Option<u64>,
+    waiting_since_ms: Option<u64>,
     holder: Option<AgentId>,
     snoozed: Option<AgentId>,
     /// True if an agent had it, or if it was reopened.
@@ -129,8 +129,8 @@ struct Conversation {
     last: Option<AgentId>,
     rated: Option<(u8, Option<AgentId>)>,
     labels: BTreeSet<String>,
-    /// Figures since it was opened, which count for its labels when it is closed.
-    for_labels: Figures,
+    /// The statistics since it was opened. They are added to its labels when it is closed.
+    for_labels: Metrics,
 }
 
 impl Conversation {
@@ -140,21 +140,21 @@ impl Conversation {
             EventBody::Message { from, .. } => self.message(model, now, *from),
             EventBody::Assigned { agent, .. } => {
                 if let Some(before) = self.holder {
-                    model.add(now, Some(before), |figures| figures.transferred += 1);
+                    model.add(now, Some(before), |metrics| metrics.transferred += 1);
                 }
-                let waited = self.waits_ms.take().map(|since| now - since);
+                let waited = self.waiting_since_ms.take().map(|since| now - since);
                 (self.holder, self.last, self.is_served, self.snoozed) = (Some(*agent), Some(*agent), true, None);
-                model.add(now, Some(*agent), |figures| {
-                    figures.assigned += 1;
-                    waited.into_iter().for_each(|ms| figures.wait.add(ms));
+                model.add(now, Some(*agent), |metrics| {
+                    metrics.assigned += 1;
+                    waited.into_iter().for_each(|ms| metrics.wait.add(ms));
                 });
                 waited.into_iter().for_each(|ms| self.for_labels.wait.add_sum(1, ms, ms));
             }
             EventBody::Queued { .. } => {
                 if let Some(before) = self.holder.take() {
-                    model.add(now, Some(before), |figures| figures.requeued += 1);
+                    model.add(now, Some(before), |metrics| metrics.requeued += 1);
                 }
-                (self.snoozed, self.waits_ms) = (None, Some(now));
+                (self.snoozed, self.waiting_since_ms) = (None, Some(now));
             }
             EventBody::Closed { .. } => self.closed(model, now),
             EventBody::Act { from, act, .. } => self.act(model, now, *from, act),
@@ -169,29 +169,35 @@ impl Conversation {
 
     fn message(&mut self, model: &mut Model, now: u64, from: Party) {
         match from {
-            Party::System | Party::Bot(_) => model.add(now, None, |figures| figures.from_system += 1),
+            Party::System | Party::Bot(_) => model.add(now, None, |metrics| metrics.from_system += 1),
             Party::Visitor => {
                 if !self.is_open {
-                    let (first_ms, waits_ms) = (Some(now), Some(now));
-                    *self =
-                        Conversation { is_open: true, opened_ms: now, first_ms, waits_ms, ..Conversation::default() };
-                    model.add(now, None, |figures| figures.opened += 1);
+                    let (first_ms, waiting_since_ms) = (Some(now), Some(now));
+                    *self = Conversation {
+                        is_open: true,
+                        opened_ms: now,
+                        first_ms,
+                        waiting_since_ms,
+                        ..Conversation::default()
+                    };
+                    model.add(now, None, |metrics| metrics.opened += 1);
                 }
-                model.add(now, self.holder, |figures| figures.from_visitors += 1);
+                model.add(now, self.holder, |metrics| metrics.from_visitors += 1);
                 self.for_labels.from_visitors += 1;
-                self.asked_ms.get_or_insert(now);
+                self.unanswered_since_ms.get_or_insert(now);
             }
             Party::Agent(_) => {
-                let (first, asked) = (self.first_ms.take(), self.asked_ms.take());
-                let (first, asked) = (first.map(|since| now - since), asked.map(|since| now - since));
-                model.add(now, self.holder, |figures| {
-                    figures.from_agents += 1;
-                    first.into_iter().for_each(|ms| figures.first_response.add(ms));
-                    asked.into_iter().for_each(|ms| figures.response.add(ms));
+                let (first_response_ms, response_ms) = (self.first_ms.take(), self.unanswered_since_ms.take());
+                let (first_response_ms, response_ms) =
+                    (first_response_ms.map(|since| now - since), response_ms.map(|since| now - since));
+                model.add(now, self.holder, |metrics| {
+                    metrics.from_agents += 1;
+                    first_response_ms.into_iter().for_each(|ms| metrics.first_response.add(ms));
+                    response_ms.into_iter().for_each(|ms| metrics.response.add(ms));
                 });
                 self.for_labels.from_agents += 1;
-                first.into_iter().for_each(|ms| self.for_labels.first_response.add(ms));
-                asked.into_iter().for_each(|ms| self.for_labels.response.add_sum(1, ms, ms));
+                first_response_ms.into_iter().for_each(|ms| self.for_labels.first_response.add(ms));
+                response_ms.into_iter().for_each(|ms| self.for_labels.response.add_sum(1, ms, ms));
             }
         }
     }
@@ -200,23 +206,23 @@ impl Conversation {
         let assignee = self.holder.take().or(self.snoozed.take());
         let (lasted, is_abandoned) = (now - self.opened_ms, !self.is_served);
         let is_unanswered = !is_abandoned && self.first_ms.is_some();
-        let add = |figures: &mut Figures| {
-            figures.closed += 1;
-            figures.unanswered += u64::from(is_unanswered);
+        let add = |metrics: &mut Metrics| {
+            metrics.closed += 1;
+            metrics.unanswered += u64::from(is_unanswered);
             if is_abandoned {
-                figures.abandoned += 1;
-                figures.abandonment.add(lasted);
+                metrics.abandoned += 1;
+                metrics.abandonment.add(lasted);
             } else {
-                figures.resolution.add(lasted);
+                metrics.resolution.add(lasted);
             }
         };
         model.add(now, assignee, add);
-        model.add_to_labels(now, &self.labels, |figures| {
-            add(figures);
-            figures.merge(&self.for_labels);
+        model.add_to_labels(now, &self.labels, |metrics| {
+            add(metrics);
+            metrics.merge(&self.for_labels);
         });
-        self.for_labels = Figures::default();
-        (self.is_open, self.waits_ms, self.asked_ms) = (false, None, None);
+        self.for_labels = Metrics::default();
+        (self.is_open, self.waiting_since_ms, self.unanswered_since_ms) = (false, None, None);
         if is_unanswered {
             self.first_ms = None;
         }
@@ -225,32 +231,32 @@ impl Conversation {
     fn act(&mut self, model: &mut Model, now: u64, from: Party, act: &Act) {
         match act {
             Act::Label { label, on: true } if self.labels.insert(label.clone()) => {
-                model.add(now, None, |figures| figures.labelled += 1);
-                model.add_to_labels(now, &BTreeSet::from([label.clone()]), |figures| figures.labelled += 1);
+                model.add(now, None, |metrics| metrics.labelled += 1);
+                model.add_to_labels(now, &BTreeSet::from([label.clone()]), |metrics| metrics.labelled += 1);
             }
             Act::Label { label, on: false } => drop(self.labels.remove(label)),
             Act::Snooze { .. } => self.snoozed = self.holder.take(),
             Act::Reopen { conversation: 0 } => {
                 *self = Conversation { is_open: true, opened_ms: now, ..Conversation::default() };
-                model.add(now, None, |figures| figures.opened += 1);
+                model.add(now, None, |metrics| metrics.opened += 1);
             }
             // The agent wakes their snoozed conversation. The next event records that it is queued.
             Act::Reopen { .. } if self.snoozed.is_some() => {}
             Act::Reopen { .. } => {
                 let Party::Agent(agent) = from else { return };
-                (self.is_open, self.opened_ms, self.waits_ms, self.is_served) = (true, now, Some(now), true);
-                model.add(now, Some(agent), |figures| figures.reopened += 1);
+                (self.is_open, self.opened_ms, self.waiting_since_ms, self.is_served) = (true, now, Some(now), true);
+                model.add(now, Some(agent), |metrics| metrics.reopened += 1);
             }
             Act::Rate { score, .. } => {
                 let before = self.rated;
-                let whose = before.map_or(self.last, |(_, whose)| whose);
-                let add = |figures: &mut Figures| {
-                    before.into_iter().for_each(|(score, _)| figures.scores[usize::from(score) - 1] -= 1);
-                    figures.scores[usize::from(*score) - 1] += 1;
+                let rated_agent = before.map_or(self.last, |(_, rated_agent)| rated_agent);
+                let add = |metrics: &mut Metrics| {
+                    before.into_iter().for_each(|(score, _)| metrics.scores[usize::from(score) - 1] -= 1);
+                    metrics.scores[usize::from(*score) - 1] += 1;
                 };
-                model.add(now, whose, add);
+                model.add(now, rated_agent, add);
                 model.add_to_labels(now, &self.labels, add);
-                self.rated = Some((*score, whose));
+                self.rated = Some((*score, rated_agent));
             }
             _ => {}
         }
@@ -271,11 +277,11 @@ impl Day {
 
     fn deliver(&mut self) -> bool {
         let me = self.world.shard.me;
-        let after = self.world.shard.inbox_seen(me);
+        let after = self.world.shard.last_applied_mail_seq(me);
         let Some((seq, message)) = self.world.shard.outbox(&self.world.rows, me, after, 1).unwrap().pop() else {
             return false;
         };
-        self.apply(Command::Inbox { from: me, seq, message });
+        self.apply(Command::DeliverMail { from: me, seq, message });
         self.apply(Command::OutboxAcked { to: me, upto: seq });
         true
     }
@@ -284,17 +290,19 @@ impl Day {
         self.count += 1;
         let cid = self.count.to_string();
         match step {
-            Step::Say(of, from) => self.apply(say_cid(of, from, &cid, "text")),
-            Step::Close(of, by) => self.apply(close(of, by)),
-            Step::Reassign(of, to) => self.apply(Command::Reassign { session: session(of), agent: AgentId(to) }),
-            Step::Release(of, by) => {
-                self.apply(Command::Release { session: session(of), by, seen: u64::MAX / 4, team: None });
+            Step::Say(session_id, from) => self.apply(send_with_cid(session_id, from, &cid, "text")),
+            Step::Close(session_id, by) => self.apply(close(session_id, by)),
+            Step::Reassign(session_id, to) => {
+                self.apply(Command::Reassign { session: session(session_id), agent: AgentId(to) })
             }
-            Step::Act(of, from, mut action) => {
+            Step::Release(session_id, by) => {
+                self.apply(Command::Release { session: session(session_id), by, seen: u64::MAX / 4, team: None });
+            }
+            Step::Act(session_id, from, mut action) => {
                 if let Act::Snooze { until_ms, .. } = &mut action {
                     *until_ms += self.world.now_ms;
                 }
-                self.apply(act(of, from, &cid, action));
+                self.apply(act(session_id, from, &cid, action));
             }
             Step::Presence(id, on) => self.apply(presence(id, on)),
             Step::State(id, state) => self.apply(Command::AgentState { agent: AgentId(id), state }),
@@ -310,15 +318,15 @@ impl Day {
     fn reported(&self) -> Totals {
         let mut totals = Totals::new();
         for kind in [ReportKind::Site, ReportKind::Agent, ReportKind::Label] {
-            for sum in of_hours(&self.world, kind) {
-                let of = match kind {
+            for sum in hourly_sums(&self.world, kind) {
+                let subject = match kind {
                     ReportKind::Agent => AgentId(sum.id as u64).to_string(),
                     _ => sum.label,
                 };
-                totals.insert((kind, sum.stretch, of), sum.figures);
+                totals.insert((kind, sum.stretch, subject), sum.metrics);
             }
         }
-        totals.retain(|_, figures| *figures != Figures::default());
+        totals.retain(|_, metrics| *metrics != Metrics::default());
         totals
     }
 }
@@ -344,10 +352,10 @@ proptest! {
             page.unwrap().unwrap().events.iter().for_each(|event| replayed.replay(&mut day.model, event));
         }
         let mut totals = std::mem::take(&mut day.model.totals);
-        totals.retain(|_, figures| *figures != Figures::default());
+        totals.retain(|_, metrics| *metrics != Metrics::default());
         let reported = day.reported();
-        for (key, figures) in &totals {
-            prop_assert_eq!(reported.get(key), Some(figures), "{:?}", key);
+        for (key, metrics) in &totals {
+            prop_assert_eq!(reported.get(key), Some(metrics), "{:?}", key);
         }
         prop_assert_eq!(reported.len(), totals.len());
         day.world.checkpoint_and_evict();

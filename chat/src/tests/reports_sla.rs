@@ -76,9 +76,9 @@ impl World {
 
 /// Returns the counts of first responses met and breached, and of next responses met and breached.
 pub(super) fn outcomes(world: &World, kind: ReportKind, id: u64) -> [u64; 4] {
-    let mut figures = all(world, kind, id);
-    let (&mut first_met, &mut first_breached) = figures.sla_mut(SlaTarget::FirstResponse);
-    let (&mut next_met, &mut next_breached) = figures.sla_mut(SlaTarget::NextResponse);
+    let mut metrics = all(world, kind, id);
+    let (&mut first_met, &mut first_breached) = metrics.sla_mut(SlaTarget::FirstResponse);
+    let (&mut next_met, &mut next_breached) = metrics.sla_mut(SlaTarget::NextResponse);
     [first_met, first_breached, next_met, next_breached]
 }
 
@@ -230,7 +230,8 @@ fn visitor_who_left_is_counted_once_unless_they_return() {
 fn waiting_visitors_are_found_across_sites_and_pages() {
     let mut world = site(4);
     let other = Command::OpenSession { session: session(9), site: SiteId(2), visitor: VisitorId(9), token: [7; 32] };
-    let by_email = Command::About { session: session(4), about: About { channel: Channel(3), ..About::default() } };
+    let by_email =
+        Command::SetVisitorInfo { session: session(4), about: About { channel: Channel(3), ..About::default() } };
     world.play(false, [other, open(4), by_email].map(|command| (1, command)));
     world.play(false, [1, 2, 3, 4, 9].map(|id| (1, say(id, VISITOR, 1, "hello"))));
     world.play(true, [(2, close(2, VISITOR)), (2, Command::VisitorLeft { session: session(3), has_left: true })]);
@@ -254,11 +255,12 @@ fn waiting_visitors_are_found_across_sites_and_pages() {
 fn channels_are_counted_since_version_4() {
     for (version, expected) in [(3, [(0, 0, 0); 2]), (4, [(2, 0, 0), (1, 1, 1)])] {
         let mut world = site(version);
-        let in_app = Command::About { session: session(3), about: About { channel: Channel::APP, ..About::default() } };
+        let in_app =
+            Command::SetVisitorInfo { session: session(3), about: About { channel: Channel::APP, ..About::default() } };
         world.play(false, [(1, in_app), (1, presence(ANN, true))]);
         world.play(false, (1..=3).map(|id| (1, say(id, VISITOR, 1, "hello"))));
         world.play(true, [(2, say(3, agent(ANN), 1, "hi")), (3, close(3, agent(ANN)))]);
-        let figures = [0, 1].map(|channel| all(&world, ReportKind::Channel, channel));
-        assert_eq!(figures.map(|of| (of.opened, of.first_response.count, of.resolution.count)), expected);
+        let metrics = [0, 1].map(|channel| all(&world, ReportKind::Channel, channel));
+        assert_eq!(metrics.map(|sum| (sum.opened, sum.first_response.count, sum.resolution.count)), expected);
     }
 }

@@ -44,12 +44,12 @@ fn resources_are_stored_by_site_kind_and_name_across_evictions() {
 #[test]
 fn resource_limits_are_enforced_and_deleting_frees_space() {
     let mut world = World::alone();
-    let invalid = Reply::Rejected(Rejection::RulesInvalid("a resource of the site"));
+    let invalid = Reply::Rejected(Rejection::RulesInvalid("a site resource"));
     let long = "x".repeat(RESOURCE_ITEM_BYTES_MAX + 1);
     for (name, text) in [("", "x"), ("a\n", "x"), (&"n".repeat(RESOURCE_NAME_BYTES_MAX + 1), "x"), ("a", &long)] {
         assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, name, Some(text))), invalid);
     }
-    let full = Reply::Rejected(Rejection::LimitReached("what a site keeps"));
+    let full = Reply::Rejected(Rejection::LimitReached("site resources"));
     for n in 0..RESOURCE_ITEMS_MAX {
         assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, &format!("{n}"), Some("x"))), Reply::Done);
     }
@@ -75,7 +75,7 @@ fn pictures_have_a_larger_size_limit_and_are_read_by_name() {
     let picture = "x".repeat(crate::limits::RESOURCE_PICTURE_BYTES_MAX);
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Picture, "a4", Some(&picture))), Reply::Done);
     let longer = format!("{picture}x");
-    let invalid = Reply::Rejected(Rejection::RulesInvalid("a resource of the site"));
+    let invalid = Reply::Rejected(Rejection::RulesInvalid("a site resource"));
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Picture, "a5", Some(&longer))), invalid);
     for evicted in [false, true] {
         if evicted {
@@ -97,7 +97,10 @@ fn personal_resources_leave_room_for_others_from_version_4() {
     let fill = |world: &mut World, agent: u64| {
         (0..).take_while(|number| put(world, &format!("a{agent}/{number}"), &text)).count()
     };
-    assert!((0..20).all(|number| put(&mut world, &format!("a1/{number}"), &text)), "an old log keeps its outcome");
+    assert!(
+        (0..20).all(|number| put(&mut world, &format!("a1/{number}"), &text)),
+        "the limit does not apply before version 4"
+    );
     world.apply(Command::SetShardVersion { version: 4 });
     assert!(!put(&mut world, "a1/more", "x") && put(&mut world, "a1/0", "shorter"));
     let stored: Vec<usize> = (2..=8).map(|agent| fill(&mut world, agent)).collect();

@@ -3,18 +3,20 @@
 
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;
-use crate::limits::{ASIDE_MS_MAX, CHANNEL_MAX, OFFERS_PER_SEAT_MAX};
+use crate::limits::{CHANNEL_MAX, OFFERS_PER_SEAT_MAX, REOFFER_DELAY_MS_MAX};
 use crate::{Rejection, Reply};
 use proto::ids::{AgentId, SessionId, ShardId, TeamId};
 use proto::log::command::{Command, Mail};
-use proto::model::desk::{Ask, Channel, Condition, Route, SeatRules, SeatState, SiteRules, TeamRules, Test};
+use proto::model::desk::{
+    Channel, Condition, Predicate, Route, RoutingRequest, SeatRules, SeatState, SiteRules, TeamRules,
+};
 use std::collections::BTreeMap;
 
 const OTHER_SHARD: ShardId = ShardId(77);
 pub(super) const SALES: TeamId = TeamId(1);
 const CARE: TeamId = TeamId(2);
 
-/// A desk, how far its mails were read, and the last offer of each session.
+/// A desk under test. It tracks how many of its mails were read, and the last offer of each session.
 pub(super) struct Desk {
     pub world: World,
     read: u64,
@@ -27,16 +29,21 @@ impl Desk {
     }
 
     fn send_mail(&mut self, message: Mail) {
-        let seq = self.world.shard.inbox_seen(OTHER_SHARD) + 1;
-        self.world.apply(Command::Inbox { from: OTHER_SHARD, seq, message });
+        let seq = self.world.shard.last_applied_mail_seq(OTHER_SHARD) + 1;
+        self.world.apply(Command::DeliverMail { from: OTHER_SHARD, seq, message });
     }
 
-    pub(super) fn want(&mut self, id: u128, ask: Ask) {
-        self.send_mail(Mail::Want { site: SITE, session: session(id), conversation: 1, ask: Box::new(ask) });
+    pub(super) fn want(&mut self, id: u128, ask: RoutingRequest) {
+        self.send_mail(Mail::RequestAssignment {
+            site: SITE,
+            session: session(id),
+            conversation: 1,
+            ask: Box::new(ask),
+        });
     }
 
     pub(super) fn done(&mut self, id: u128) {
-        self.send_mail(Mail::Done { site: SITE, session: session(id), conversation: 1, agent: None });
+        self.send_mail(Mail::ConversationClosed { site: SITE, session: session(id), conversation: 1, agent: None });
     }
 
     pub(super) fn state(&mut self, agent: u64, state: SeatState) {
@@ -90,8 +97,8 @@ impl Desk {
     }
 }
 
-pub(super) fn of(team: TeamId) -> Ask {
-    Ask { team: Some(team), ..Ask::default() }
+pub(super) fn of(team: TeamId) -> RoutingRequest {
+    RoutingRequest { team: Some(team), ..RoutingRequest::default() }
 }
 
 fn accept(agent: AgentId, session: SessionId, offer: u64) -> Command {
@@ -126,7 +133,7 @@ fn conversation_goes_to_the_least_loaded_agent_of_its_team() {
 }
 
 #[test]
-fn overflow_team_takes_what_another_team_cannot() {
+fn overflow_team_takes_conversations_of_a_full_team() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules { helps: true, ..TeamRules::default() });
@@ -150,8 +157,8 @@ fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
     let when = |fact: &str, test| Condition { fact: fact.into(), test };
     let route = Route {
         when: vec![
-            when("page", Test::StartsWith("/shop".into())),
-            when("language", Test::Is(vec!["de".into(), "fr".into()])),
+            when("page", Predicate::StartsWith("/shop".into())),
+            when("language", Predicate::Is(vec!["de".into(), "fr".into()])),
         ],
         team: Some(SALES),
         skills: vec!["shoes".into()],
@@ -162,9 +169,9 @@ fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
     desk.seat(1, 500, &[SALES], &["shoes"]);
     desk.seat(2, 500, &[CARE], &[]);
-    let facts = |page: &str, language: &str| Ask {
+    let facts = |page: &str, language: &str| RoutingRequest {
         facts: vec![("page".into(), page.into()), ("language".into(), language.into())],
-        ..Ask::default()
+        ..RoutingRequest::default()
     };
     (1..=20).for_each(|id| desk.want(id, facts("/shop/shoes", "fr")));
     assert!(desk.assignments().iter().all(|entry| entry.1 == 1));
@@ -175,7 +182,12 @@ fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
     // A visitor who returns gets the same team.
     (21..=220).for_each(|id| desk.done(id));
     for id in 21..=220 {
-        desk.send_mail(Mail::Want { site: SITE, session: session(id), conversation: 2, ask: Box::default() });
+        desk.send_mail(Mail::RequestAssignment {
+            site: SITE,
+            session: session(id),
+            conversation: 2,
+            ask: Box::default(),
+        });
     }
     assert_eq!(desk.assignments(), first);
 }
@@ -185,23 +197,24 @@ fn routes_match_encoded_urls_from_version_3() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules::default());
-    let shoes = Condition { fact: "page".into(), test: Test::StartsWith("https://shop.example/鞋".into()) };
+    let shoes = Condition { fact: "page".into(), test: Predicate::StartsWith("https://shop.example/鞋".into()) };
     let route = Route { when: vec![shoes], team: Some(SALES), ..Route::default() };
     let others = Route { team: Some(CARE), ..Route::default() };
     let rules = SiteRules { routes: vec![route, others], ..SiteRules::default() };
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
     desk.seat(1, 100, &[SALES], &[]);
     desk.seat(2, 100, &[CARE], &[]);
-    let of_page = |page: &str| Ask { facts: vec![("page".into(), page.into())], ..Ask::default() };
+    let request_from_page =
+        |page: &str| RoutingRequest { facts: vec![("page".into(), page.into())], ..RoutingRequest::default() };
     let encoded = "https://shop.example/%E9%9E%8B/1";
-    desk.want(1, of_page("https://shop.example/鞋/1"));
-    desk.want(2, of_page(encoded));
+    desk.want(1, request_from_page("https://shop.example/鞋/1"));
+    desk.want(2, request_from_page(encoded));
     desk.world.apply(Command::SetShardVersion { version: 2 });
-    desk.want(3, of_page(encoded));
+    desk.want(3, request_from_page(encoded));
     assert_eq!(desk.assignments(), [(1, 1, true), (2, 2, true), (3, 2, true)]);
     desk.world.apply(Command::SetShardVersion { version: 3 });
-    desk.want(4, of_page(encoded));
-    desk.want(5, of_page("https://shop.example/%E5%B8%BD"));
+    desk.want(4, request_from_page(encoded));
+    desk.want(5, request_from_page("https://shop.example/%E5%B8%BD"));
     assert_eq!(desk.assignments(), [(4, 1, true), (5, 2, true)]);
 }
 
@@ -210,13 +223,13 @@ fn channel_condition_ignores_a_page_fact_of_the_same_name() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules::default());
-    let when = vec![Condition { fact: "channel".into(), test: Test::Is(vec!["app".into()]) }];
+    let when = vec![Condition { fact: "channel".into(), test: Predicate::Is(vec!["app".into()]) }];
     let route = Route { when, team: Some(SALES), ..Route::default() };
     let rules = SiteRules { routes: vec![route], ..SiteRules::default() };
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
     desk.seat(1, 500, &[CARE], &[]);
-    desk.want(1, Ask { channel: Channel::APP, ..Ask::default() });
-    desk.want(2, Ask { facts: vec![("channel".into(), "app".into())], ..Ask::default() });
+    desk.want(1, RoutingRequest { channel: Channel::APP, ..RoutingRequest::default() });
+    desk.want(2, RoutingRequest { facts: vec![("channel".into(), "app".into())], ..RoutingRequest::default() });
     assert_eq!(
         desk.assignments().iter().map(|entry| entry.0).collect::<Vec<_>>(),
         [2],
@@ -227,13 +240,15 @@ fn channel_condition_ignores_a_page_fact_of_the_same_name() {
 #[test]
 fn skill_and_channel_requirements_do_not_block_the_queue() {
     let mut desk = Desk::new();
-    let skilled =
-        |skills: &[&str]| Ask { skills: skills.iter().map(|skill| (*skill).to_owned()).collect(), ..Ask::default() };
-    let channel = |channel| Ask { channel: Channel(channel), ..Ask::default() };
+    let skilled = |skills: &[&str]| RoutingRequest {
+        skills: skills.iter().map(|skill| (*skill).to_owned()).collect(),
+        ..RoutingRequest::default()
+    };
+    let channel = |channel| RoutingRequest { channel: Channel(channel), ..RoutingRequest::default() };
     desk.seat(1, 3, &[], &["en"]);
     desk.want(1, skilled(&["zh"]));
     desk.want(2, skilled(&["en"]));
-    desk.want(3, Ask::default());
+    desk.want(3, RoutingRequest::default());
     assert_eq!(desk.assignments(), [(2, 1, true), (3, 1, true)]);
     desk.seat(2, 1, &[], &["en", "zh"]);
     assert_eq!(desk.assignments(), [(1, 2, true)]);
@@ -254,7 +269,7 @@ fn skill_and_channel_requirements_do_not_block_the_queue() {
 fn unknown_channel_counts_as_web() {
     let mut desk = Desk::new();
     desk.world.apply(Command::SetShardVersion { version: Channel(CHANNEL_MAX).version() });
-    let channel = |channel| Ask { channel: Channel(channel), ..Ask::default() };
+    let channel = |channel| RoutingRequest { channel: Channel(channel), ..RoutingRequest::default() };
     let rules = SeatRules { capacity: 3, channels: vec![(Channel(CHANNEL_MAX), 1)], ..SEAT_DEFAULT };
     desk.rules(3, rules);
     desk.state(3, SeatState::Online);
@@ -265,7 +280,7 @@ fn unknown_channel_counts_as_web() {
 #[test]
 fn queue_is_served_by_priority_then_by_age() {
     let mut desk = Desk::new();
-    let urgent = |priority| Ask { priority, ..Ask::default() };
+    let urgent = |priority| RoutingRequest { priority, ..RoutingRequest::default() };
     for (id, priority) in [(1, 0), (2, 1), (3, 0), (4, 2), (5, 1)] {
         desk.want(id, urgent(priority));
     }
@@ -280,20 +295,20 @@ fn returning_visitor_gets_the_same_agent_if_available() {
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
     (1..=3).for_each(|agent| desk.seat(agent, 2, &[], &[]));
     let now = desk.world.now_ms;
-    let back = |closed_ms| Ask { last: Some((AgentId(3), closed_ms)), ..Ask::default() };
-    desk.want(1, back(now));
-    desk.want(2, back(now));
+    let returning = |closed_ms| RoutingRequest { last: Some((AgentId(3), closed_ms)), ..RoutingRequest::default() };
+    desk.want(1, returning(now));
+    desk.want(2, returning(now));
     assert_eq!(desk.assignments(), [(1, 3, true), (2, 3, true)]);
-    desk.want(3, back(now));
-    assert_eq!(desk.assignments(), [(3, 1, true)], "full");
+    desk.want(3, returning(now));
+    assert_eq!(desk.assignments(), [(3, 1, true)], "the previous agent is at capacity");
     desk.done(1);
     desk.state(3, SeatState::Offline);
-    desk.want(4, back(now));
-    assert_eq!(desk.assignments(), [(4, 2, true)], "offline");
+    desk.want(4, returning(now));
+    assert_eq!(desk.assignments(), [(4, 2, true)], "the previous agent is offline");
     desk.state(3, SeatState::Online);
     desk.done(3);
     desk.world.now_ms += 60_000;
-    desk.want(5, back(now));
+    desk.want(5, returning(now));
     assert_eq!(
         desk.assignments(),
         [(5, 3, true)].map(|(id, _, is_assigned)| (id, 1, is_assigned)),
@@ -322,7 +337,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     assert_eq!((desk.assignments(), desk.queued()), (vec![(3, 2, false)], 1));
     desk.answer(accept, 2, 3);
     desk.done(3);
-    desk.wait(ASIDE_MS_MAX - 100);
+    desk.wait(REOFFER_DELAY_MS_MAX - 100);
     assert_eq!(desk.assignments(), [(3, 2, true)]);
     desk.wait(100);
     assert_eq!(desk.assignments(), [(2, 2, false)]);
@@ -337,7 +352,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     desk.wait(1_000);
     assert_eq!(desk.assignments(), [(2, 2, false)]);
     let late = |how: fn(AgentId, SessionId, u64) -> Command| how(AgentId(2), session(2), stale);
-    assert_eq!(desk.world.reply(late(accept)), Reply::Rejected(Rejection::OfferGone), "an earlier offer");
+    assert_eq!(desk.world.reply(late(accept)), Reply::Rejected(Rejection::OfferGone), "the offer is outdated");
     assert_eq!((desk.world.reply(late(decline)), desk.assignments()), (Reply::Done, vec![]));
     desk.want(4, of(SALES));
     assert_eq!((desk.assignments(), desk.queued()), (vec![], 1));
@@ -361,7 +376,7 @@ fn agent_can_take_queued_conversations_up_to_capacity() {
     assert_eq!(desk.answer(take, 1, 2), Reply::Done);
     assert_eq!(desk.answer(take, 1, 2), Reply::Done, "a retry succeeds");
     assert_eq!(desk.answer(take, 1, 1), Reply::Rejected(Rejection::SeatFull));
-    assert_eq!(desk.answer(take, 9, 1), Reply::Rejected(Rejection::NotThere));
+    assert_eq!(desk.answer(take, 9, 1), Reply::Rejected(Rejection::AgentNotOnline));
     assert_eq!((desk.assignments(), desk.queued()), (vec![(2, 1, true)], 1));
 }
 
@@ -396,8 +411,8 @@ fn invalid_rules_are_rejected_and_change_nothing() {
         seat(SeatRules { channels: vec![(Channel(16), 1)], ..SEAT_DEFAULT }),
         seat(SeatRules { teams: vec![TeamId(0)], ..SEAT_DEFAULT }),
         seat(SeatRules { teams: vec![TeamId(u32::MAX)], ..SEAT_DEFAULT }),
-        route(Test::Is(names(&["b", "a"]))),
-        route(Test::Contains(String::new())),
+        route(Predicate::Is(names(&["b", "a"]))),
+        route(Predicate::Contains(String::new())),
     ] {
         let reply = desk.world.reply(command.clone());
         assert!(matches!(reply, Reply::Rejected(Rejection::RulesInvalid(_))), "{command:?}: {reply:?}");
@@ -420,11 +435,11 @@ fn accepting_an_offer_immediately_brings_the_next_one() {
 #[test]
 fn conversations_that_arrive_during_a_long_drain_are_served() {
     let mut desk = Desk::new();
-    (1..=700).for_each(|id| desk.want(id, Ask::default()));
+    (1..=700).for_each(|id| desk.want(id, RoutingRequest::default()));
     desk.seat(1, 2_000, &[], &[]);
     // The desk's mails to itself are delivered one by one. In between, urgent conversations arrive.
     for id in 701..=710 {
-        desk.want(id, Ask { priority: 9, ..Ask::default() });
+        desk.want(id, RoutingRequest { priority: 9, ..RoutingRequest::default() });
         desk.world.deliver_one();
     }
     desk.world.settle();

@@ -68,7 +68,7 @@ fn only_participants_can_close_and_closing_twice_is_harmless() {
     let mut world = with_conversation();
     assert_eq!(world.reply(close(1, Party::Agent(AgentId(5)))), Reply::Rejected(Rejection::NotYours));
     assert_eq!(world.reply(close(1, Party::Agent(AgentId(4)))), Reply::Closed { seq: Some(3) });
-    let done = Mail::Done { site: SITE, session: session(1), conversation: 1, agent: Some(AgentId(4)) };
+    let done = Mail::ConversationClosed { site: SITE, session: session(1), conversation: 1, agent: Some(AgentId(4)) };
     let unassigned = Mail::Unassigned { agent: AgentId(4), session: session(1), conversation: 1 };
     assert_eq!(waiting_mails(&world, ONE), [done, unassigned]);
     let again = world.apply(close(1, Party::Visitor));
@@ -79,7 +79,7 @@ fn only_participants_can_close_and_closing_twice_is_harmless() {
 }
 
 #[test]
-fn an_agents_open_set_follows_the_sessions() {
+fn open_conversations_of_an_agent_match_the_sessions() {
     let mut world = with_conversation();
     let view = |world: &World| world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap();
     assert_eq!((view(&world).open, view(&world).version, view(&world).online), (vec![(session(1), 1)], 1, true));
@@ -145,16 +145,16 @@ fn a_mail_is_applied_once_and_in_order() {
         turn: agent,
         team: proto::ids::TeamId(0),
     };
-    let inbox = |seq, message| Command::Inbox { from: ShardId(9), seq, message };
+    let inbox = |seq, message| Command::DeliverMail { from: ShardId(9), seq, message };
     assert_eq!(world.reply(inbox(2, assign(4))), Reply::Rejected(Rejection::InboxGap { expected: 1 }));
     assert_eq!(event_count(&world.apply(inbox(1, assign(4))).effects), 1);
     let again = world.apply(inbox(1, assign(4)));
     assert_eq!((again.reply, again.effects), (Reply::Done, Vec::new()));
     // Another assignment comes too late, and is returned to the desk.
     world.apply(inbox(2, assign(5)));
-    let back = Mail::Returned { site: SITE, session: session(1), turn: 5 };
-    assert_eq!(waiting_mails(&world, ONE).last(), Some(&back));
-    assert_eq!(world.shard.inbox_seen(ShardId(9)), 2);
+    let rejection = Mail::AssignmentRejected { site: SITE, session: session(1), turn: 5 };
+    assert_eq!(waiting_mails(&world, ONE).last(), Some(&rejection));
+    assert_eq!(world.shard.last_applied_mail_seq(ShardId(9)), 2);
 }
 
 #[test]
@@ -226,7 +226,7 @@ fn implausible_counters_are_corrupt_and_do_not_panic() {
     for first_seq in [0, 2, max] {
         (row.head, row.block_first) = (1, 2);
         row.open =
-            Some(OpenRow { number: 1, first_seq, agent: None, waits_again: false, part: 0, snoozed: None, team: None });
+            Some(OpenRow { number: 1, first_seq, agent: None, is_requeued: false, part: 0, snoozed: None, team: None });
         let mut rows = TestRows::default();
         rows.map.insert(keys::session(session(1)), encode(&row));
         let found = World::alone().shard.session(&rows, session(1));
@@ -256,15 +256,15 @@ fn paging_finds_each_cached_or_stored_session_once() {
     loop {
         let page = world.shard.find_sessions(&world.rows, after, 4, |_| true).unwrap();
         assert!(page.sessions.len() <= 4);
-        seen.extend(page.sessions.iter().map(|brief| brief.session));
+        seen.extend(page.sessions.iter().map(|summary| summary.session));
         after = page.next;
         if after.is_none() {
             break;
         }
     }
     assert_eq!(seen, (1..=10).map(session).collect::<Vec<_>>());
-    let open_ones = world.shard.find_sessions(&world.rows, None, 100, |brief| brief.is_open()).unwrap();
-    assert_eq!(open_ones.sessions.iter().map(|brief| brief.session).collect::<Vec<_>>(), vec![session(3)]);
+    let open_ones = world.shard.find_sessions(&world.rows, None, 100, |summary| summary.is_open()).unwrap();
+    assert_eq!(open_ones.sessions.iter().map(|summary| summary.session).collect::<Vec<_>>(), vec![session(3)]);
 }
 
 #[test]
@@ -293,7 +293,8 @@ fn retried_close_never_ends_the_next_conversation() {
     for cold in [false, true] {
         let mut world = with_conversation();
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
-        let close = || Command::CloseSeen { session: session(1), by: Party::Visitor, seen, reason: String::new() };
+        let close =
+            || Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen, reason: String::new() };
         assert_eq!(world.reply(close()), Reply::Closed { seq: Some(seen + 1) });
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
         if cold {
@@ -304,8 +305,12 @@ fn retried_close_never_ends_the_next_conversation() {
         assert_eq!((again.reply, again.effects), (Reply::Closed { seq: None }, Vec::new()));
         assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_some());
         // A caller who has seen the next conversation may close it.
-        let close =
-            Command::CloseSeen { session: session(1), by: Party::Visitor, seen: seen + 2, reason: String::new() };
+        let close = Command::CloseIfUnchanged {
+            session: session(1),
+            by: Party::Visitor,
+            seen: seen + 2,
+            reason: String::new(),
+        };
         assert_eq!(world.reply(close), Reply::Closed { seq: Some(seen + 3) });
     }
 }
@@ -313,12 +318,13 @@ fn retried_close_never_ends_the_next_conversation() {
 /// A chaos test found that a close without an open conversation was retried two seconds later and ended the next
 /// conversation.
 #[test]
-fn close_that_saw_no_open_conversation_never_ends_the_next_one() {
+fn close_without_an_open_conversation_leaves_the_next_one_open() {
     for cold in [false, true] {
         let mut world = with_conversation();
         world.apply(close(1, Party::Visitor));
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
-        let late = |seen| Command::CloseSeen { session: session(1), by: Party::Visitor, seen, reason: String::new() };
+        let late =
+            |seen| Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen, reason: String::new() };
         assert_eq!(world.reply(late(seen)), Reply::Closed { seq: None });
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
         if cold {
@@ -329,14 +335,18 @@ fn close_that_saw_no_open_conversation_never_ends_the_next_one() {
             let again = world.apply(late(seen));
             assert_eq!((again.reply, again.effects), (Reply::Closed { seq: None }, Vec::new()));
         }
-        let by_agent =
-            Command::CloseSeen { session: session(1), by: Party::Agent(AgentId(7)), seen, reason: String::new() };
+        let by_agent = Command::CloseIfUnchanged {
+            session: session(1),
+            by: Party::Agent(AgentId(7)),
+            seen,
+            reason: String::new(),
+        };
         assert_eq!(
             world.reply(by_agent),
             Reply::Rejected(Rejection::NotYours),
             "the agent has no conversation to close"
         );
-        let to = Command::ReassignSeen { session: session(1), agent: AgentId(9), seen };
+        let to = Command::ReassignIfUnchanged { session: session(1), agent: AgentId(9), seen };
         assert!(matches!(world.reply(to), Reply::Rejected(_)), "a stale reassignment is rejected too");
         assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_some());
         assert_eq!(world.reply(late(seen + 1)), Reply::Closed { seq: Some(seen + 2) });
@@ -348,21 +358,25 @@ fn rejected_agent_close_stays_rejected_on_retry() {
     let mut world = with_conversation();
     let head = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
     let seen = head(&world);
-    let close =
-        |seen| Command::CloseSeen { session: session(1), by: Party::Agent(AgentId(7)), seen, reason: String::new() };
+    let close = |seen| Command::CloseIfUnchanged {
+        session: session(1),
+        by: Party::Agent(AgentId(7)),
+        seen,
+        reason: String::new(),
+    };
     assert_eq!(world.reply(close(seen)), Reply::Rejected(Rejection::NotYours));
     world.apply(Command::Reassign { session: session(1), agent: AgentId(7) });
     // The same request arrives by another path, after the agent got the conversation.
     assert_eq!(world.reply(close(seen)), Reply::Rejected(Rejection::NotYours));
-    let given = head(&world);
-    assert_eq!(world.reply(close(given)), Reply::Closed { seq: Some(given + 1) });
+    let assigned_seq = head(&world);
+    assert_eq!(world.reply(close(assigned_seq)), Reply::Closed { seq: Some(assigned_seq + 1) });
 }
 
 #[test]
 fn retried_reassignment_does_not_undo_a_later_one() {
     let mut world = with_conversation();
     let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
-    let to = |agent, seen| Command::ReassignSeen { session: session(1), agent: AgentId(agent), seen };
+    let to = |agent, seen| Command::ReassignIfUnchanged { session: session(1), agent: AgentId(agent), seen };
     assert_eq!(world.reply(to(7, seen)), Reply::Done);
     assert_eq!(world.apply(to(7, seen)).effects, Vec::new(), "the retry has no effect");
     assert_eq!(world.reply(to(8, seen + 1)), Reply::Done);

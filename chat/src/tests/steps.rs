@@ -109,7 +109,8 @@ pub(super) fn steps_without_operator() -> impl Strategy<Value = Vec<Step>> {
 
 /// Steps with an operator who reassigns conversations among the agents of their site.
 pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let among = |(session, agent): (u128, u64)| Step::Reassign(session, agent * 2 + (session % 2) as u64);
-    let step = prop_oneof![15 => step(), 1 => (0..SESSIONS, 0..AGENTS / 2).prop_map(among)];
+    let reassign_within_site =
+        |(session, agent): (u128, u64)| Step::Reassign(session, agent * 2 + (session % 2) as u64);
+    let step = prop_oneof![15 => step(), 1 => (0..SESSIONS, 0..AGENTS / 2).prop_map(reassign_within_site)];
     prop::collection::vec(step, 1..250)
 }

@@ -1,9 +1,9 @@
 //! Tests of conversations that move to another agent, to a team, or back to the queue before they are closed. One shard
-//! plays all roles. `mails` tests delayed mail.
+//! holds the sessions, the agents and the desk. For delayed mail, see `mails`.
 
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;
-use crate::limits::{ASIDE_MS_MAX, REQUEUE_MS};
+use crate::limits::{REOFFER_DELAY_MS_MAX, REQUEUE_MS};
 use crate::{Rejection, Reply};
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, EventBody, Party};
@@ -64,7 +64,7 @@ fn release(world: &mut World, by: Party, seen: u64, team: Option<TeamId>) -> Rep
 
 fn transfer(world: &mut World, from: u64, to: u64, part: u64) -> Reply {
     let (agent, to) = (AgentId(from), AgentId(to));
-    let reply = world.reply(Command::Hand { site: SITE, agent, session: session(1), conversation: 1, part, to });
+    let reply = world.reply(Command::Transfer { site: SITE, agent, session: session(1), conversation: 1, part, to });
     world.settle();
     reply
 }
@@ -98,7 +98,7 @@ fn only_agent_gets_a_released_conversation_back_after_a_delay() {
     let mut world = with_conversation(1);
     assert_eq!(release(&mut world, Party::Agent(AgentId(1)), 2, None), Reply::Done);
     assert_eq!((holder(&world, 1), counts(&world)), (None, vec![(1, 0)]));
-    wait(&mut world, ASIDE_MS_MAX);
+    wait(&mut world, REOFFER_DELAY_MS_MAX);
     assert_eq!((holder(&world, 1), counts(&world)), (Some(1), vec![(1, 1)]));
     assert_eq!(first_seq(&world, 1), 4);
     assert_eq!(world.reply(say(1, Party::Agent(AgentId(1)), 1, "again")), sent(5, world.now_ms, false));
@@ -110,7 +110,7 @@ fn transfer_requires_capacity_and_is_applied_once() {
     start_conversation(&mut world, 2);
     assert_eq!(holder(&world, 2), Some(2));
     assert_eq!(transfer(&mut world, 1, 2, 0), Reply::Rejected(Rejection::SeatFull));
-    assert_eq!(transfer(&mut world, 1, 9, 0), Reply::Rejected(Rejection::NotThere));
+    assert_eq!(transfer(&mut world, 1, 9, 0), Reply::Rejected(Rejection::AgentNotOnline));
     assert_eq!(
         transfer(&mut world, 2, 3, 0),
         Reply::Rejected(Rejection::OfferGone),
@@ -176,7 +176,7 @@ fn page_facts_are_validated_and_apply_to_the_next_conversation() {
         facts: facts.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
         ..About::default()
     };
-    let report = |about| Command::About { session: session(1), about };
+    let report = |about| Command::SetVisitorInfo { session: session(1), about };
     for bad in [
         about(&[("b", "1"), ("a", "2")]),
         about(&[("a", "1"), ("a", "2")]),
@@ -208,7 +208,8 @@ fn per_channel_capacity_applies_to_the_visitors_channel() {
     world.apply(Command::PutSeat { site: SITE, agent: AgentId(1), rules });
     world.apply(close(1, Party::Visitor));
     world.settle();
-    let report = |channel| Command::About { session: session(1), about: About { channel, ..About::default() } };
+    let report =
+        |channel| Command::SetVisitorInfo { session: session(1), about: About { channel, ..About::default() } };
     assert!(matches!(world.reply(report(Channel(200))), Reply::Rejected(Rejection::RulesInvalid(_))));
     assert_eq!(world.reply(report(Channel::APP)), Reply::Done);
     world.checkpoint_and_evict();

@@ -4,7 +4,7 @@ use super::world::*;
 use crate::delivery::webhook_delivery::{
     BatchSource, DeliveryQueue, DeliveryResult, EventBatch, PAUSE_MS_MAX, PAUSE_MS_MIN,
 };
-use crate::limits::{FEED_SCAN_MAX, WEBHOOK_DEAD_MAX, WEBHOOK_LAGS_MAX};
+use crate::limits::{FEED_SCAN_MAX, WEBHOOK_BACKLOGS_MAX, WEBHOOK_DEAD_LETTERS_MAX};
 use crate::{Rejection, Reply};
 use proptest::prelude::*;
 use proto::ids::{SessionId, WebhookId};
@@ -134,27 +134,27 @@ fn failing_event_delays_only_its_own_session() {
     send_messages(&mut world, 3, 5);
     let (mut queue, mut receiver) = (queue(&world), Receiver::default());
     let poison = |event: &Event| event.seq == 3;
-    let of_two = |seqs: &Receiver| seqs.received[&SessionId(2)].clone();
+    let session_2_seqs = |seqs: &Receiver| seqs.received[&SessionId(2)].clone();
     let batches = due_batches(&world, &mut queue, 1);
     let results = batches.iter().map(|batch| receiver.take(batch, |e| batch.session == SessionId(2) && poison(e)));
     let step = queue.step(results.collect(), 1).unwrap();
     change(&mut world, WebhookChange::Step(Box::new(step)));
     queue.refresh(state(&world));
     assert_eq!(
-        (of_two(&receiver), receiver.received[&SessionId(1)].len(), receiver.received[&SessionId(3)].len()),
+        (session_2_seqs(&receiver), receiver.received[&SessionId(1)].len(), receiver.received[&SessionId(3)].len()),
         (vec![1, 2], 5, 5)
     );
     // New events of the session wait behind the failed one, while others are delivered.
     world.apply(say(2, Party::Visitor, 6, "x"));
     world.apply(say(3, Party::Visitor, 6, "x"));
     round(&mut world, &mut queue, &mut receiver, 2, |_| false);
-    assert_eq!((of_two(&receiver), receiver.received[&SessionId(3)].len()), (vec![1, 2], 6));
+    assert_eq!((session_2_seqs(&receiver), receiver.received[&SessionId(3)].len()), (vec![1, 2], 6));
     let lag = state(&world).lags[0].clone();
     assert_eq!((lag.next, lag.upto, lag.tries, lag.since_ms, lag.why.as_str()), (3, 6, 1, 1, "500"));
     let due_ms = queue.next_due_ms().unwrap();
     assert!((1 + PAUSE_MS_MIN..=1 + PAUSE_MS_MIN * 5 / 4).contains(&due_ms));
     round(&mut world, &mut queue, &mut receiver, due_ms, |_| false);
-    assert_eq!(of_two(&receiver), [1, 2, 3, 4, 5, 6]);
+    assert_eq!(session_2_seqs(&receiver), [1, 2, 3, 4, 5, 6]);
     assert!(state(&world).lags.is_empty() && queue.next_due_ms().is_none());
 }
 
@@ -170,7 +170,7 @@ fn persistent_failure_becomes_a_dead_letter_that_can_be_replayed() {
         assert!(next_ms.saturating_sub(now_ms) <= PAUSE_MS_MAX * 5 / 4);
         (now_ms, tries) = (next_ms.max(now_ms), tries + 1);
     }
-    assert!((100..200).contains(&tries) && now_ms > DAY_MS, "{tries} tries in a day");
+    assert!((100..200).contains(&tries) && now_ms > DAY_MS, "{tries} attempts in a day");
     round(&mut world, &mut queue, &mut receiver, now_ms, |_| false);
     assert_eq!(receiver.received[&SessionId(1)], [1, 3]);
     let letter = state(&world).dead[0].clone();
@@ -183,9 +183,9 @@ fn persistent_failure_becomes_a_dead_letter_that_can_be_replayed() {
         let (why, next) = (why.map(str::to_owned), if why.is_some() { 2 } else { 3 });
         vec![DeliveryResult { source: BatchSource::Dead(1), session: SessionId(1), next, upto: 2, why, wait_ms: 0 }]
     };
-    let untried =
+    let new_backlog =
         DeliveryResult { source: BatchSource::Dead(1), session: SessionId(1), next: 2, upto: 2, why: None, wait_ms: 0 };
-    let step = queue.step(vec![untried], now_ms).unwrap();
+    let step = queue.step(vec![new_backlog], now_ms).unwrap();
     change(&mut world, WebhookChange::Step(Box::new(step)));
     queue.refresh(state(&world));
     assert_eq!(queue.replays(), [(1, SessionId(1), 2)], "the replay was not attempted yet");
@@ -235,27 +235,27 @@ fn outdated_or_invalid_step_changes_nothing() {
 #[test]
 fn dead_letters_and_lagging_sessions_are_bounded() {
     let mut world = with_webhook();
-    send_messages(&mut world, WEBHOOK_LAGS_MAX as u128 + 44, 1);
+    send_messages(&mut world, WEBHOOK_BACKLOGS_MAX as u128 + 44, 1);
     let (mut queue, mut receiver) = (queue(&world), Receiver::default());
     for _ in 0..5 {
         round(&mut world, &mut queue, &mut receiver, 1, |_| true);
     }
     assert_eq!(
         (state(&world).lags.len(), queue.next_read()),
-        (WEBHOOK_LAGS_MAX, None),
+        (WEBHOOK_BACKLOGS_MAX, None),
         "no new events are read until some sessions catch up"
     );
     let why = "500".to_owned();
-    let given_up = vec![AbandonedDelivery { session: SessionId(1), seq: 1, why }; WEBHOOK_LAGS_MAX];
+    let given_up = vec![AbandonedDelivery { session: SessionId(1), seq: 1, why }; WEBHOOK_BACKLOGS_MAX];
     for _ in 0..2 {
         let WebhookState { version, after, lags, .. } = state(&world);
         let step = WebhookStep { version, after, lags, given_up: given_up.clone(), again: Vec::new(), missed: 0 };
         change(&mut world, WebhookChange::Step(Box::new(step)));
     }
     let after = state(&world);
-    assert_eq!((after.dead.len(), after.dropped, after.letters), (WEBHOOK_DEAD_MAX, 256, 512));
+    assert_eq!((after.dead.len(), after.dropped, after.letters), (WEBHOOK_DEAD_LETTERS_MAX, 256, 512));
     assert_eq!(after.dead[0].number, 257);
-    change(&mut world, WebhookChange::Forget { letter: 257 });
+    change(&mut world, WebhookChange::Discard { letter: 257 });
     assert_eq!(state(&world).dead[0].number, 258);
 }
 
@@ -268,7 +268,7 @@ fn filtered_events_are_logged_only_as_occasional_progress() {
     assert!(queue.take(page, |_| false).is_empty());
     assert_eq!(queue.step(Vec::new(), 1), None);
     assert_eq!(queue.next_read().map(|(after, _)| after), Some(3), "filtered events are not read again");
-    // So many events follow that a new leader would take long to read them again.
+    // Progress is logged once so many events were skipped that a new leader would be slow to reread them.
     let mut passed = 3;
     let (mut n, mut step) = (3, None);
     while step.is_none() {

@@ -93,9 +93,9 @@ impl World {
     /// Delivers one of the shard's mails to itself. Returns false if none is pending.
     pub(crate) fn deliver_one(&mut self) -> bool {
         let me = self.shard.me;
-        let after = self.shard.inbox_seen(me);
+        let after = self.shard.last_applied_mail_seq(me);
         let Some((seq, message)) = self.shard.outbox(&self.rows, me, after, 1).unwrap().pop() else { return false };
-        assert_eq!(self.reply(Command::Inbox { from: me, seq, message }), Reply::Done);
+        assert_eq!(self.reply(Command::DeliverMail { from: me, seq, message }), Reply::Done);
         self.apply(Command::OutboxAcked { to: me, upto: seq });
         true
     }
@@ -128,7 +128,7 @@ pub(crate) fn say(id: u128, from: Party, n: u64, text: &str) -> Command {
     }
 }
 
-pub(crate) fn say_cid(id: u128, from: Party, cid: &str, text: &str) -> Command {
+pub(crate) fn send_with_cid(id: u128, from: Party, cid: &str, text: &str) -> Command {
     Command::Send {
         session: SessionId(id),
         from,

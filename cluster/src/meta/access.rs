@@ -1,11 +1,11 @@
 //! The rules for the admin API: tokens, settings and idempotency keys. Pure and deterministic.
 //! Invariant: every map has a maximum size, and stored answers to writes are deleted after a day.
 
-use super::rows::{ApiTokenRow, OnceRow, SettingRow};
+use super::rows::{ApiTokenRow, IdempotencyRow, SettingRow};
 use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use proto::ids::AgentId;
-use proto::log::command::{AgentRole, OnceAnswer, OnceState, TokenHash};
+use proto::log::command::{AgentRole, IdempotencyState, IdempotentResponse, TokenHash};
 use proto::peer::MetaReply;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ const IDEMPOTENCY_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
 /// failed.
 const IDEMPOTENCY_LOCK_MS: u64 = 60_000;
 /// Longest answer that is stored, in bytes.
-pub const ONCE_BODY_BYTES_MAX: usize = 8 << 10;
+pub const IDEMPOTENCY_BODY_BYTES_MAX: usize = 8 << 10;
 
 impl MetaState {
     /// The value of a setting; `None` when it was never set.
@@ -88,14 +88,22 @@ impl MetaState {
     }
 
     /// Begins a request with an idempotency key. The same holder may call this again when its first answer was lost.
-    pub(super) fn begin_once(&mut self, now_ms: u64, key: TokenHash, request: TokenHash, holder: u128) -> MetaReply {
+    pub(super) fn begin_idempotent_request(
+        &mut self,
+        now_ms: u64,
+        key: TokenHash,
+        request: TokenHash,
+        holder: u128,
+    ) -> MetaReply {
         self.remove_expired_keys(now_ms);
         if let Some(row) = self.once.get(&key) {
             let is_abandoned = row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
             match &row.answer {
-                _ if row.request != request => return MetaReply::Once(OnceState::Other),
-                Some(answer) => return MetaReply::Once(OnceState::Answered(answer.clone())),
-                None if row.holder != holder && !is_abandoned => return MetaReply::Once(OnceState::Held),
+                _ if row.request != request => return MetaReply::Idempotency(IdempotencyState::RequestMismatch),
+                Some(answer) => return MetaReply::Idempotency(IdempotencyState::Completed(answer.clone())),
+                None if row.holder != holder && !is_abandoned => {
+                    return MetaReply::Idempotency(IdempotencyState::InProgress);
+                }
                 None => {}
             }
         } else if self.once.len() >= IDEMPOTENCY_KEYS_MAX {
@@ -105,18 +113,18 @@ impl MetaState {
             self.once.remove(&oldest);
             self.changed(b'O', &oldest);
         }
-        self.once.insert(key, OnceRow { request, holder, at_ms: now_ms, answer: None });
+        self.once.insert(key, IdempotencyRow { request, holder, at_ms: now_ms, answer: None });
         self.changed(b'O', &key);
-        MetaReply::Once(OnceState::Go)
+        MetaReply::Idempotency(IdempotencyState::New)
     }
 
     /// Returns the oldest key whose request was answered or abandoned. Keys of requests in progress must stay, or those
     /// requests could run twice.
-    /// Since version 2, a key begins with its site. The key is taken from the site with the most keys, so that a busy
-    /// site does not affect the others.
+    /// Since version 2, a key begins with its site. The evicted key belongs to the site with the most keys, so that a
+    /// busy site does not affect the others.
     fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
         let is_finished =
-            |row: &OnceRow| row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
+            |row: &IdempotencyRow| row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
         let finished = || self.once.iter().filter(|(_, row)| is_finished(row));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
         if self.version() >= 2 {
@@ -126,11 +134,17 @@ impl MetaState {
         finished().min_by_key(|(key, row)| (Reverse(count(key)), row.at_ms)).map(|(key, _)| *key)
     }
 
-    pub(super) fn end_once(&mut self, key: TokenHash, holder: u128, answer: Option<OnceAnswer>) -> MetaReply {
-        // Another request may have taken over the key in the meantime. Then only that one's answer counts.
+    pub(super) fn finish_idempotent_request(
+        &mut self,
+        key: TokenHash,
+        holder: u128,
+        answer: Option<IdempotentResponse>,
+    ) -> MetaReply {
+        // Another request may have taken over the key in the meantime. In that case, only the new holder's answer is
+        // stored.
         let Some(row) = self.once.get_mut(&key).filter(|row| row.holder == holder) else { return MetaReply::Done };
         match answer {
-            Some(OnceAnswer { body: Some(body), .. }) if body.len() > ONCE_BODY_BYTES_MAX => {
+            Some(IdempotentResponse { body: Some(body), .. }) if body.len() > IDEMPOTENCY_BODY_BYTES_MAX => {
                 return refused("the response is too large to store");
             }
             Some(answer) => row.answer = Some(answer),
@@ -141,7 +155,7 @@ impl MetaState {
     }
 
     fn remove_expired_keys(&mut self, now_ms: u64) {
-        let old = |row: &OnceRow| row.at_ms.saturating_add(IDEMPOTENCY_TTL_MS) <= now_ms;
+        let old = |row: &IdempotencyRow| row.at_ms.saturating_add(IDEMPOTENCY_TTL_MS) <= now_ms;
         let expired: Vec<TokenHash> = self.once.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
         for key in expired {
             self.once.remove(&key);
@@ -159,23 +173,27 @@ mod tests {
     const REQUEST: TokenHash = [2; 32];
 
     fn begin(state: &mut MetaState, now_ms: u64, request: TokenHash, holder: u128) -> MetaReply {
-        state.apply(now_ms, MetaCommand::BeginOnce { key: KEY, request, holder })
+        state.apply(now_ms, MetaCommand::BeginIdempotent { key: KEY, request, holder })
     }
 
     #[test]
     fn retried_write_gets_the_stored_answer_and_others_are_refused() {
         let mut state = MetaState::default();
-        assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Once(OnceState::Go));
-        assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Once(OnceState::Go), "a retry by the same holder");
-        assert_eq!(begin(&mut state, 0, REQUEST, 2), MetaReply::Once(OnceState::Held));
-        assert_eq!(begin(&mut state, 0, [3; 32], 2), MetaReply::Once(OnceState::Other));
-        let answer = OnceAnswer { status: 200, body: Some("{}".into()) };
-        let end = MetaCommand::EndOnce { key: KEY, holder: 1, answer: Some(answer.clone()) };
+        assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Idempotency(IdempotencyState::New));
+        assert_eq!(
+            begin(&mut state, 0, REQUEST, 1),
+            MetaReply::Idempotency(IdempotencyState::New),
+            "a retry by the same holder"
+        );
+        assert_eq!(begin(&mut state, 0, REQUEST, 2), MetaReply::Idempotency(IdempotencyState::InProgress));
+        assert_eq!(begin(&mut state, 0, [3; 32], 2), MetaReply::Idempotency(IdempotencyState::RequestMismatch));
+        let answer = IdempotentResponse { status: 200, body: Some("{}".into()) };
+        let end = MetaCommand::EndIdempotent { key: KEY, holder: 1, answer: Some(answer.clone()) };
         assert_eq!(state.apply(1, end), MetaReply::Done);
-        assert_eq!(begin(&mut state, 2, REQUEST, 3), MetaReply::Once(OnceState::Answered(answer)));
+        assert_eq!(begin(&mut state, 2, REQUEST, 3), MetaReply::Idempotency(IdempotencyState::Completed(answer)));
         assert_eq!(
             begin(&mut state, IDEMPOTENCY_TTL_MS, REQUEST, 3),
-            MetaReply::Once(OnceState::Go),
+            MetaReply::Idempotency(IdempotencyState::New),
             "the key has expired"
         );
     }
@@ -184,14 +202,17 @@ mod tests {
     fn abandoned_key_is_taken_over_and_a_late_answer_is_ignored() {
         let mut state = MetaState::default();
         begin(&mut state, 0, REQUEST, 1);
-        assert_eq!(begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 2), MetaReply::Once(OnceState::Go));
-        let late = Some(OnceAnswer { status: 200, body: None });
-        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndOnce { key: KEY, holder: 1, answer: late });
-        assert_eq!(begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 3), MetaReply::Once(OnceState::Held));
-        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndOnce { key: KEY, holder: 2, answer: None });
+        assert_eq!(begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 2), MetaReply::Idempotency(IdempotencyState::New));
+        let late = Some(IdempotentResponse { status: 200, body: None });
+        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndIdempotent { key: KEY, holder: 1, answer: late });
         assert_eq!(
             begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 3),
-            MetaReply::Once(OnceState::Go),
+            MetaReply::Idempotency(IdempotencyState::InProgress)
+        );
+        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndIdempotent { key: KEY, holder: 2, answer: None });
+        assert_eq!(
+            begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 3),
+            MetaReply::Idempotency(IdempotencyState::New),
             "a failed request releases its key"
         );
     }
@@ -204,18 +225,18 @@ mod tests {
             key[..8].copy_from_slice(&n.to_be_bytes());
             key
         };
-        let begin = |n: u64| MetaCommand::BeginOnce { key: key(n), request: REQUEST, holder: 1 };
+        let begin = |n: u64| MetaCommand::BeginIdempotent { key: key(n), request: REQUEST, holder: 1 };
         for n in 0..IDEMPOTENCY_KEYS_MAX as u64 {
-            assert_eq!(state.apply(n, begin(n)), MetaReply::Once(OnceState::Go));
+            assert_eq!(state.apply(n, begin(n)), MetaReply::Idempotency(IdempotencyState::New));
         }
         // While all requests are in progress, no key is removed, because its request could run twice.
         let next = IDEMPOTENCY_KEYS_MAX as u64;
         assert!(matches!(state.apply(next, begin(next)), MetaReply::Refused { .. }));
         for n in [7, 0] {
-            let answer = Some(OnceAnswer { status: 200, body: None });
-            state.apply(next, MetaCommand::EndOnce { key: key(n), holder: 1, answer });
+            let answer = Some(IdempotentResponse { status: 200, body: None });
+            state.apply(next, MetaCommand::EndIdempotent { key: key(n), holder: 1, answer });
         }
-        assert_eq!(state.apply(next, begin(next)), MetaReply::Once(OnceState::Go));
+        assert_eq!(state.apply(next, begin(next)), MetaReply::Idempotency(IdempotencyState::New));
         assert_eq!(state.once.len(), IDEMPOTENCY_KEYS_MAX);
         assert!(!state.once.contains_key(&key(0)) && state.once.contains_key(&key(7)));
     }
@@ -265,11 +286,11 @@ mod tests {
         let mut write = |site: u32, n: u32, at_ms: u64| {
             let key = key(site, n);
             assert_eq!(
-                state.apply(at_ms, MetaCommand::BeginOnce { key, request: REQUEST, holder: 1 }),
-                MetaReply::Once(OnceState::Go)
+                state.apply(at_ms, MetaCommand::BeginIdempotent { key, request: REQUEST, holder: 1 }),
+                MetaReply::Idempotency(IdempotencyState::New)
             );
-            let answer = Some(OnceAnswer { status: 200, body: None });
-            state.apply(at_ms, MetaCommand::EndOnce { key, holder: 1, answer });
+            let answer = Some(IdempotentResponse { status: 200, body: None });
+            state.apply(at_ms, MetaCommand::EndIdempotent { key, holder: 1, answer });
         };
         write(2, 0, 0);
         for n in 0..IDEMPOTENCY_KEYS_MAX as u32 + 9 {

@@ -32,8 +32,8 @@ impl MetaState {
         self.agents.get(&agent).filter(|row| !is_disabled && !self.is_closed(row.site))
     }
 
-    /// Finds an agent if a login of that generation is still valid. For example, a new password ends all earlier
-    /// logins.
+    /// Finds an agent if logins with this `AccountRow::generation` are still valid. For example, a new password ends
+    /// all earlier logins.
     pub fn logged_in(&self, agent: AgentId, generation: u32) -> Option<&AgentRow> {
         self.active_agent(agent).filter(|_| self.generation(agent) == generation)
     }
@@ -252,7 +252,7 @@ impl MetaState {
         MetaReply::Agent { agent }
     }
 
-    /// Ends earlier logins when a password was set with the old command, which also adds agents.
+    /// Ends earlier logins when `AddAgent` has replaced the password of an existing agent.
     pub(super) fn password_changed(&mut self, agent: AgentId) {
         if self.version() >= 2 {
             self.accounts.entry(agent).or_default().generation += 1;

@@ -8,7 +8,7 @@ const SITE: SiteId = SiteId(1);
 
 fn add(state: &mut MetaState, name: &str, role: AgentRole) -> AgentId {
     let password = format!("hash of {name}");
-    let command = MetaCommand::NewAgent { site: SITE, name: name.into(), password, role, by: ChangedBy::Operator };
+    let command = MetaCommand::CreateAgent { site: SITE, name: name.into(), password, role, by: ChangedBy::Operator };
     match state.apply(1, command) {
         MetaReply::Agent { agent } => agent,
         other => panic!("{other:?}"),
@@ -61,7 +61,7 @@ fn password_link_works_once_and_expires() {
     let ann = add(&mut state, "ann", AgentRole::Agent);
     let link = |until_ms| AccountChange::Link { link: [1; 32], until_ms };
     let set = |state: &mut MetaState, now_ms| {
-        state.apply(now_ms, MetaCommand::UseLink { link: [1; 32], password: "chosen".into() })
+        state.apply(now_ms, MetaCommand::RedeemPasswordLink { link: [1; 32], password: "chosen".into() })
     };
     assert!(change(&mut state, ann, ChangedBy::Operator, link(100)));
     assert!(matches!(set(&mut state, 100), MetaReply::Refused { .. }), "the link has expired");
@@ -94,7 +94,7 @@ fn new_agent_with_an_existing_name_is_refused_in_any_case() {
     for name in ["ann", "Ann", "ANN"] {
         let (site, name, password) = (SITE, name.to_owned(), "other".to_owned());
         let by = ChangedBy::Operator;
-        let reply = state.apply(3, MetaCommand::NewAgent { site, name, password, role: AgentRole::Agent, by });
+        let reply = state.apply(3, MetaCommand::CreateAgent { site, name, password, role: AgentRole::Agent, by });
         assert!(matches!(reply, MetaReply::Refused { .. }), "{reply:?}");
     }
     assert_eq!(state.agents[&ann].password, "hash of ann");
@@ -106,7 +106,7 @@ fn restore_reapplies_later_suspensions_and_removals() {
     let mut state = cluster();
     state.cluster.as_mut().unwrap().version = 2;
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| add(&mut state, name, AgentRole::Agent));
-    let mut of_version_1 = state.clone();
+    let mut version_1_state = state.clone();
     assert!(change(&mut state, cat, ChangedBy::Operator, AccountChange::Removed));
     let (removed, suspended) = ([ann, cat, AgentId(99)].into(), [bob].into());
     assert_eq!(
@@ -117,9 +117,9 @@ fn restore_reapplies_later_suspensions_and_removals() {
     assert!([ann, bob, cat].iter().all(|agent| state.active_agent(*agent).is_none()));
     assert!(change(&mut state, bob, ChangedBy::Operator, AccountChange::Suspended(false)));
     assert_eq!(state.active_agent(bob).unwrap().password, "hash of bob");
-    of_version_1.cluster.as_mut().unwrap().version = 1;
-    assert_eq!(of_version_1.reapply_suspensions(&removed, &suspended).len(), 3);
-    assert!(of_version_1.accounts.is_empty() && of_version_1.agents.values().all(|row| row.password.is_empty()));
+    version_1_state.cluster.as_mut().unwrap().version = 1;
+    assert_eq!(version_1_state.reapply_suspensions(&removed, &suspended).len(), 3);
+    assert!(version_1_state.accounts.is_empty() && version_1_state.agents.values().all(|row| row.password.is_empty()));
 }
 
 fn cluster_at(version: u16) -> MetaState {
@@ -143,7 +143,7 @@ fn an_admin_cannot_demote_another_admin_from_version_4() {
 
 fn add_by_key(state: &mut MetaState, site: SiteId, name: &str) -> bool {
     let (name, password, role, by) = (name.to_owned(), String::new(), AgentRole::Agent, ChangedBy::Key);
-    matches!(state.apply(1, MetaCommand::NewAgent { site, name, password, role, by }), MetaReply::Agent { .. })
+    matches!(state.apply(1, MetaCommand::CreateAgent { site, name, password, role, by }), MetaReply::Agent { .. })
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn one_site_cannot_use_up_the_agents_of_the_cluster() {
     let mut old = state.clone();
     old.cluster.as_mut().unwrap().version = 3;
     assert!(old.check_site_limit(SITE).is_err(), "nodes refuse it in every version");
-    assert!(add_by_key(&mut old, SITE, "more"), "an old log keeps its outcome");
+    assert!(add_by_key(&mut old, SITE, "more"), "the meta group does not enforce the limit before version 4");
 
     assert!(change(&mut state, AgentId(1), ChangedBy::Key, AccountChange::Removed));
     assert!(add_by_key(&mut state, SITE, "more"), "a removal makes room");
@@ -189,5 +189,5 @@ fn names_are_indexed_and_removed_agents_free_capacity() {
     assert!(change(&mut state, agents[0], ChangedBy::Operator, AccountChange::Removed));
     assert_eq!(state.check_new_agent("more"), Ok(()));
     state.cluster.as_mut().unwrap().version = 3;
-    assert!(state.check_new_agent("more").is_err(), "an old log keeps its outcome");
+    assert!(state.check_new_agent("more").is_err(), "removed agents count before version 4");
 }

@@ -5,11 +5,11 @@ use super::rows::QueuedAuditRow;
 use super::state::{MetaState, refused};
 use super::stored::audit_queue_id;
 use proto::ids::SiteId;
-use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
+use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
 use proto::peer::MetaReply;
 
-/// A chain's queue accepts new actions while it has fewer entries than this. The queues of all sites together have the
-/// same limit, so that they cannot block the operators.
+/// A chain's queue accepts new actions while it has fewer entries than this. All sites share one such limit and the
+/// operators have their own, so that sites cannot block operators.
 const QUEUED_MAX: usize = 10_000;
 
 impl MetaState {
@@ -18,7 +18,7 @@ impl MetaState {
         self.audit_queue.range((from, 0)..).next().map(|((chain, _), row)| (*chain, row))
     }
 
-    pub(super) fn queue_audit(&mut self, now_ms: u64, chain: SiteId, act: AuditAct) -> MetaReply {
+    pub(super) fn queue_audit(&mut self, now_ms: u64, chain: SiteId, act: AuditAction) -> MetaReply {
         if !chat::fits_audit_limits(&act) {
             return refused("the audit entry is too large");
         }
@@ -58,10 +58,10 @@ pub(crate) mod tests {
     const SITE: SiteId = SiteId(1);
     const DONE: AuditPhase = AuditPhase::Done { begun: 0, status: 200 };
 
-    pub(crate) fn entry(act: u128, phase: AuditPhase) -> AuditAct {
+    pub(crate) fn entry(act: u128, phase: AuditPhase) -> AuditAction {
         let text = || "x".to_owned();
         let (who, role, address, node) = (text(), text(), text(), text());
-        AuditAct { act, phase, who, role, address, node, method: text(), route: text(), target: text(), body: None }
+        AuditAction { act, phase, who, role, address, node, method: text(), route: text(), target: text(), body: None }
     }
 
     #[test]

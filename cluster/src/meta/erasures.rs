@@ -13,11 +13,11 @@ const ERASURES_MAX: usize = 20_000;
 
 impl MetaState {
     /// Whether an earlier erasure may be missing from the list: it is full, or the cluster was restored or recovered.
-    pub fn may_lack_erasures(&self) -> bool {
+    pub fn erasures_may_be_incomplete(&self) -> bool {
         self.erasures.len() >= ERASURES_MAX || self.lineage.is_some()
     }
 
-    pub(super) fn note_erased(&mut self, now_ms: u64, sessions: Vec<SessionId>) -> MetaReply {
+    pub(super) fn record_erasures(&mut self, now_ms: u64, sessions: Vec<SessionId>) -> MetaReply {
         for session in sessions {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });
             self.changed(b'e', &session.0.to_be_bytes());
@@ -40,7 +40,7 @@ mod tests {
     #[test]
     fn oldest_erasures_are_dropped_and_the_rest_is_stored() {
         let mut state = MetaState::default();
-        let note = |from: usize, count: usize| MetaCommand::NoteErased {
+        let note = |from: usize, count: usize| MetaCommand::RecordErasures {
             sessions: (from..from + count).map(|id| SessionId(id as u128)).collect(),
         };
         state.apply(1, note(0, 2));

@@ -51,7 +51,7 @@ impl MetaMachine {
 /// Halts the replica if this build does not support the active version.
 fn check_version(state: &MetaState) -> Result<(), Halt> {
     match &state.cluster {
-        Some(row) if row.version > Versions::MINE.max => Err(Halt(version_text(row.version))),
+        Some(row) if row.version > Versions::SUPPORTED.max => Err(Halt(version_text(row.version))),
         _ => Ok(()),
     }
 }

@@ -27,7 +27,7 @@ mod trust;
 mod versions;
 mod webhooks;
 
-pub use access::ONCE_BODY_BYTES_MAX;
+pub use access::IDEMPOTENCY_BODY_BYTES_MAX;
 pub use machine::MetaMachine;
 pub use plan::{
     GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, next_placements, preferred_leaders, replicas_on,
@@ -38,9 +38,9 @@ pub use restore::{NewClusterParams, RevokedCredentials};
 pub use revisions::{CLUSTER_SETTINGS, STALE_REVISION};
 pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
-    NodeRowV1, OnceRow, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow,
-    SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdempotencyRow, IdentityKeysRow, LineageRow, LoginRules,
+    ModuleChunkRow, NodeRow, NodeRowV1, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow,
+    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

@@ -46,7 +46,7 @@ impl MetaState {
         match &self.founder {
             Some(row) => row.node,
             // The founder of a cluster is its first node. A cluster that was recovered or restored under version 1 did
-            // not record this.
+            // not record which node has the token.
             None => self.lineage.is_none().then_some(NodeId(1)),
         }
     }

@@ -24,8 +24,8 @@ pub struct GroupPlan {
     pub excess: Vec<ReplicaId>,
 }
 
-/// Replicas with a lower rank become voters first. In the meta group a leaving node comes last, because it can leave
-/// only without a vote.
+/// Replicas with a lower rank become voters first. In the meta group, a leaving node comes last, because it must give
+/// up its vote before it can leave.
 fn rank(row: Option<&NodeRow>, is_leaving: bool, is_meta: bool) -> u8 {
     let Some(row) = row.filter(|row| row.state != NodeState::Removed) else { return 4 };
     let leaves = is_leaving || row.state == NodeState::Leaving;
@@ -67,7 +67,7 @@ impl GroupPlan {
         let leaders =
             voters.iter().flatten().copied().filter(|id| row_of(id).is_some_and(NodeRow::is_placeable)).collect();
         let is_fully_replicated = voters.as_ref().is_some_and(|voters| {
-            let stays = |id: &u64| row_of(id).is_some_and(NodeRow::is_good) && !is_leaving(id);
+            let stays = |id: &u64| row_of(id).is_some_and(NodeRow::can_keep_replicas) && !is_leaving(id);
             voters.len() == REPLICATION && voters.iter().all(stays)
         });
         let excess = match &voters {
@@ -110,14 +110,14 @@ pub fn majority_zone<'a>(zones: impl Iterator<Item = &'a str>) -> Option<&'a str
 
 /// The replica that should lead each data shard, so that leaders are spread evenly.
 pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
-    let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
+    let mut leader_counts: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut preferred = BTreeMap::new();
     for shard in state.data_shards() {
         let plan = GroupPlan::of(state, shard);
-        let load = |id: &u64| plan.members.get(id).and_then(|node| led.get(node)).copied().unwrap_or(0);
+        let load = |id: &u64| plan.members.get(id).and_then(|node| leader_counts.get(node)).copied().unwrap_or(0);
         let Some(best) = plan.leaders.iter().copied().min_by_key(|id| (load(id), *id)) else { continue };
         if let Some(node) = plan.members.get(&best) {
-            *led.entry(*node).or_default() += 1;
+            *leader_counts.entry(*node).or_default() += 1;
         }
         preferred.insert(shard, best);
     }
@@ -150,10 +150,10 @@ pub fn next_move(state: &MetaState) -> Option<MetaCommand> {
     let zone = |node: NodeId| state.nodes.get(&node).map_or("", |row| row.zone.as_str());
     let mut best: Option<((bool, usize), ReplicaId, NodeId)> = None;
     for shard in state.data_shards() {
-        let on: Vec<(ReplicaId, NodeId)> = state.live(shard).map(|(id, row)| (id, row.node)).collect();
-        for (replica, from) in on.iter().copied() {
-            let crowded = |at: NodeId| on.iter().any(|(id, node)| *id != replica && zone(*node) == zone(at));
-            for (to, _) in state.members().filter(|(to, _)| on.iter().all(|(_, node)| node != to)) {
+        let placements: Vec<(ReplicaId, NodeId)> = state.live(shard).map(|(id, row)| (id, row.node)).collect();
+        for (replica, from) in placements.iter().copied() {
+            let crowded = |at: NodeId| placements.iter().any(|(id, node)| *id != replica && zone(*node) == zone(at));
+            for (to, _) in state.members().filter(|(to, _)| placements.iter().all(|(_, node)| node != to)) {
                 let spreads = crowded(from) && !crowded(to);
                 let is_worse = !crowded(from) && crowded(to);
                 let imbalance = load[&from].saturating_sub(load[&to]);
@@ -178,24 +178,24 @@ pub fn missing_replicas(state: &MetaState) -> Vec<MetaCommand> {
     let mut wanted = Vec::new();
     for shard in (0..=cluster.shards).map(ShardId) {
         // A replica that is moving away does not count. Its node may even be chosen again.
-        let on: BTreeMap<NodeId, Option<&NodeRow>> = state
+        let placements: BTreeMap<NodeId, Option<&NodeRow>> = state
             .live(shard)
             .filter(|(_, row)| !row.leaving)
             .map(|(_, row)| (row.node, state.nodes.get(&row.node)))
             .collect();
-        let free = state.members().filter(|(node, _)| !on.contains_key(node));
+        let free = state.members().filter(|(node, _)| !placements.contains_key(node));
         if shard == META_SHARD {
             let all = free.filter(|(_, row)| row.state != NodeState::Leaving);
             wanted.extend(all.map(|(node, _)| MetaCommand::AddReplica { shard, node }));
             continue;
         }
         let mut free: Vec<(NodeId, &NodeRow)> = free.filter(|(_, row)| row.is_placeable()).collect();
-        let good: Vec<&NodeRow> = on.into_values().flatten().filter(|row| row.is_good()).collect();
+        let healthy: Vec<&NodeRow> = placements.into_values().flatten().filter(|row| row.can_keep_replicas()).collect();
         let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
-        for row in &good {
+        for row in &healthy {
             *zones.entry(&row.zone).or_default() += 1;
         }
-        for _ in good.len()..REPLICATION {
+        for _ in healthy.len()..REPLICATION {
             let key = |(node, row): &(NodeId, &NodeRow)| {
                 (zones.get(row.zone.as_str()).copied().unwrap_or(0), load.get(node).copied().unwrap_or(0), *node)
             };

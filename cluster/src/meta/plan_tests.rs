@@ -59,7 +59,7 @@ fn set(state: &mut MetaState, node: u32, to: NodeState) -> MetaReply {
 }
 
 #[test]
-fn data_shards_have_three_replicas_and_every_node_follows_meta() {
+fn data_shards_have_three_replicas_and_meta_is_on_every_node() {
     let state = nodes(5, &[""]);
     assert!((1..=6).all(|shard| data_nodes(&state, shard).len() == 3));
     assert_eq!(data_nodes(&state, 0).len(), 5);
@@ -76,7 +76,7 @@ fn replicas_move_only_when_all_nodes_are_up_and_have_reported() {
     state.apply(3, add);
     for node in (1..=4).map(NodeId) {
         assert_eq!(next_placements(&state, true), []);
-        state.apply(4, MetaCommand::SetNodeVersions { node, versions: proto::version::Versions::MINE });
+        state.apply(4, MetaCommand::SetNodeVersions { node, versions: proto::version::Versions::SUPPORTED });
     }
     assert!(matches!(next_placements(&state, true)[..], [MetaCommand::MoveReplica { .. }]));
     assert_eq!(next_placements(&state, false), []);
@@ -89,16 +89,17 @@ fn leaving_node_is_replaced_before_it_is_removed() {
     assert_eq!(set(&mut state, 2, NodeState::Leaving), MetaReply::Done);
     assert!(matches!(set(&mut state, 2, NodeState::Removed), MetaReply::Refused { .. }), "it holds replicas");
     let holds = |(_, row): &(&ReplicaId, &ReplicaRow)| row.node == NodeId(2) && row.shard != META_SHARD && !row.retired;
-    let (held, shard) = state.replicas.iter().find(holds).map(|(id, row)| (*id, row.shard)).expect("it has a replica");
+    let (replica, shard) =
+        state.replicas.iter().find(holds).map(|(id, row)| (*id, row.shard)).expect("it has a replica");
     assert!(GroupPlan::of(&state, shard).excess.is_empty(), "it has no replacement yet");
-    let too_early = state.apply(5, MetaCommand::RetireExcess { replica: held });
+    let too_early = state.apply(5, MetaCommand::RetireExcess { replica });
     assert!(matches!(too_early, MetaReply::Refused { .. }));
     for command in missing_replicas(&state) {
         state.apply(6, command);
     }
     let plan = GroupPlan::of(&state, shard);
-    assert_eq!(plan.excess, [held]);
-    assert!(!plan.voters.expect("three are healthy").contains(&u64::from(held.0)));
+    assert_eq!(plan.excess, [replica]);
+    assert!(!plan.voters.expect("three replicas are healthy").contains(&u64::from(replica.0)));
     settle(&mut state);
     assert!((1..=6).all(|shard| data_nodes(&state, shard) == BTreeSet::from([1, 3, 4])));
     assert_eq!(set(&mut state, 2, NodeState::Removed), MetaReply::Done);
@@ -154,28 +155,31 @@ fn replicas_and_leaders_are_even_after_every_join() {
         assert_eq!(loads.values().sum::<usize>(), 18);
         let (least, most) = (loads.values().min(), loads.values().max());
         assert!(most <= least.map(|least| least + 1).as_ref(), "{count} nodes: {loads:?}");
-        let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
+        let mut leader_counts: BTreeMap<NodeId, usize> = BTreeMap::new();
         for (shard, replica) in preferred_leaders(&state) {
             let node = GroupPlan::of(&state, shard).members[&replica];
-            *led.entry(node).or_default() += 1;
+            *leader_counts.entry(node).or_default() += 1;
         }
-        assert_eq!(led.values().sum::<usize>(), 6);
-        assert!(led.values().max() <= Some(&2), "{count} nodes: {led:?}");
+        assert_eq!(leader_counts.values().sum::<usize>(), 6);
+        assert!(leader_counts.values().max() <= Some(&2), "{count} nodes: {leader_counts:?}");
     }
 }
 
 #[test]
 fn moved_replica_is_excess_once_its_successor_exists() {
     let mut state = nodes(4, &[""]);
-    let free = |state: &MetaState| (1..=4).find(|node| !data_nodes(state, 1).contains(node)).expect("one of four");
-    let (replica, to) = (state.live(ShardId(1)).next().map(|(id, _)| id).expect("three"), NodeId(free(&state)));
+    let free = |state: &MetaState| {
+        (1..=4).find(|node| !data_nodes(state, 1).contains(node)).expect("one of the four nodes is free")
+    };
+    let (replica, to) =
+        (state.live(ShardId(1)).next().map(|(id, _)| id).expect("the shard has three replicas"), NodeId(free(&state)));
     let moved = state.apply(9, MetaCommand::MoveReplica { replica, to });
     let MetaReply::Replica { replica: successor } = moved else { panic!("{moved:?}") };
     assert_eq!(state.apply(9, MetaCommand::MoveReplica { replica, to }), moved, "a retry");
     let plan = GroupPlan::of(&state, ShardId(1));
     assert_eq!(plan.excess, [replica]);
-    assert!(plan.voters.expect("four").contains(&u64::from(successor.0)));
-    assert!(next_move(&state).is_none() && missing_replicas(&state).is_empty(), "one at a time");
+    assert!(plan.voters.expect("enough replicas are live").contains(&u64::from(successor.0)));
+    assert!(next_move(&state).is_none() && missing_replicas(&state).is_empty(), "only one replica moves at a time");
     let busy = state.apply(9, MetaCommand::MoveReplica { replica: successor, to });
     assert!(matches!(busy, MetaReply::Refused { .. }));
 }
@@ -185,9 +189,9 @@ fn nodes_can_be_removed_while_a_replica_moves() {
     for removes_target in [false, true] {
         let mut state = nodes(4, &[""]);
         let on = data_nodes(&state, 1);
-        let to = (1..=4).find(|node| !on.contains(node)).expect("one of four");
-        let replica = state.live(ShardId(1)).next().map(|(id, _)| id).expect("three");
-        let stays = state.live(ShardId(1)).nth(1).map(|(_, row)| row.node.0).expect("three");
+        let to = (1..=4).find(|node| !on.contains(node)).expect("one of the four nodes is free");
+        let replica = state.live(ShardId(1)).next().map(|(id, _)| id).expect("the shard has three replicas");
+        let stays = state.live(ShardId(1)).nth(1).map(|(_, row)| row.node.0).expect("the shard has three replicas");
         let moved = state.apply(9, MetaCommand::MoveReplica { replica, to: NodeId(to) });
         assert!(matches!(moved, MetaReply::Replica { .. }));
         let removed = if removes_target { to } else { stays };
@@ -211,18 +215,27 @@ fn single_voter_is_not_moved() {
 fn live_leaving_node_is_preferred_over_a_dead_one_as_voter() {
     let mut state = nodes(4, &[""]);
     let both = |shard: &ShardId| data_nodes(&state, shard.0).is_superset(&BTreeSet::from([1, 2]));
-    let shard = (1..=6).map(ShardId).find(both).expect("some shard is on both");
-    let held = state.live(shard).find(|(_, row)| row.node == NodeId(1)).map(|(id, _)| id).expect("on both");
+    let shard = (1..=6).map(ShardId).find(both).expect("some shard is on nodes 1 and 2");
+    let replica =
+        state.live(shard).find(|(_, row)| row.node == NodeId(1)).map(|(id, _)| id).expect("node 1 has a replica");
     assert_eq!(set(&mut state, 1, NodeState::Leaving), MetaReply::Done);
     for command in missing_replicas(&state) {
         state.apply(6, command);
     }
     state.apply(9, MetaCommand::SetNodeDead { node: NodeId(2), dead: true });
-    let voters = GroupPlan::of(&state, shard).voters.expect("four are live");
-    assert!(voters.contains(&u64::from(held.0)), "{voters:?}");
+    let voters = GroupPlan::of(&state, shard).voters.expect("four replicas are live");
+    assert!(voters.contains(&u64::from(replica.0)), "{voters:?}");
     let meta = GroupPlan::of(&state, META_SHARD);
-    let on_leaving = meta.members.iter().find(|(_, node)| **node == NodeId(1)).map(|(id, _)| *id).expect("it follows");
-    assert!(!meta.voters.expect("four are live").contains(&on_leaving), "it must lose its vote in the meta group");
+    let on_leaving = meta
+        .members
+        .iter()
+        .find(|(_, node)| **node == NodeId(1))
+        .map(|(id, _)| *id)
+        .expect("node 1 has a meta replica");
+    assert!(
+        !meta.voters.expect("four replicas are live").contains(&on_leaving),
+        "it must lose its vote in the meta group"
+    );
 }
 
 fn zones_with_a_majority(state: &MetaState) -> Vec<(u32, String)> {

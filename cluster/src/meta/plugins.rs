@@ -16,7 +16,7 @@ const MODULES_BYTES_MAX: usize = 16 << 20;
 /// Additional room for unfinished uploads, so that a full cluster can still replace a module.
 const UPLOADS_BYTES_MAX: usize = 4 << 20;
 /// The chunks of an unfinished upload are deleted after this time.
-const UPLOAD_WITHIN_MS: u64 = 60_000;
+const UPLOAD_TIMEOUT_MS: u64 = 60_000;
 
 impl MetaState {
     /// The chunks of a module, in order.
@@ -25,7 +25,7 @@ impl MetaState {
     }
 
     pub(super) fn put_chunk(&mut self, now_ms: u64, id: (TokenHash, u8), bytes: SecretBytes) -> MetaReply {
-        self.delete_unused_chunks(|_, row| row.stored_ms.saturating_add(UPLOAD_WITHIN_MS) < now_ms);
+        self.delete_unused_chunks(|_, row| row.stored_ms.saturating_add(UPLOAD_TIMEOUT_MS) < now_ms);
         let stored: usize = self.module_chunks.values().map(|row| row.bytes.0.len()).sum();
         if stored + bytes.0.len() > MODULES_BYTES_MAX + UPLOADS_BYTES_MAX {
             return refused("too many modules are being uploaded: try again in a minute");
@@ -110,7 +110,7 @@ mod tests {
         assert!(!upload(&mut state, 1, 1, "seventeenth", 0));
         assert!(!upload(&mut state, 1, 2, "new", 20));
         assert!(upload(&mut state, 1, 2, "shared", 0));
-        assert!(upload(&mut state, 2 + UPLOAD_WITHIN_MS, 1, "p1", 21));
+        assert!(upload(&mut state, 2 + UPLOAD_TIMEOUT_MS, 1, "p1", 21));
         state.remove_connector(&ConnectorKey { site: SiteId(1), kind: ConnectorKind::Plugin, name: "p0".into() });
         let mut loaded = MetaState::default();
         state.rows().into_iter().for_each(|(key, row)| loaded.load(&key, &row.unwrap()).unwrap());

@@ -112,7 +112,7 @@ impl MetaState {
     /// shard.
     pub fn advance_id_counters(&mut self, agent: u64, site: u32) {
         if let Some(cluster) = &mut self.cluster {
-            // The counters never reach an ID above the limit, so they need not pass it.
+            // IDs above the limit are never allocated, so the counters are capped at the limit.
             cluster.next_agent = cluster.next_agent.max(agent.saturating_add(1).min(AGENT_MAX));
             cluster.next_site = cluster.next_site.max(site.saturating_add(1).min(NUMBER_MAX));
         }

@@ -18,7 +18,11 @@ impl MetaState {
     }
 
     /// Runs a change, and raises the revision if it succeeds.
-    pub(super) fn revise(&mut self, site: SiteId, change: impl FnOnce(&mut MetaState) -> MetaReply) -> MetaReply {
+    pub(super) fn with_new_revision(
+        &mut self,
+        site: SiteId,
+        change: impl FnOnce(&mut MetaState) -> MetaReply,
+    ) -> MetaReply {
         let reply = change(self);
         if reply == MetaReply::Done && self.version() >= 4 {
             let row = self.revisions.entry(site).or_default();
@@ -42,7 +46,7 @@ impl MetaState {
         if let refusal @ MetaReply::Refused { .. } = copy.change_config(now_ms, change.clone()) {
             return refusal;
         }
-        let reply = self.revise(site, |state| state.change_config(now_ms, change));
+        let reply = self.with_new_revision(site, |state| state.change_config(now_ms, change));
         if let (MetaReply::Done, Some(row)) = (&reply, self.revisions.get_mut(&site)) {
             row.requests.drain(..row.requests.len().saturating_sub(REQUESTS_MAX - 1));
             row.requests.push(request);

@@ -6,8 +6,10 @@ use crate::raft::Halt;
 use crate::tls::Authority;
 use bincode::{Decode, Encode};
 use proto::ids::{NodeId, ShardId, SiteId};
-use proto::log::command::{AgentRole, IdentityMode, NodeAddress, NodeState, OnceAnswer, Role, SecretBytes, TokenHash};
-use proto::model::audit::AuditAct;
+use proto::log::command::{
+    AgentRole, IdempotentResponse, IdentityMode, NodeAddress, NodeState, Role, SecretBytes, TokenHash,
+};
+use proto::model::audit::AuditAction;
 use proto::model::email::EmailRules;
 use proto::model::webhook::WebhookRules;
 use proto::version::Versions;
@@ -81,7 +83,7 @@ impl NodeRow {
     }
 
     /// Whether replicas on this node can stay, without being replaced.
-    pub fn is_good(&self) -> bool {
+    pub fn can_keep_replicas(&self) -> bool {
         matches!(self.state, NodeState::Active | NodeState::Draining) && !self.dead
     }
 }
@@ -161,11 +163,11 @@ impl AuthorityRow {
     }
 }
 
-/// The numbers of two authorities: the newest one that a node trusts, and the one that signed its certificate.
+/// A node's certificate authorities, by number: the newest one that it trusts, and the one that signed its certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct TrustRow {
-    pub trusts: u32,
-    pub certified: u32,
+    pub trusted_authority: u32,
+    pub issuing_authority: u32,
 }
 
 /// The versions that a node's build supports.
@@ -212,7 +214,7 @@ pub struct FounderRow {
 pub struct QueuedAuditRow {
     /// When the entry was queued, in milliseconds since 1970.
     pub at_ms: u64,
-    pub act: AuditAct,
+    pub act: AuditAction,
 }
 
 /// A session that was erased completely.
@@ -247,11 +249,11 @@ pub struct SiteConfigRow {
     pub identity: IdentityMode,
     /// Events of closed conversations are moved to the archive after this many days; 0: never.
     pub archive_days: u32,
-    /// Files are moved to the archive this many hours after a message mentioned them; `None`: never.
+    /// Files are moved to the archive this many hours after they were sent in a message; `None`: never.
     pub archive_files_hours: Option<u32>,
 }
 
-/// Settings of a site that were added in version 2.
+/// The site settings that were added in version 2.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SiteRulesRow {
     /// `None`: the default.
@@ -260,7 +262,7 @@ pub struct SiteRulesRow {
     pub retention_cut: Option<(u64, u32)>,
     /// A closed site accepts nothing from visitors, and no logins or requests of its agents and API keys.
     pub closed: bool,
-    /// Visitors stay logged in when the identity key that signed for them is removed.
+    /// Visitors stay logged in when the key that signed their identity is removed.
     pub keeps_logins: bool,
 }
 
@@ -302,7 +304,7 @@ pub struct WebhookRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WebhookSecretRow {
     pub secret: SecretBytes,
-    /// The previous secret, which also signs until this time, in milliseconds since 1970.
+    /// The previous secret, and the time until which deliveries are also signed with it, in milliseconds since 1970.
     pub before: Option<(SecretBytes, u64)>,
 }
 
@@ -364,13 +366,13 @@ pub struct AgentProfileRow {
 
 /// A write with an idempotency key, which may be repeated.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct OnceRow {
+pub struct IdempotencyRow {
     /// Hash of method, path and body.
     pub request: TokenHash,
     pub holder: u128,
     pub at_ms: u64,
     /// `None`: the request is still being processed.
-    pub answer: Option<OnceAnswer>,
+    pub answer: Option<IdempotentResponse>,
 }
 
 proto::frozen!(
@@ -388,7 +390,7 @@ proto::frozen!(
     LineageRow = 90,
     ApiTokenRow = 100,
     SettingRow = 101,
-    OnceRow = 102,
+    IdempotencyRow = 102,
     WebhookRow = 104,
     WebhookSecretRow = 105,
     ApiKeyRow = 106,

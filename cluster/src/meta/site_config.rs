@@ -51,8 +51,8 @@ impl MetaState {
         let effective_days = |days: u32| if days == 0 { u32::MAX } else { days };
         let before = self.site_configs.get(&site).map_or(0, |config| config.retention_days);
         let rules = self.site_rules.entry(site).or_default();
-        // Keep the longest retention of the last day, so that a second cut does not make the first one take effect
-        // sooner.
+        // Keep the longest retention of the last day, so that a second reduction does not make the first one take
+        // effect sooner.
         let longest = match rules.retention_cut {
             Some((since_ms, longest))
                 if now_ms < since_ms.saturating_add(DAY_MS) && effective_days(longest) > effective_days(before) =>

@@ -6,7 +6,7 @@ use super::plan::{GroupPlan, REPLICATION};
 use super::revisions::CLUSTER_SETTINGS;
 use super::rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, ModuleChunkRow, NodeRow, OnceRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdempotencyRow, IdentityKeysRow, LineageRow, ModuleChunkRow, NodeRow,
     PluginRow, QueuedAuditRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow,
     TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
@@ -48,7 +48,7 @@ pub struct MetaState {
     pub sites: BTreeMap<SiteId, SiteRow>,
     /// Only sites that changed a setting have a row.
     pub site_configs: BTreeMap<SiteId, SiteConfigRow>,
-    /// Only sites that changed a setting of version 2 have a row.
+    /// Only sites that changed a setting added in version 2 have a row.
     pub site_rules: BTreeMap<SiteId, SiteRulesRow>,
     pub identity_keys: BTreeMap<SiteId, IdentityKeysRow>,
     pub site_emails: BTreeMap<SiteId, SiteEmailRow>,
@@ -74,7 +74,7 @@ pub struct MetaState {
     pub keyrings: BTreeMap<SiteId, KeyringRow>,
     pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
     pub sign_in_secrets: BTreeMap<SignInOwner, SignInSecretRow>,
-    pub(super) once: BTreeMap<TokenHash, OnceRow>,
+    pub(super) once: BTreeMap<TokenHash, IdempotencyRow>,
     pub lineage: Option<LineageRow>,
     /// `None` until the founder's token was replaced.
     pub founder: Option<FounderRow>,
@@ -121,26 +121,27 @@ impl MetaState {
             MetaCommand::AddAgent { site, name, password } => self.add_agent(&site, name, password),
             MetaCommand::SetNodeState { node, state } => self.set_node_state(node, state),
             MetaCommand::SetNodeDead { node, dead } => self.change_node(node, |row| row.dead = dead),
-            MetaCommand::SetNodeZone { node, zone } if zone.len() <= NAME_BYTES_MAX => {
-                self.change_node(node, |row| row.zone = zone)
-            }
-            MetaCommand::SetNodeZone { .. } => refused("the zone name must be at most 64 bytes"),
+            MetaCommand::SetNodeZone { node, zone } => self.set_node_zone(node, zone),
             MetaCommand::RetireExcess { replica } => self.retire_excess(replica),
             MetaCommand::MoveReplica { replica, to } => self.move_replica(replica, to),
             MetaCommand::AddAuthority { certificate, key } => self.add_authority(certificate, key),
             MetaCommand::DropAuthorities => self.drop_authorities(),
             MetaCommand::SetNodeVersions { node, versions } => self.set_versions(node, versions),
             MetaCommand::Finalize { version } => self.finalize(version),
-            MetaCommand::SetNodeTrust { node, trusts, certified } => self.set_trust(node, trusts, certified),
+            MetaCommand::SetNodeTrust { node, trusted_authority, issuing_authority } => {
+                self.set_trust(node, trusted_authority, issuing_authority)
+            }
             MetaCommand::CreateApiToken { token, name, role, expires_ms } => {
                 self.create_api_token(token, ApiTokenRow { name, role, created_ms: now_ms, expires_ms })
             }
             MetaCommand::RevokeApiToken { name } => self.revoke_api_token(&name),
             MetaCommand::SetSetting { name, value } => {
-                self.revise(CLUSTER_SETTINGS, |state| state.set_setting(name, value))
+                self.with_new_revision(CLUSTER_SETTINGS, |state| state.set_setting(name, value))
             }
-            MetaCommand::BeginOnce { key, request, holder } => self.begin_once(now_ms, key, request, holder),
-            MetaCommand::EndOnce { key, holder, answer } => self.end_once(key, holder, answer),
+            MetaCommand::BeginIdempotent { key, request, holder } => {
+                self.begin_idempotent_request(now_ms, key, request, holder)
+            }
+            MetaCommand::EndIdempotent { key, holder, answer } => self.finish_idempotent_request(key, holder, answer),
             MetaCommand::SetAgentRole { agent, role } => self.set_agent_role(agent, role),
             MetaCommand::PutWebhook { site, name, rules, secret } => self.put_webhook(site, name, rules, secret),
             MetaCommand::SetWebhookSecret { webhook, secret, before_until_ms } => {
@@ -152,11 +153,13 @@ impl MetaState {
             }
             MetaCommand::RevokeApiKey { site, name } => self.revoke_api_key(site, &name),
             MetaCommand::ConfigureSite { site, change } => {
-                self.revise(site, |state| state.configure_site(now_ms, site, change))
+                self.with_new_revision(site, |state| state.configure_site(now_ms, site, change))
             }
-            MetaCommand::NewAgent { site, name, password, role, by } => self.new_agent(site, name, password, role, by),
+            MetaCommand::CreateAgent { site, name, password, role, by } => {
+                self.new_agent(site, name, password, role, by)
+            }
             MetaCommand::ChangeAccount { agent, by, change } => self.change_account(agent, by, change),
-            MetaCommand::UseLink { link, password } => self.use_link(now_ms, link, password),
+            MetaCommand::RedeemPasswordLink { link, password } => self.use_link(now_ms, link, password),
             MetaCommand::SetOperatorPassword { password } => self.set_operator_password(password),
             MetaCommand::SetFounderToken { token } => self.set_founder_token(token),
             MetaCommand::PutConnector { key, settings, secret } => self.put_connector(key, settings, secret),
@@ -169,7 +172,7 @@ impl MetaState {
             }
             MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
             MetaCommand::ChangeKeyring { site, change } => self.change_keyring(site, *change),
-            MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
+            MetaCommand::RecordErasures { sessions } => self.record_erasures(now_ms, sessions),
             MetaCommand::QueueAudit { chain, act } => self.queue_audit(now_ms, chain, *act),
             MetaCommand::DequeueAudit { chain, act, phase } => self.dequeue_audit(chain, act, phase),
         }
@@ -247,6 +250,13 @@ impl MetaState {
         self.dirty.insert(vec![b'C']);
         self.put_node(node, address);
         MetaReply::Node { node, shards }
+    }
+
+    fn set_node_zone(&mut self, node: NodeId, zone: String) -> MetaReply {
+        if zone.len() > NAME_BYTES_MAX {
+            return refused("the zone name must be at most 64 bytes");
+        }
+        self.change_node(node, |row| row.zone = zone)
     }
 
     fn put_node(&mut self, node: NodeId, address: NodeAddress) {

@@ -22,7 +22,7 @@ pub(in crate::meta) fn cluster() -> MetaState {
 }
 
 #[test]
-fn a_fresh_cluster_has_one_replica_per_group_and_the_demo_site() {
+fn new_cluster_has_one_replica_per_group_and_the_demo_site() {
     let state = cluster();
     assert_eq!(state.replicas.len(), 7);
     assert!(state.replicas.values().all(|row| row.founder && !row.retired));
@@ -36,7 +36,7 @@ fn site_lookup_ignores_case_but_log_commands_do_not() {
     let demo = site(&state, "demo");
     assert_eq!((site(&state, "Demo"), site(&state, "demon")), (demo, None));
     let MetaReply::Site { site: other } = state.apply(1, MetaCommand::AddSite { name: "Demo".into() }) else {
-        panic!("an old log must be able to add this site");
+        panic!("replaying an old log must still add this site");
     };
     assert_eq!((site(&state, "Demo"), site(&state, "demo")), (Some(other), demo));
 }
@@ -50,7 +50,7 @@ fn join_token_admits_one_machine_until_it_expires() {
     assert!(matches!(state.apply(100, join(1)), MetaReply::Refused { .. }), "expired");
     assert_eq!(state.apply(50, join(1)), MetaReply::Node { node: NodeId(2), shards: 6 });
     assert_eq!(state.apply(150, join(1)), MetaReply::Node { node: NodeId(2), shards: 6 }, "a retry");
-    assert!(matches!(state.apply(50, join(2)), MetaReply::Refused { .. }), "another machine");
+    assert!(matches!(state.apply(50, join(2)), MetaReply::Refused { .. }), "another machine cannot reuse the token");
 }
 
 #[test]
@@ -66,7 +66,10 @@ fn join_tokens_of_removed_nodes_do_not_count_toward_the_limit() {
             state.change_node(node, |row| row.state = NodeState::Removed);
         }
     }
-    assert!(matches!(state.apply(1, create(TOKENS_MAX)), MetaReply::Refused { .. }), "old logs replay unchanged");
+    assert!(
+        matches!(state.apply(1, create(TOKENS_MAX)), MetaReply::Refused { .. }),
+        "older versions still count the tokens of removed nodes"
+    );
     state.cluster.as_mut().unwrap().version = TOKEN_CLEANUP_SINCE;
     assert_eq!(state.apply(1, create(TOKENS_MAX)), MetaReply::Done);
     assert_eq!(state.apply(1, join(0)), MetaReply::Node { node: NodeId(2), shards: 6 }, "a member can retry");
@@ -74,7 +77,7 @@ fn join_tokens_of_removed_nodes_do_not_count_toward_the_limit() {
 }
 
 #[test]
-fn site_limit_is_named_as_the_reason() {
+fn refusal_at_the_site_limit_states_the_limit() {
     let mut state = cluster();
     let mut replies = (0..SITES_MAX).map(|number| state.apply(1, MetaCommand::AddSite { name: format!("s{number}") }));
     let refusal = replies.find(|reply| matches!(reply, MetaReply::Refused { .. }));
@@ -100,7 +103,7 @@ fn state_reloads_from_its_rows() {
     state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "li".into(), password: "p".into() });
     let mut copy = MetaState::default();
     for (key, value) in state.take_changes() {
-        copy.load(&key, &value.expect("nothing was deleted")).expect("own rows");
+        copy.load(&key, &value.expect("nothing was deleted")).expect("the state can load its own rows");
     }
     assert_eq!(format!("{state:?}"), format!("{copy:?}"));
 }

@@ -21,8 +21,8 @@ impl MetaState {
     /// The authority that signs new certificates.
     pub fn signing_authority(&self) -> Option<Authority> {
         let (newest, row) = self.newest_authority()?;
-        // The newest authority signs only once every member trusts it, because a joining machine must be accepted at
-        // once.
+        // The newest authority signs only once every member trusts it, because a joining machine must be accepted by
+        // all members immediately.
         let row = if self.is_trusted_by_all(newest) { row } else { self.authorities.values().next()? };
         Some(row.authority())
     }
@@ -34,12 +34,12 @@ impl MetaState {
 
     /// Whether every member trusts this authority, so that its certificates are accepted everywhere.
     pub fn is_trusted_by_all(&self, authority: u32) -> bool {
-        self.members().all(|(node, _)| self.trust.get(&node).is_some_and(|row| row.trusts >= authority))
+        self.members().all(|(node, _)| self.trust.get(&node).is_some_and(|row| row.trusted_authority >= authority))
     }
 
     /// Whether no member uses a certificate of an older authority.
     pub fn is_used_by_all(&self, authority: u32) -> bool {
-        self.members().all(|(node, _)| self.trust.get(&node).is_some_and(|row| row.certified >= authority))
+        self.members().all(|(node, _)| self.trust.get(&node).is_some_and(|row| row.issuing_authority >= authority))
     }
 
     pub(super) fn add_authority(&mut self, certificate: Vec<u8>, secret: SecretBytes) -> MetaReply {
@@ -71,11 +71,11 @@ impl MetaState {
         MetaReply::Done
     }
 
-    pub(super) fn set_trust(&mut self, node: NodeId, trusts: u32, certified: u32) -> MetaReply {
+    pub(super) fn set_trust(&mut self, node: NodeId, trusted_authority: u32, issuing_authority: u32) -> MetaReply {
         if !self.is_member(node) {
             return refused("no such node");
         }
-        self.trust.insert(node, TrustRow { trusts, certified });
+        self.trust.insert(node, TrustRow { trusted_authority, issuing_authority });
         self.changed(b'H', &node.0.to_be_bytes());
         MetaReply::Done
     }

@@ -29,7 +29,7 @@ impl MetaState {
     }
 
     fn node_supports(&self, node: NodeId, version: u16) -> bool {
-        self.versions.get(&node).is_some_and(|versions| versions.speaks(version))
+        self.versions.get(&node).is_some_and(|versions| versions.supports(version))
     }
 
     pub(super) fn set_versions(&mut self, node: NodeId, versions: Versions) -> MetaReply {
@@ -67,7 +67,7 @@ mod tests {
     use proto::log::command::MetaCommand;
 
     #[test]
-    fn a_version_comes_into_force_once_every_member_speaks_it_and_stays() {
+    fn version_activates_permanently_once_all_members_support_it() {
         let mut state = cluster();
         state.apply(1, MetaCommand::CreateJoinToken { token: [7; 32], expires_ms: 100 });
         state.apply(2, MetaCommand::Join { token: [7; 32], request: 1, address: address() });
@@ -78,7 +78,7 @@ mod tests {
         state.set_versions(NodeId(2), Versions { min: 1, max: 1 });
         assert!(matches!(state.finalize(2), MetaReply::Refused { .. }));
         state.set_versions(NodeId(2), both);
-        assert!(matches!(state.finalize(3), MetaReply::Refused { .. }), "one at a time");
+        assert!(matches!(state.finalize(3), MetaReply::Refused { .. }), "a version cannot be skipped");
         assert_eq!(state.next_version(), Some(2));
         assert_eq!(state.finalize(2), MetaReply::Done);
         assert_eq!(state.finalize(2), MetaReply::Done, "a retry");

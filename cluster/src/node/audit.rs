@@ -5,13 +5,13 @@ use super::ClusterNode;
 use crate::meta::QueuedAuditRow;
 use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAct, AuditPhase, OPERATORS};
+use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase, OPERATORS};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Stands for the seq of an entry that is still queued. Chains start at 1.
+/// A placeholder for the seq of an entry that is still queued. Chains start at 1.
 const QUEUED: u64 = 0;
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RELAY_INTERVAL: Duration = Duration::from_millis(500);
@@ -27,13 +27,13 @@ pub enum AuditWriteError {
 impl ClusterNode {
     /// Whether audit entries can be written even if the shard of their chain is unavailable.
     pub fn can_queue_audit(&self) -> bool {
-        self.version() >= AUDIT_QUEUE_SINCE && self.missing_for(META_SHARD).is_empty()
+        self.version() >= AUDIT_QUEUE_SINCE && self.nodes_missing_for_quorum(META_SHARD).is_empty()
     }
 
     /// Writes an entry to the disks of a quorum. Returns the value for `begun` in the entry with the action's result.
     /// # Errors
     /// Neither the chain's shard nor the meta group can store the entry now, or the shard refuses it.
-    pub async fn write_audit(&self, chain: SiteId, act: AuditAct) -> Result<u64, AuditWriteError> {
+    pub async fn write_audit(&self, chain: SiteId, act: AuditAction) -> Result<u64, AuditWriteError> {
         let act = Box::new(act);
         let must_wait = matches!(act.phase, AuditPhase::Done { begun: QUEUED, .. })
             || self.can_queue_audit() && self.is_desk_down(chain);
@@ -53,7 +53,7 @@ impl ClusterNode {
         }
     }
 
-    /// Lets queued entries go first, so that they keep their times.
+    /// Waits for the chain's queued entries to be written first, so that they keep their original timestamps.
     async fn wait_for_relay(&self, chain: SiteId) {
         let until = Instant::now() + RELAY_WAIT_MAX;
         let first_queued = || self.with_meta(|state| Some(state.next_queued_audit(chain)?.0)).flatten();

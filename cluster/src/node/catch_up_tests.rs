@@ -37,7 +37,7 @@ async fn move_to_new_node(cluster: &mut TestCluster, free_bytes: u64) {
 async fn a_restarted_node_needs_no_snapshot_even_from_a_new_leader() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(50).await;
-    let snapshots = cluster.group(3).unwrap().core.table.generation();
+    let generation = cluster.group(3).unwrap().core.table.generation();
     cluster.stop(3).await;
     cluster.write(400).await;
     // Node 3 can only catch up from the log of the node that was a follower in the meantime.
@@ -45,7 +45,7 @@ async fn a_restarted_node_needs_no_snapshot_even_from_a_new_leader() {
     cluster.stop(leader).await;
     cluster.run(3).await.unwrap();
     until("node 3 has caught up", || is_current(&cluster, 3).then_some(())).await;
-    assert_eq!(cluster.group(3).unwrap().core.table.generation(), snapshots);
+    assert_eq!(cluster.group(3).unwrap().core.table.generation(), generation);
 
     cluster.run(leader).await.unwrap();
     let is_purged =
@@ -218,7 +218,7 @@ async fn a_replica_leads_only_after_its_search_index_is_rebuilt() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_that_moves_away_is_freed() {
+async fn moved_replica_is_freed_on_its_old_node() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(10).await;
     let (leader, _) = cluster.leader(SHARD).unwrap();

@@ -33,7 +33,7 @@ impl ClusterNode {
     /// The number of the authority that signed each node's certificate; `None` when the node has not reported it yet.
     pub fn certificates(&self) -> Vec<(NodeId, Option<u32>)> {
         let certified_by = |state: &MetaState| {
-            let certified_by = |node| state.trust.get(&node).map(|row| row.certified);
+            let certified_by = |node| state.trust.get(&node).map(|row| row.issuing_authority);
             state.members().map(|(node, _)| (node, certified_by(node))).collect::<Vec<_>>()
         };
         self.with_meta(certified_by).unwrap_or_default()
@@ -56,8 +56,8 @@ impl ClusterNode {
         }
     }
 
-    /// Reports to the meta group which authorities this node trusts and which one signed its certificate. Only what is
-    /// on this node's disk counts: the meta group may already have a newer authority.
+    /// Reports to the meta group which authorities this node trusts and which one signed its certificate. The report is
+    /// based on the credentials on this node's disk, because the meta group may already have a newer authority.
     async fn report_trust(&self) {
         let node = self.me;
         let command_due = self.with_meta(|state| {
@@ -67,15 +67,19 @@ impl ClusterNode {
                 same.map_or(0, |(number, _)| *number)
             };
             let credentials = self.credentials.lock();
-            let trusts = credentials.trusted.iter().map(number).max().unwrap_or(0);
-            let certified = number(&credentials.issuer);
-            let reported = state.trust.get(&node).map(|row| (row.trusts, row.certified));
-            (reported != Some((trusts, certified))).then_some(MetaCommand::SetNodeTrust { node, trusts, certified })
+            let trusted_authority = credentials.trusted.iter().map(number).max().unwrap_or(0);
+            let issuing_authority = number(&credentials.issuer);
+            let reported = state.trust.get(&node).map(|row| (row.trusted_authority, row.issuing_authority));
+            (reported != Some((trusted_authority, issuing_authority))).then_some(MetaCommand::SetNodeTrust {
+                node,
+                trusted_authority,
+                issuing_authority,
+            })
         });
         let Some(command) = command_due.flatten() else { return };
         if matches!(self.submit_to_meta(command).await, MetaReply::Refused { .. }) {
             // This node was removed while it was down, and a peer that did not know that yet has connected to it.
-            self.ask_membership().await;
+            self.verify_membership().await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! Refuses a data directory that has lost the files that record what the node once stored.
+//! Refuses to start from a data directory that has lost its identity or its watermarks.
 //! Invariant: `identity` names a meta replica only after that replica has a watermark, and it is written before any
 //! replica exists. Each of the two therefore reveals the loss of the other, in directories of every release.
 
@@ -14,9 +14,9 @@ use storage::{Engine, Family, Watermarks};
 use tokio_rustls::LazyConfigAcceptor;
 
 /// This file exists while a first start writes the files that come before `identity`.
-const CREATING: &str = "creating";
-/// The nodes of a running cluster dial a missing member more often than this.
-const DIALLED_WITHIN: Duration = Duration::from_secs(5);
+const CREATING_FILE: &str = "creating";
+/// The nodes of a running cluster dial a missing member at least once within this time.
+const DIAL_WAIT: Duration = Duration::from_secs(5);
 const CLIENT_HELLO_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Without its watermarks, a node cannot distinguish a lost replica from a new one, and would vote with an empty log.
@@ -29,8 +29,8 @@ pub(super) fn check_watermarks(identity: Option<&Identity>, watermarks: &Waterma
     }
 }
 
-/// Checks that a directory without an identity was never a node's. Otherwise this start would create a second cluster,
-/// or join under the old ID.
+/// Checks that a directory without an identity was never used by a node. Otherwise this start would create a second
+/// cluster, or join under the old ID.
 pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Watermarks) -> Result<(), StartError> {
     let mut has_rows = false;
     engine.scan(Family::Meta, &[], &[u8::MAX], &mut |_, _| {
@@ -39,10 +39,10 @@ pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Waterma
     })?;
     let has_certificate = Credentials::load(dir)?.is_some_and(|known| !known.certificate.is_empty());
     let has_files = has_certificate || dir.join("version").exists() || dir.join("search").exists();
-    if has_rows || !watermarks.is_empty() || has_files && !dir.join(CREATING).exists() {
+    if has_rows || !watermarks.is_empty() || has_files && !dir.join(CREATING_FILE).exists() {
         return Err(StartError::NoIdentity);
     }
-    atomic_file::replace(dir, CREATING, &[]).map_err(Into::into)
+    atomic_file::replace(dir, CREATING_FILE, &[]).map_err(Into::into)
 }
 
 /// Checks that no cluster expects a member at this address. A first node that has lost its whole directory would
@@ -51,11 +51,12 @@ pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Waterma
 pub(super) async fn check_address_unused(listener: &Listener) -> Result<(), StartError> {
     let is_shared =
         matches!(listener, Listener::Tcp(tcp) if tcp.local_addr().is_ok_and(|address| !address.ip().is_loopback()));
-    if is_shared && is_dialled_by_a_node(listener).await { Err(StartError::ExpectedByCluster) } else { Ok(()) }
+    if is_shared && is_dialed_by_peer(listener).await { Err(StartError::ExpectedByCluster) } else { Ok(()) }
 }
 
-/// A machine that wants to join names no node. Its connection is closed, and it tries again.
-async fn is_dialled_by_a_node(listener: &Listener) -> bool {
+/// Whether a peer connects with a node name in its TLS hello. A joining machine sends no such name, so its connection
+/// is closed and it retries.
+async fn is_dialed_by_peer(listener: &Listener) -> bool {
     let dialled = async {
         while let Ok(socket) = listener.accept().await {
             let start = LazyConfigAcceptor::new(Default::default(), socket);
@@ -66,16 +67,16 @@ async fn is_dialled_by_a_node(listener: &Listener) -> bool {
         }
         false
     };
-    tokio::time::timeout(DIALLED_WITHIN, dialled).await.unwrap_or(false)
+    tokio::time::timeout(DIAL_WAIT, dialled).await.unwrap_or(false)
 }
 
 /// Call this once the identity is on the disk.
 pub(super) fn finish_creating(dir: &Path) -> Result<(), FileError> {
-    match std::fs::remove_file(dir.join(CREATING)) {
+    match std::fs::remove_file(dir.join(CREATING_FILE)) {
         Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => Ok(()),
         removed => removed.and_then(|()| std::fs::File::open(dir)?.sync_all()).map_err(|cause| FileError::Io {
             what: "cannot remove",
-            file: CREATING,
+            file: CREATING_FILE,
             cause,
         }),
     }
@@ -114,12 +115,12 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn an_emptied_first_node_notices_its_running_cluster() {
+    async fn wiped_first_node_detects_its_running_cluster() {
         let mut cluster = TestCluster::start(3).await;
         cluster.stop(1).await;
-        assert!(is_dialled_by_a_node(&cluster.listener(1)).await);
+        assert!(is_dialed_by_peer(&cluster.listener(1)).await);
         let unused = Listener::from(tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
-        assert!(!is_dialled_by_a_node(&unused).await);
+        assert!(!is_dialed_by_peer(&unused).await);
     }
 
     #[test]
@@ -127,7 +128,7 @@ mod tests {
         let (dir, engine) = (tempfile::tempdir().unwrap(), storage::MemEngine::new());
         let check = || check_unused(dir.path(), &*engine, &Watermarks::in_memory(&engine));
         check().unwrap();
-        crate::node::put_mark(dir.path(), 1).unwrap();
+        crate::node::write_version_marker(dir.path(), 1).unwrap();
         check().unwrap();
         finish_creating(dir.path()).unwrap();
         assert!(matches!(check(), Err(StartError::NoIdentity)));

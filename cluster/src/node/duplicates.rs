@@ -24,7 +24,7 @@ pub(super) fn check_not_marked(data_dir: &Path) -> Result<(), StartError> {
 impl ClusterNode {
     /// Asks all peers whether another process is connected to them as this node.
     pub(super) async fn check_not_running(&self, peers: &[(NodeId, NodeAddress)]) -> Result<(), StartError> {
-        let requests = peers.iter().map(|(node, address)| self.transport.ask_refusal(*node, &address.peer));
+        let requests = peers.iter().map(|(node, address)| self.transport.fetch_refusal_reason(*node, &address.peer));
         let refusals = join_all(requests.map(|request| tokio::time::timeout(CHECK_TIMEOUT, request))).await;
         if refusals.into_iter().flatten().flatten().any(|reason| reason == DUPLICATE_TEXT) {
             self.stop_as_duplicate();

@@ -3,7 +3,7 @@
 
 use super::{ClusterNode, Running, StartError};
 use crate::meta::MetaMachine;
-use crate::raft::{Core, Group, GroupConfig, Machine};
+use crate::raft::{Group, GroupConfig, Machine, ReplicaCore};
 use crate::shard::{ClusterVersion, Shard, ShardMachine};
 use proto::codec;
 use proto::ids::{META_SHARD, ReplicaId, ShardId};
@@ -20,17 +20,18 @@ use storage::{LogOptions, Opened, RaftLog, StateTable, StorageError};
 const DIRTY_BYTES_MAX: usize = 1 << 20;
 /// Checkpoints are staggered over this many turns. Running them all at once would delay messages for their combined
 /// duration.
-const CHECKPOINT_TURNS: u32 = 8;
+const CHECKPOINT_SLOTS: u32 = 8;
 
 impl ClusterNode {
-    /// Opens and starts one replica, unless it already runs. A lost log is recorded in `amnesiac` and is not an error.
+    /// Opens and starts one replica, unless it already runs. A lost log is recorded in `replicas_with_lost_log` and is
+    /// not an error.
     pub(crate) async fn start_replica(
         self: &Arc<Self>,
         replica: ReplicaId,
         shard: ShardId,
         founder: bool,
     ) -> Result<(), StartError> {
-        self.vital(self.open_replica(replica, shard, founder)).await
+        self.shutdown_on_panic(self.open_replica(replica, shard, founder)).await
     }
 
     async fn open_replica(
@@ -39,7 +40,7 @@ impl ClusterNode {
         shard: ShardId,
         founder: bool,
     ) -> Result<(), StartError> {
-        let known_lost = self.amnesiac.lock().iter().any(|(lost, _, _)| *lost == replica);
+        let known_lost = self.replicas_with_lost_log.lock().iter().any(|(lost, _, _)| *lost == replica);
         // A stopping node removes its replicas from `running` before they have stopped. The reconciler must not start
         // them again.
         if known_lost || self.running.read().contains_key(&replica) || self.stop.is_cancelled() {
@@ -64,7 +65,7 @@ impl ClusterNode {
             Opened::Intact(log) => log,
             Opened::Amnesia { reason } => {
                 tracing::error!(%shard, %replica, reason, "replica lost its log and will not vote again");
-                self.amnesiac.lock().push((replica, shard, reason));
+                self.replicas_with_lost_log.lock().push((replica, shard, reason));
                 return Ok(());
             }
         };
@@ -80,10 +81,10 @@ impl ClusterNode {
             data = Some(machine.clone());
             machine
         };
-        let core = Core::new(machine, self.engine.clone(), table, header.as_deref()).map_err(invalid)?;
+        let core = ReplicaCore::new(machine, self.engine.clone(), table, header.as_deref()).map_err(invalid)?;
         if let Err(reason) = check_consistency(&log, &core) {
             tracing::error!(%shard, %replica, reason, "replica lost its state or its vote and will not vote again");
-            self.amnesiac.lock().push((replica, shard, reason));
+            self.replicas_with_lost_log.lock().push((replica, shard, reason));
             return Ok(());
         }
         let config =
@@ -117,7 +118,7 @@ impl ClusterNode {
     /// The replicas on this node that lost data they had confirmed, each with the reason. They wait until the meta
     /// group replaces them.
     pub fn lost_replicas(&self) -> Vec<(ReplicaId, String)> {
-        self.amnesiac.lock().iter().map(|(replica, _, reason)| (*replica, reason.clone())).collect()
+        self.replicas_with_lost_log.lock().iter().map(|(replica, _, reason)| (*replica, reason.clone())).collect()
     }
 
     /// Stops a replica that the meta group retired, and deletes its rows.
@@ -161,7 +162,7 @@ impl ClusterNode {
                 let leader = now.leader.map(|(_, node)| (node, now.epoch));
                 // A replica that has just started knows no leader, so the announcements of peers remain valid.
                 has_seen_leader |= leader.is_some();
-                // If this replica itself leads, that counts only once it serves.
+                // This node is reported as the leader only once it is serving.
                 if has_seen_leader && leader.is_none_or(|(node, _)| node != self.me || now.serving) {
                     self.router.set_leader(group.shard, leader);
                 }
@@ -174,7 +175,7 @@ impl ClusterNode {
                 () = self.stop.cancelled() => return,
             };
             if !self.running.read().contains_key(&group.replica) {
-                // The replica was removed: the shard's leader announces itself to this node.
+                // The replica was removed. From now on, the router learns the leader from its announcements.
                 return;
             }
             if has_stopped {
@@ -207,15 +208,15 @@ impl ClusterNode {
     pub(crate) async fn checkpoint_loop(self: Arc<Self>) {
         let (mut flushed_at, mut adapted_at) = (Instant::now(), Instant::now());
         let mut flushed_index = std::collections::BTreeMap::<ReplicaId, u64>::new();
-        for turn in (0..CHECKPOINT_TURNS).cycle() {
-            let pause = tokio::time::sleep(self.compaction.checkpoint_every / CHECKPOINT_TURNS);
+        for turn in (0..CHECKPOINT_SLOTS).cycle() {
+            let pause = tokio::time::sleep(self.compaction.checkpoint_every / CHECKPOINT_SLOTS);
             tokio::select! {
                 () = pause => {}
                 () = self.stop.cancelled() => return,
             }
             let running = self.running();
             if turn == 0 {
-                self.cuts.drop_unused();
+                self.backup_snapshots.drop_unused();
                 let engine = self.engine.clone();
                 self.maintain("extending the write-ahead log", move || engine.extend_wal()).await;
                 let (engine, round, elapsed) = (self.engine.clone(), self.round.clone(), adapted_at.elapsed());
@@ -228,7 +229,7 @@ impl ClusterNode {
             }
             for replica in &running {
                 let core = replica.group.core.clone();
-                let is_due = replica.group.shard.0 % CHECKPOINT_TURNS == turn;
+                let is_due = replica.group.shard.0 % CHECKPOINT_SLOTS == turn;
                 if !is_due && core.machine.dirty_bytes() < DIRTY_BYTES_MAX {
                     continue;
                 }
@@ -259,10 +260,10 @@ impl ClusterNode {
 
 /// Checks that state, vote and log are consistent. An error names the lost part, and the replica is then treated as if
 /// it had lost its log.
-fn check_consistency(log: &RaftLog, core: &Core) -> Result<(), String> {
+fn check_consistency(log: &RaftLog, core: &ReplicaCore) -> Result<(), String> {
     let known = log.state();
     let purged = known.purged.map(|(index, _)| index);
-    if !core.reaches(purged) {
+    if !core.covers_purged_log(purged) {
         return Err(format!("state at {} is behind the purged log at {purged:?}", core.applied_index()));
     }
     let vote: Option<VoteRow> =

@@ -53,7 +53,7 @@ async fn a_meta_state_that_is_behind_does_not_recreate_a_deleted_replica() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_panic_in_any_task_of_raft_ends_the_node() {
+async fn panic_in_any_raft_task_shuts_down_the_node() {
     for is_in_core in [true, false] {
         let cluster = TestCluster::start(1).await;
         let (node, raft) = (cluster.node(1), cluster.group(1).unwrap().raft.clone());

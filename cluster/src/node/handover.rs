@@ -13,9 +13,9 @@ use std::time::Duration;
 
 /// A replica may take over the leadership if it is at most this many entries behind.
 const LAG_MAX: u64 = 50;
-/// If a replica does not lead after this time, the next one is tried.
+/// If a replica has not become leader after this time, the next one is tried.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Pause before all replicas are tried again. On a busy shard each may be a few entries too far behind at one moment.
+/// Pause before all replicas are tried again. On a busy shard all of them may briefly lag too far behind.
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
 /// An operator's transfer that takes longer than this is reported as failed.
@@ -33,12 +33,12 @@ pub enum TransferError {
     Behind,
     /// Check which node leads, and try again.
     #[error("timed out waiting for that replica to become leader")]
-    NotTaken,
+    NotTakenOver,
 }
 
 /// The outcome of handing over the groups that a node led.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HandedOver {
+pub struct HandoverSummary {
     pub moved: usize,
     /// Groups that no other replica could take over in time.
     pub kept: usize,
@@ -49,7 +49,7 @@ impl ClusterNode {
     /// transfers to complete. Routers resend unanswered calls to the new leaders.
     /// With `allow_any_voter`, the last resort is a voter on a node that should not get leaders, such as a draining
     /// one.
-    pub async fn hand_over(&self, within: Duration, allow_any_voter: bool) -> HandedOver {
+    pub async fn hand_over(&self, within: Duration, allow_any_voter: bool) -> HandoverSummary {
         let led = self.running().into_iter().map(|running| running.group).filter(|group| group.leadership().serving);
         let moves = led.map(|group| async move {
             let until_moved = async {
@@ -68,10 +68,10 @@ impl ClusterNode {
         });
         let moved = futures_util::future::join_all(moves).await;
         let count = |wanted| moved.iter().filter(|moved| **moved == wanted).count();
-        HandedOver { moved: count(true), kept: count(false) }
+        HandoverSummary { moved: count(true), kept: count(false) }
     }
 
-    /// Tries each voter that can lead.
+    /// Tries to transfer the group to each eligible voter in turn. Returns whether one took over.
     pub(super) async fn hand_over_group(&self, group: &Arc<Group>, allow_any_voter: bool) -> bool {
         let mut successors = self.successors(group, allow_any_voter);
         let best = self.best_leader(group, successors.clone()).await;
@@ -91,7 +91,7 @@ impl ClusterNode {
         for replica in candidates.iter().filter(|_| group.shard != META_SHARD) {
             let should_skip = match members.get(replica) {
                 Some(node) if *node != self.me => {
-                    // An older build sends no report, and would return the shard to the first candidate.
+                    // An older build sends no report, and would hand leadership back to the first candidate.
                     let report = self.hooks.replica_report(*node, group.shard).await;
                     report.map_or(*replica != candidates[0], |report| report.is_index_rebuilding)
                 }
@@ -157,7 +157,7 @@ impl ClusterNode {
     }
 }
 
-/// Starts the transfer of a led group, and waits until the other replica leads.
+/// Starts the transfer of a group that this node leads, and waits until the other replica leads.
 async fn transfer_to(group: &Group, target: u64, within: Duration) -> Result<(), TransferError> {
     FailPoint::BeforeTransfer.pass();
     group.raft.trigger().transfer_leader(target).await.map_err(|_| TransferError::NotLeader)?;
@@ -166,6 +166,6 @@ async fn transfer_to(group: &Group, target: u64, within: Duration) -> Result<(),
     let moved = leadership.wait_for(|now| now.leader.is_some_and(|(replica, _)| replica == target));
     match tokio::time::timeout(within, moved).await {
         Ok(Ok(_)) => Ok(()),
-        _ => Err(TransferError::NotTaken),
+        _ => Err(TransferError::NotTakenOver),
     }
 }

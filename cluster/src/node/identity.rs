@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_is_founded_once() {
+    fn cluster_is_bootstrapped_only_once() {
         let (meta_replica, peers) = (Some(FOUNDING_REPLICA), Vec::new());
         let founder = Identity { founder: true, meta_replica, peers, ..identity() };
         assert!(founder.is_founding());

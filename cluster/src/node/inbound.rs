@@ -4,14 +4,14 @@
 use super::ClusterNode;
 use super::identity::REMOVED_TEXT;
 use crate::raft::Group;
-use crate::raft::inbound::{AppendFeed, election, refuse, take_replica, wait_link_down};
-use crate::raft::snapshot_receiver::SnapshotFeed;
+use crate::raft::inbound::{AppendQueue, election, refuse, take_replica, wait_link_down};
+use crate::raft::snapshot_receiver::SnapshotQueue;
 use crate::transport::{Caller, Inbound, Lane, Message, MessageKind, Peer};
 use futures_util::future::BoxFuture;
 use proto::codec;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::NodeState;
-use proto::peer::backup::{CutCall, CutReply};
+use proto::peer::backup::{BackupCall, BackupReply};
 use proto::peer::{Hello, HelloReply, MetaCall, MetaReply, Pushes};
 use proto::version::{VERSION_MIN, version_text};
 use std::sync::{Arc, Weak};
@@ -22,9 +22,9 @@ pub struct NodeInbound {
 }
 
 /// The queues from one link to one replica.
-pub(super) struct Feeds {
-    appends: AppendFeed,
-    snapshots: SnapshotFeed,
+pub(super) struct InboundQueues {
+    appends: AppendQueue,
+    snapshots: SnapshotQueue,
 }
 
 impl NodeInbound {
@@ -44,9 +44,9 @@ impl NodeInbound {
         match message.kind {
             MessageKind::Append | MessageKind::Snapshot => {
                 let mut feeds = node.feeds.lock();
-                let feed = feeds.entry((caller.link(), replica)).or_insert_with(|| Feeds {
-                    appends: AppendFeed::start(group.clone(), &node.tasks),
-                    snapshots: SnapshotFeed::start(group.clone(), node.hooks.clone(), &node.tasks),
+                let feed = feeds.entry((caller.link(), replica)).or_insert_with(|| InboundQueues {
+                    appends: AppendQueue::start(group.clone(), &node.tasks),
+                    snapshots: SnapshotQueue::start(group.clone(), node.hooks.clone(), &node.tasks),
                 });
                 if message.kind == MessageKind::Append {
                     feed.appends.push(caller, message);
@@ -75,12 +75,12 @@ impl NodeInbound {
         });
     }
 
-    fn cut_call(node: &Arc<ClusterNode>, caller: &Caller, message: Message) {
+    fn backup_call(node: &Arc<ClusterNode>, caller: &Caller, message: Message) {
         let (me, body) = (node.clone(), message.body.clone());
         answer(node, caller, &message, Lane::Snapshot, async move {
-            let reply = match codec::decode::<CutCall>(&body) {
-                Ok(call) => me.serve_cut(call).await,
-                Err(error) => CutReply::Failed { reason: error.to_string() },
+            let reply = match codec::decode::<BackupCall>(&body) {
+                Ok(call) => me.serve_backup_call(call).await,
+                Err(error) => BackupReply::Failed { reason: error.to_string() },
             };
             codec::encode(&reply)
         });
@@ -126,10 +126,10 @@ impl Inbound for NodeInbound {
                     Ok(pushes) => node.hooks.pushes(peer.node, pushes),
                     Err(error) => tracing::error!(peer = %peer.node, %error, "failed to decode pushes"),
                 },
-                MessageKind::Leads => {
+                MessageKind::LeaderAnnouncement => {
                     node.router.leader_announced(ShardId(message.group), peer.node, Epoch(message.call));
                 }
-                MessageKind::Cut => Self::cut_call(&node, caller, message),
+                MessageKind::BackupCall => Self::backup_call(&node, caller, message),
                 MessageKind::NodeCall => Self::node_call(&node, caller, message),
                 MessageKind::Answer => {}
                 #[cfg(feature = "next")]
@@ -142,12 +142,12 @@ impl Inbound for NodeInbound {
         let Some(node) = self.node.upgrade() else { return };
         if !up {
             node.feeds.lock().retain(|(feed_link, _), _| *feed_link != link);
-            node.leader_links_broke(peer.node);
+            node.on_leader_links_down(peer.node);
         }
         node.router.peer_changed(peer.node, up);
         if up {
             for local in node.router.locals() {
-                // The other peers got the same announcement, even if calls may still find the shard not ready.
+                // Send the announcement that the other peers already got, even if the shard is not ready for calls yet.
                 let now = local.group.leadership();
                 if now.serving {
                     announce(peer, local.id, now.epoch);
@@ -197,7 +197,7 @@ impl Inbound for NodeInbound {
 /// out.
 fn announce(peer: &Peer, shard: ShardId, epoch: Epoch) {
     // If the link is down, the announcement is repeated when it comes back up.
-    let _ = peer.send(Lane::Pulse, MessageKind::Leads, shard.0, epoch.0, |_| {});
+    let _ = peer.send(Lane::Control, MessageKind::LeaderAnnouncement, shard.0, epoch.0, |_| {});
 }
 
 impl ClusterNode {
@@ -212,7 +212,7 @@ impl ClusterNode {
         self.running.read().get(&replica).map(|running| running.group.clone())
     }
 
-    /// Whether this node's own link to the group's leader is down or silent, or breaks shortly.
+    /// Whether this node's own link to the group's leader is down or silent, or goes down within a short wait.
     async fn leader_link_down(&self, group: &Group) -> bool {
         match group.leadership().leader {
             Some((_, node)) if node != self.me => {
@@ -239,13 +239,13 @@ impl ClusterNode {
             };
             if is_new {
                 tracing::warn!(peer = %peer.node, "peer is not responding");
-                self.leader_links_broke(peer.node);
+                self.on_leader_links_down(peer.node);
             }
         }
     }
 
     /// The link to `dead` broke. Every group here that it led may need a new leader.
-    fn leader_links_broke(self: &Arc<Self>, dead: NodeId) {
+    fn on_leader_links_down(self: &Arc<Self>, dead: NodeId) {
         for running in self.running() {
             if running.group.leadership().leader.is_some_and(|(_, node)| node == dead) {
                 let transport = self.transport.clone();
@@ -260,7 +260,7 @@ impl ClusterNode {
         if self.meta.read().is_some() {
             return;
         }
-        let lost = self.amnesiac.lock().iter().any(|(lost, _, _)| *lost == replica);
+        let lost = self.replicas_with_lost_log.lock().iter().any(|(lost, _, _)| *lost == replica);
         if lost {
             return;
         }

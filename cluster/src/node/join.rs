@@ -18,7 +18,7 @@ use std::time::Duration;
 /// Number of attempts to reach a node of the cluster, half a second apart.
 const TRIES: u32 = 60;
 /// Longest wait for the meta group on behalf of a joining machine.
-const ADMIT_WITHIN: Duration = Duration::from_secs(8);
+const ADMIT_TIMEOUT: Duration = Duration::from_secs(8);
 /// When a member restarts with `--join`, longest time to check which cluster listens at that address.
 const VERIFY_CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Explains the argument of `--join` in error messages.
@@ -58,7 +58,7 @@ pub(super) async fn join_cluster(
             }
             Ok(HelloReply::Refused { reason }) => return Err(StartError::JoinRefused(reason)),
             Ok(HelloReply::WrongVersion { version }) => return Err(StartError::JoinRefused(version_text(version))),
-            Ok(HelloReply::Elsewhere { peer }) => target = peer,
+            Ok(HelloReply::Redirect { peer }) => target = peer,
             Ok(HelloReply::Linked { .. } | HelloReply::Joined { .. }) => return refused("unexpected response"),
             Err(HandshakeError::Tls(rustls::Error::InvalidCertificate(error))) => {
                 let problem = "does not have the key that the token expects, so the token was not sent";
@@ -154,7 +154,7 @@ impl ClusterNode {
             return refused("not a join request".into());
         };
         let version = self.version();
-        if !(Versions { min: protocol_min, max: protocol_max }).speaks(version) {
+        if !(Versions { min: protocol_min, max: protocol_max }).supports(version) {
             return HelloReply::WrongVersion { version };
         }
         // Check this before the token is used up.
@@ -165,7 +165,7 @@ impl ClusterNode {
             return refused(NO_AUTHORITY.into());
         }
         let token = sha2::Sha256::digest(token.as_bytes()).into();
-        match self.meta_propose(MetaCommand::Join { token, request, address }, ADMIT_WITHIN).await {
+        match self.meta_propose(MetaCommand::Join { token, request, address }, ADMIT_TIMEOUT).await {
             MetaReply::Node { node, shards } => {
                 FailPoint::BeforeCertified.pass();
                 self.certify(node, shards, &certificate_request)

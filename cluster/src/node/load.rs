@@ -5,8 +5,8 @@ use crate::raft::Disk;
 use std::time::Duration;
 
 impl ClusterNode {
-    /// The number of commands that this node has committed as a leader since the last call, and their p90 from queue to
-    /// reply.
+    /// The number of commands that this node has committed as a leader since the last call, and their p90 latency from
+    /// enqueueing to reply.
     pub fn take_commit_latency(&self) -> (usize, Duration) {
         self.round.latencies.take()
     }

@@ -1,6 +1,7 @@
 //! Purges the logs of this node's replicas, except for the entries that another member still needs.
-//! Invariant: within the limits on time and disk space, a member that returns needs no snapshot, and a new one needs
-//! one per leader. Holds are kept in memory only. Losing one costs a snapshot, never data.
+//! Invariant: within the limits on time and disk space, a returning member needs no snapshot, and a new member needs at
+//! most one from each leader. Holds (postponed purges) are kept in memory only. Losing one costs a snapshot, never
+//! data.
 
 use super::ClusterNode;
 use crate::raft::{Disk, Group};
@@ -14,24 +15,24 @@ use tokio::time::Instant;
 
 /// The longest time for which a purge is postponed.
 const HOLD_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// All held logs together may use one part in this many of the disk, or of the free space once the disk is almost full.
+/// All held logs together may use 1/`DISK_SHARE` of the disk, or of the free space once the disk is almost full.
 const DISK_SHARE: u64 = 10;
 /// A follower relies on its leader's last report for this long when no new one arrives.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(60);
 /// How often deleted rows are checked for disk space to reclaim.
-const RECLAIM_EVERY: Duration = Duration::from_secs(5);
+const RECLAIM_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The holds of this node's replicas.
 #[derive(Default)]
-pub(super) struct Holds(Mutex<BTreeMap<ReplicaId, Hold>>);
+pub(super) struct LogHolds(Mutex<BTreeMap<ReplicaId, Hold>>);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Hold {
-    /// When the purge point last advanced or had no reason to advance.
+    /// Since when the purge has been postponed without any progress, or `None` if it is not postponed.
     since: Option<Instant>,
-    /// Whether a limit was reached. Members that are down then hold no entries until all members are back.
+    /// Whether a limit was reached. If so, no entries are kept for members that are down, until all members are back.
     is_released: bool,
-    /// The index after which the leader last needed the log, and when that was.
+    /// The leader's last report of the index after which the log is needed, and when it arrived.
     reported: Option<(u64, Instant)>,
 }
 
@@ -44,7 +45,7 @@ struct Member {
 }
 
 /// A purge that waits for a member.
-struct Postponed {
+struct PostponedPurge {
     group: Arc<Group>,
     upto: u64,
     bytes: u64,
@@ -127,7 +128,7 @@ impl ClusterNode {
 
     /// Purges the flushed entries that no member needs. Returns the postponed purge of the other flushed entries, if
     /// any.
-    async fn purge(&self, group: Arc<Group>) -> Option<Postponed> {
+    async fn purge(&self, group: Arc<Group>) -> Option<PostponedPurge> {
         let (purged, batch) = (purged_index(&group), self.compaction.flush_entries_min);
         let upto = group.flushed_index()?.saturating_sub(self.compaction.logs_kept);
         let is_due = upto >= purged + batch;
@@ -147,16 +148,16 @@ impl ClusterNode {
         };
         let log = group.log.clone();
         let bytes = crate::blocking(move || log.bytes_in(allowed.max(purged)..upto)).await.ok()?;
-        Some(Postponed { group, upto, bytes, since })
+        Some(PostponedPurge { group, upto, bytes, since })
     }
 
     /// Purges the logs that were held for too long, and the largest ones until the rest fits.
-    async fn enforce_limits(&self, mut postponed: Vec<Postponed>) {
+    async fn enforce_limits(&self, mut postponed: Vec<PostponedPurge>) {
         let mut held_bytes: u64 = postponed.iter().map(|purge| purge.bytes).sum();
         metrics::gauge!("chat_log_held_bytes").set(held_bytes as f64);
         let bytes_max = self.snapshot_limits.disk.lock().map_or(u64::MAX, held_bytes_max);
         postponed.sort_by_key(|purge| std::cmp::Reverse(purge.bytes));
-        for Postponed { group, upto, bytes, since } in postponed {
+        for PostponedPurge { group, upto, bytes, since } in postponed {
             if held_bytes <= bytes_max && since.elapsed() < HOLD_MAX {
                 continue;
             }
@@ -172,7 +173,7 @@ impl ClusterNode {
     /// Frees the disk space of purged logs, replaced snapshots and removed replicas.
     pub(super) async fn reclaim_loop(self: Arc<Self>) {
         loop {
-            tokio::time::sleep(RECLAIM_EVERY).await;
+            tokio::time::sleep(RECLAIM_INTERVAL).await;
             let engine = self.engine.clone();
             let reclaim = move || {
                 engine.reclaim_space();

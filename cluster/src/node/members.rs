@@ -3,7 +3,7 @@
 //! Invariant: a node is removed only when no data shard has a replica on it and it has no vote in the meta group.
 
 use super::identity::{REMOVED_TEXT, mark_removed};
-use super::{ClusterNode, HandedOver};
+use super::{ClusterNode, HandoverSummary};
 use crate::meta::MetaState;
 use crate::transport::DUPLICATE_TEXT;
 use proto::ids::NodeId;
@@ -22,10 +22,10 @@ const COMMAND_CHARS_MAX: usize = 200;
 /// A removed node's links are closed after this time, whether or not it has stopped by itself.
 const REMOVAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A node that has had no link to a peer for this long checks whether it is still a member.
-const UNLINKED_MAX: Duration = Duration::from_secs(3);
+const DISCONNECTED_MAX: Duration = Duration::from_secs(3);
 const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest time that a draining node waits per round for its leaders to move.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ClusterNode {
     /// Watches the desired state of this node.
@@ -51,9 +51,9 @@ impl ClusterNode {
         match desired_state {
             NodeState::Active => true,
             NodeState::Draining | NodeState::Leaving => {
-                let led = self.running().iter().any(|running| running.group.leadership().serving);
-                if led {
-                    let HandedOver { moved, kept } = self.hand_over(HAND_OVER_WITHIN, false).await;
+                let leads_any = self.running().iter().any(|running| running.group.leadership().serving);
+                if leads_any {
+                    let HandoverSummary { moved, kept } = self.hand_over(HANDOVER_TIMEOUT, false).await;
                     // Groups that could not be moved are tried again in every round, so they are not logged.
                     if moved > 0 {
                         tracing::info!(moved, kept, "transferred leadership away from this drained node");
@@ -89,8 +89,8 @@ impl ClusterNode {
     /// While a link to any peer is down, asks other nodes regularly whether this node is still a member, and dials
     /// those that do not know its `address` yet.
     ///
-    /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then
-    /// keeps that link.
+    /// A single working link does not prove membership: a peer can dial a removed node just before it learns of the
+    /// removal, and then keeps that link.
     pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>, address: String) {
         let (mut linked_at, mut has_moved) = (Instant::now(), false);
         loop {
@@ -103,13 +103,13 @@ impl ClusterNode {
             if peers.iter().all(|(node, _)| is_up(*node)) {
                 linked_at = Instant::now();
             }
-            if linked_at.elapsed() < UNLINKED_MAX {
+            if linked_at.elapsed() < DISCONNECTED_MAX {
                 continue;
             }
-            self.ask_membership().await;
+            self.verify_membership().await;
             let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
-            // A node that has lost its database may have moved too. This stays set, because a node that was down
-            // meanwhile still dials the old address.
+            // A node that has lost its database may have moved too. The flag is never cleared, because a peer that was
+            // down during the move still dials the old address.
             has_moved |= known.flatten().as_ref() != Some(&address);
             if has_moved && self.shutdown_reason.borrow().is_none() {
                 self.dial_lower_nodes(&peers).await;
@@ -129,11 +129,11 @@ impl ClusterNode {
 
     /// Asks the nodes with lower IDs whether this node is still a member. If one answers that it was removed, this node
     /// stops.
-    pub(super) async fn ask_membership(&self) {
+    pub(super) async fn verify_membership(&self) {
         let peers = self.identity.lock().peers.clone();
         for (node, address) in peers.into_iter().filter(|(node, _)| *node < self.me) {
             // A node that does not answer now may answer in a later round.
-            if let Some(reason) = self.transport.ask_refusal(node, &address.peer).await {
+            if let Some(reason) = self.transport.fetch_refusal_reason(node, &address.peer).await {
                 self.on_refusal(&reason);
             }
         }
@@ -166,8 +166,8 @@ impl ClusterNode {
 
     /// The cluster's setting, or otherwise the value with which this node was started.
     pub fn dead_after(&self) -> Duration {
-        let set = self.with_meta(|state| state.setting(DEAD_AFTER)?.parse().ok()).flatten();
-        set.map_or(self.dead_after, Duration::from_secs)
+        let configured = self.with_meta(|state| state.setting(DEAD_AFTER)?.parse().ok()).flatten();
+        configured.map_or(self.dead_after, Duration::from_secs)
     }
 
     fn votes_in_meta(&self, node: NodeId) -> bool {

@@ -16,8 +16,8 @@ use storage::{LogOptions, RaftLog};
 use tokio::sync::oneshot;
 
 /// Timeout for one attempt.
-const TRY_WITHIN: Duration = Duration::from_secs(3);
-/// Pause between tries.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Pause between attempts.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// The error for requests that need a newer version than the active one.
@@ -60,7 +60,7 @@ impl ClusterNode {
             let node = target.take().or_else(|| self.meta_leader()).or_else(|| self.any_peer());
             let reply = match node {
                 Some(node) if node == self.me => self.serve_meta(call.clone()).await,
-                Some(node) => self.ask_meta(node, &call).await,
+                Some(node) => self.send_meta_call(node, &call).await,
                 None => self.serve_meta(call.clone()).await,
             };
             match reply {
@@ -85,12 +85,12 @@ impl ClusterNode {
         self.transport.peers().into_iter().find(|peer| peer.is_up()).map(|peer| peer.node)
     }
 
-    async fn ask_meta(&self, node: NodeId, call: &MetaCall) -> MetaReply {
+    async fn send_meta_call(&self, node: NodeId, call: &MetaCall) -> MetaReply {
         let Some(peer) = self.transport.peer(node) else { return MetaReply::Unknown };
         let pending = peer.start_call(Lane::App, MessageKind::MetaCall, META_SHARD.0, |out| {
             codec::encode_into(call, out);
         });
-        match pending.wait(TRY_WITHIN).await {
+        match pending.wait(ATTEMPT_TIMEOUT).await {
             Ok(answer) => codec::decode(&answer).unwrap_or(MetaReply::Unknown),
             Err(_) => MetaReply::Unknown,
         }
@@ -123,13 +123,13 @@ impl ClusterNode {
         if self.identity.lock().meta_replica.is_some_and(|known| known >= replica) {
             return Ok(());
         }
-        // The watermark comes before the identity that names it: see `data_loss`.
+        // Write the replica's watermark before the identity file that lists the replica: see `data_loss`.
         let (engine, writer) = (self.engine.clone(), self.writer.clone());
         let created = crate::blocking(move || RaftLog::open(engine, writer, replica, LogOptions::default())).await;
         let created = created.map_err(|error| StartError::Invalid(error.to_string()))?;
         created.inspect_err(|error| self.writer.handle_error(error))?;
         if !self.writer.watermarks().contains(replica) {
-            // A late append named a replica that this node has deleted.
+            // A delayed append was addressed to a replica that this node has deleted.
             return Ok(());
         }
         let identity = {
@@ -150,7 +150,7 @@ async fn propose(group: &Arc<Group>, command: MetaCommand) -> MetaReply {
         let _ = tx.send(result);
     };
     group.propose(group.leadership().epoch, body.into(), done).await;
-    match tokio::time::timeout(TRY_WITHIN, rx).await {
+    match tokio::time::timeout(ATTEMPT_TIMEOUT, rx).await {
         Ok(Ok(Ok((_, Applied::Meta(mut replies))))) => replies.pop().unwrap_or(MetaReply::Unknown),
         Ok(Ok(Err(crate::raft::group::ProposeError::NotLeader))) => MetaReply::NotLeader { hint: None },
         _ => MetaReply::Unknown,

@@ -30,15 +30,15 @@ pub(crate) mod test_node;
 pub(crate) mod versions;
 
 pub use audit::AuditWriteError;
-pub use backup_reads::{CutError, OpenCut};
-pub use handover::{HandedOver, TransferError};
+pub use backup_reads::{BackupSnapshot, BackupSnapshotError};
+pub use handover::{HandoverSummary, TransferError};
 pub use identity::{Identity, IdentityError, UNFINISHED, is_unfinished, mark_finished, mark_unfinished};
 pub use members::DEAD_AFTER;
 pub use meta_calls::UPGRADE_PENDING_TEXT;
 pub use start::{Join, NodeConfig, StartError, Storage};
 pub use status::{ClusterStatus, NodeStatus, ReplicaStatus, ShardStatus};
-pub(crate) use versions::put_mark;
-pub use versions::{FINALIZE_AFTER, UpgradeStatus, check_mark};
+pub(crate) use versions::write_version_marker;
+pub use versions::{FINALIZE_AFTER, UpgradeStatus, read_version_marker};
 
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
@@ -47,7 +47,7 @@ use crate::meta::{MetaMachine, MetaState};
 use crate::raft::{Group, SnapshotLimits};
 use crate::router::Router;
 use crate::shard::Shard;
-use crate::tls::{Credentials, Identities};
+use crate::tls::{Credentials, TlsIdentities};
 use crate::transport::{CallError, Lane, MessageKind, Transport};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
@@ -91,7 +91,7 @@ pub struct ClusterNode {
     pub(crate) compaction: Compaction,
     pub(crate) identity: Mutex<Identity>,
     pub(crate) credentials: Mutex<Credentials>,
-    pub(crate) tls: Arc<Identities>,
+    pub(crate) tls: Arc<TlsIdentities>,
     /// The version that the data directory is marked with.
     pub(crate) marked: AtomicU16,
     /// Why this node must stop; `None` while it may run.
@@ -100,10 +100,10 @@ pub struct ClusterNode {
     pub(crate) removals: Mutex<BTreeMap<NodeId, Instant>>,
     pub(crate) running: RwLock<BTreeMap<ReplicaId, Running>>,
     /// The queues of incoming Raft calls, by link and replica. Each keeps its replica in memory.
-    feeds: Mutex<BTreeMap<(u64, ReplicaId), inbound::Feeds>>,
+    feeds: Mutex<BTreeMap<(u64, ReplicaId), inbound::InboundQueues>>,
     pub(crate) meta: RwLock<Option<Arc<MetaMachine>>>,
     /// Replicas that lost their log. They never run again, and are reported to the meta group.
-    pub(crate) amnesiac: Mutex<Vec<(ReplicaId, ShardId, String)>>,
+    pub(crate) replicas_with_lost_log: Mutex<Vec<(ReplicaId, ShardId, String)>>,
     /// Peers that were silent for longer than an election timeout, and for whose groups elections were started.
     pub(crate) suspects: Mutex<BTreeSet<NodeId>>,
     /// When the meta group's leader has not reached a node for this long, the node counts as dead and its replicas are
@@ -114,10 +114,10 @@ pub struct ClusterNode {
     /// Whether this start founded the cluster.
     pub(crate) founded: AtomicBool,
     /// Snapshots of rows that backups are reading.
-    pub(crate) cuts: backup_reads::Cuts,
+    pub(crate) backup_snapshots: backup_reads::BackupSnapshots,
     creating_meta: tokio::sync::Mutex<()>,
     snapshot_limits: Arc<SnapshotLimits>,
-    holds: log_retention::Holds,
+    holds: log_retention::LogHolds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,
     /// Since when this node has been able to reach the leader of some shard. Only updated while it is catching up.
@@ -135,7 +135,7 @@ impl ClusterNode {
     }
 
     /// Sends pushes to a node, or delivers them directly if it is this node. If pushes are lost with a link,
-    /// subscribers recover them by reading on from their cursor.
+    /// subscribers recover them by reading from their cursor.
     /// # Errors
     /// Returns the pushes when the queue for that node is full.
     pub fn push(&self, to: NodeId, pushes: Pushes) -> Result<(), Pushes> {
@@ -154,16 +154,16 @@ impl ClusterNode {
         }
     }
 
-    /// Sends a request to a node, possibly this one, that only that node can answer.
+    /// Sends a request to a specific node, which may be this one.
     /// # Errors
     /// There is no link to the node, or it does not answer in time.
-    pub async fn ask_node(&self, to: NodeId, question: Vec<u8>, within: Duration) -> Result<Bytes, CallError> {
+    pub async fn request_from_node(&self, to: NodeId, request: Vec<u8>, within: Duration) -> Result<Bytes, CallError> {
         if to == self.me {
-            return Ok(self.hooks.handle_node_call(question.into()).await.into());
+            return Ok(self.hooks.handle_node_call(request.into()).await.into());
         }
         let peer = self.transport.peer(to).ok_or(CallError::Down)?;
         let pending = peer.start_call(Lane::App, MessageKind::NodeCall, META_SHARD.0, |out| {
-            out.extend_from_slice(&question);
+            out.extend_from_slice(&request);
         });
         pending.wait(within).await
     }
@@ -200,10 +200,10 @@ impl ClusterNode {
     }
 
     /// Runs `work`, and shuts this node down if `work` or one of the Raft tasks that it starts panics.
-    fn vital<F: Future>(self: &Arc<Self>, work: F) -> impl Future<Output = F::Output> + use<F> {
+    fn shutdown_on_panic<F: Future>(self: &Arc<Self>, work: F) -> impl Future<Output = F::Output> + use<F> {
         let node = Arc::downgrade(self);
         let on_panic = move || node.upgrade().map_or((), |node| node.request_shutdown(PANIC_TEXT));
-        crate::vital::watched(Some(Arc::new(on_panic)), work)
+        crate::vital::with_panic_handler(Some(Arc::new(on_panic)), work)
     }
 
     /// Writes a changed identity to the disk.
@@ -274,7 +274,7 @@ impl ClusterNode {
         }
     }
 
-    /// Stops replicas, links and storage. Everything acknowledged was already on the disk before.
+    /// Stops replicas, links and storage. Every acknowledged write is already on the disk.
     pub async fn stop(&self) {
         self.stop.cancel();
         let running: Vec<Running> = std::mem::take(&mut *self.running.write()).into_values().collect();

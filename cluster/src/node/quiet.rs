@@ -7,7 +7,7 @@ use std::sync::Arc;
 /// A node is quiet when its log writer syncs at most this many times per second.
 const QUIET_SYNCS_MAX: u64 = 1;
 /// Bytes of each log's newest entries that stay cached: a follower may not have applied them yet.
-const TAIL_BYTES_KEPT: usize = 16 << 10;
+const CACHED_TAIL_BYTES: usize = 16 << 10;
 
 impl ClusterNode {
     /// Releases memory after each quiet period between two flushes, until the node stops.
@@ -27,7 +27,7 @@ impl ClusterNode {
 
     async fn release_memory(&self) {
         for replica in self.running() {
-            replica.group.log.shrink_tail(TAIL_BYTES_KEPT);
+            replica.group.log.shrink_tail(CACHED_TAIL_BYTES);
         }
         let engine = self.engine.clone();
         self.maintain("flushing the write buffers", move || engine.release_memory()).await;
@@ -52,7 +52,7 @@ mod tests {
         let shard = until("the shard is served", serving).await;
         let text = "m".repeat(10_000);
         for n in 1..=4 {
-            // No such session exists, but the command is logged before that is known.
+            // No such session exists, but the command is logged before that is checked.
             let send = Command::Send {
                 session: SessionId(1),
                 from: Party::System,
@@ -64,7 +64,7 @@ mod tests {
                 attachments: Vec::new(),
             };
             let (reply, answer) = tokio::sync::oneshot::channel();
-            shard.propose(&send, ReplyTo::Once(reply));
+            shard.propose(&send, ReplyTo::Oneshot(reply));
             answer.await.unwrap();
         }
         let log = &shard.group.log;

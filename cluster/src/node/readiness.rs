@@ -19,7 +19,7 @@ impl ClusterNode {
     }
 
     /// Whether this node can reach the leader of at least one data shard that has a quorum.
-    pub fn reaches_any_shard(&self) -> bool {
+    pub fn can_reach_any_shard(&self) -> bool {
         (1..=self.shards).any(|shard| self.is_available(ShardId(shard)))
     }
 
@@ -30,7 +30,7 @@ impl ClusterNode {
 
     /// Whether the shard of a site's desk has lost its quorum.
     pub fn is_desk_down(&self, site: SiteId) -> bool {
-        !self.missing_for(self.router.shard_of(Target::Desk(site))).is_empty()
+        !self.nodes_missing_for_quorum(self.router.shard_of(Target::Desk(site))).is_empty()
     }
 
     /// Whether this node has loaded the meta state, and all its replicas have caught up at some time since its start.
@@ -40,7 +40,7 @@ impl ClusterNode {
         }
         // An isolated node sees every group without a leader, and must not conclude that it has nothing to wait for.
         let has_stable_connection = self.connected_for() > LAG_MAX;
-        // Nothing is compared before the meta replica is current, because an old meta state lists other replicas.
+        // Wait for the meta replica first, because a stale meta state may list the wrong replicas.
         let Some(meta) =
             self.meta_group().filter(|meta| self.is_done(Some(meta.replica), META_SHARD, has_stable_connection))
         else {
@@ -66,9 +66,9 @@ impl ClusterNode {
 
     /// How long this node has been able to reach the leader of some shard without interruption.
     fn connected_for(&self) -> Duration {
-        let reaches_any_shard = self.reaches_any_shard();
+        let can_reach_any_shard = self.can_reach_any_shard();
         let mut since = self.connected_since.lock();
-        *since = reaches_any_shard.then(|| since.unwrap_or_else(Instant::now));
+        *since = can_reach_any_shard.then(|| since.unwrap_or_else(Instant::now));
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 

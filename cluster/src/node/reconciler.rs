@@ -15,13 +15,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Pause between rounds. A change of the meta state starts a round at once.
-const ROUND_EVERY: Duration = Duration::from_millis(250);
+const ROUND_INTERVAL: Duration = Duration::from_millis(250);
 /// A learner becomes a voter when it is at most this many entries behind.
 const LAG_MAX: u64 = 500;
 /// Longest wait for a change of a group's members.
-const CHANGE_WITHIN: Duration = Duration::from_secs(5);
+const MEMBERSHIP_CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait in one round for this node's meta state to catch up before it creates replicas.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(1);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The epoch of a shard's first leader.
 const FIRST_EPOCH: Epoch = Epoch(1);
 /// A shard keeps its leader for at least this long before it moves to the preferred one.
@@ -79,7 +79,7 @@ impl ClusterNode {
                 }
             };
             tokio::select! {
-                () = tokio::time::sleep(ROUND_EVERY) => {}
+                () = tokio::time::sleep(ROUND_INTERVAL) => {}
                 () = changed => {}
                 () = self.stop.cancelled() => return,
             }
@@ -140,7 +140,7 @@ impl ClusterNode {
         // A stale meta state can list a replica that this node has deleted. If the database has been lost since then,
         // nothing records the deletion, and a founder's replica would start as a second, empty group. Only a current
         // meta state may therefore create replicas.
-        if self.start_assigned_replicas(false).await && self.meta_catch_up(CATCH_UP_WITHIN).await {
+        if self.start_assigned_replicas(false).await && self.meta_catch_up(CATCH_UP_TIMEOUT).await {
             self.start_assigned_replicas(true).await;
         }
     }
@@ -167,12 +167,12 @@ impl ClusterNode {
 
     /// Reports replicas that lost their log to the meta group, which replaces them.
     async fn report_log_loss(&self) {
-        let lost = self.amnesiac.lock().clone();
+        let lost = self.replicas_with_lost_log.lock().clone();
         for (replica, shard, _) in lost {
             let known = self.with_meta(|state| state.replicas.get(&replica).is_some_and(|row| row.retired));
             if known == Some(true) {
                 self.destroy_rows(replica).await;
-                self.amnesiac.lock().retain(|(id, _, _)| *id != replica);
+                self.replicas_with_lost_log.lock().retain(|(id, _, _)| *id != replica);
                 continue;
             }
             tracing::warn!(%replica, %shard, "asking the meta group to replace a replica that lost its log");
@@ -202,8 +202,8 @@ impl ClusterNode {
         }
     }
 
-    /// Brings a led group one step closer to its plan: adds learners, then changes the voters, then removes old
-    /// members.
+    /// Brings a group that this node leads one step closer to its plan: adds learners, then changes the voters, then
+    /// removes old members.
     async fn reconcile_members(&self, group: &Arc<Group>, plan: &GroupPlan) {
         let (voters, members) = group.members();
         let missing = plan.members.iter().find(|(id, _)| !members.contains_key(id));
@@ -225,17 +225,18 @@ impl ClusterNode {
             }
             return;
         }
-        let gone = self.with_meta(|state| {
-            let gone = members.iter().filter(|(id, _)| !plan.members.contains_key(id));
-            gone.filter(|(_, node)| !self.is_awaiting_removal_notice(state, **node))
+        let obsolete = self.with_meta(|state| {
+            let obsolete = members.iter().filter(|(id, _)| !plan.members.contains_key(id));
+            obsolete
+                .filter(|(_, node)| !self.is_awaiting_removal_notice(state, **node))
                 .map(|(id, _)| *id)
                 .collect::<BTreeSet<u64>>()
         });
-        let gone = gone.unwrap_or_default();
-        if !gone.is_empty() {
-            let change = group.raft.change_membership(ChangeMembers::RemoveNodes(gone.clone()), false);
+        let obsolete = obsolete.unwrap_or_default();
+        if !obsolete.is_empty() {
+            let change = group.raft.change_membership(ChangeMembers::RemoveNodes(obsolete.clone()), false);
             let error = await_membership_change(change).await.err();
-            tracing::info!(shard = %group.shard, ?gone, ?error, "removed replicas");
+            tracing::info!(shard = %group.shard, gone = ?obsolete, ?error, "removed replicas");
             return;
         }
         if plan.excess.contains(&group.replica) {
@@ -276,13 +277,13 @@ impl ClusterNode {
 async fn await_membership_change<T, E: std::fmt::Display>(
     change: impl Future<Output = Result<T, E>>,
 ) -> Result<(), String> {
-    match tokio::time::timeout(CHANGE_WITHIN, change).await {
+    match tokio::time::timeout(MEMBERSHIP_CHANGE_TIMEOUT, change).await {
         Ok(changed) => changed.map(drop).map_err(|error| error.to_string()),
         Err(_) => Err("timed out, will retry".into()),
     }
 }
 
-/// How many entries each replica of a led group is behind.
+/// How many entries each replica is behind, for a group that this node leads.
 pub(crate) fn lags(group: &Group) -> BTreeMap<u64, u64> {
     let metrics = group.raft.metrics();
     let metrics = metrics.borrow_watched();

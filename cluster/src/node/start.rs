@@ -5,13 +5,13 @@ use super::data_loss::{check_address_unused, check_unused, check_watermarks, fin
 use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed};
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
-use super::versions::{check_mark, put_mark};
+use super::versions::{read_version_marker, write_version_marker};
 use super::{ClusterNode, Identity};
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
 use crate::router::Router;
-use crate::tls::{Credentials, Identities, TlsError};
+use crate::tls::{Credentials, TlsError, TlsIdentities};
 use crate::transport::{Listener, Transport, TransportConfig};
 use parking_lot::{Mutex, RwLock};
 use proto::ids::{ClusterId, META_SHARD, NodeId};
@@ -106,9 +106,9 @@ pub enum StartError {
     )]
     Unfinished,
     #[error(
-        "the data directory is at version {version}, but this build supports {speaks}: use a build that supports version {version}"
+        "the data directory is at version {version}, but this build supports {supports}: use a build that supports version {version}"
     )]
-    Version { version: u16, speaks: Versions },
+    Version { version: u16, supports: Versions },
     #[error("join refused: {0}")]
     JoinRefused(String),
     #[error(
@@ -126,7 +126,7 @@ impl ClusterNode {
     /// If `storage` is `None`, RocksDB is opened in the data directory. `admin_password` is called only if this start
     /// founds a cluster, because it returns an argon2id hash in PHC form, which is deliberately slow to compute.
     /// # Errors
-    /// `StartError`; nothing was acknowledged to anyone by then.
+    /// See `StartError`. The node has not acknowledged any write at that point.
     pub async fn start(
         config: NodeConfig,
         storage: Option<Storage>,
@@ -138,7 +138,7 @@ impl ClusterNode {
         if is_unfinished(&config.data_dir) {
             return Err(StartError::Unfinished);
         }
-        let marked = check_mark(&config.data_dir)?;
+        let marked = read_version_marker(&config.data_dir)?;
         if was_removed(&config.data_dir) {
             return Err(StartError::Removed);
         }
@@ -161,14 +161,14 @@ impl ClusterNode {
             }
             None => match &config.join {
                 Some(join) => join_cluster(join, &config.address, &config.data_dir).await?,
-                None => check_address_unused(&listener).await.and_then(|()| found_cluster(&config))?,
+                None => check_address_unused(&listener).await.and_then(|()| create_cluster(&config))?,
             },
         };
         FailPoint::BeforeIdentitySaved.pass();
-        // The identity comes last: it marks the directory as a node's, so everything that it needs must be there first.
+        // Write the identity last: it marks the directory as initialized, so all other files must exist first.
         let version = marked.unwrap_or(version);
         if marked.is_none() {
-            put_mark(&config.data_dir, version)?;
+            write_version_marker(&config.data_dir, version)?;
         }
         credentials.save(&config.data_dir)?;
         identity.save(&config.data_dir)?;
@@ -195,7 +195,7 @@ impl ClusterNode {
 
     /// Refuses to start when the only node of a cluster has lost log entries: no other replica has them.
     fn check_single_node_log_loss(&self) -> Result<(), StartError> {
-        let lost = self.amnesiac.lock();
+        let lost = self.replicas_with_lost_log.lock();
         match lost.first() {
             Some((_, _, reason)) if self.identity.lock().peers.is_empty() => Err(StartError::Amnesia(reason.clone())),
             _ => Ok(()),
@@ -220,7 +220,7 @@ impl ClusterNode {
         match self.meta_propose(command, Duration::from_secs(30)).await {
             MetaReply::Done => {
                 self.founded.store(true, Ordering::Release);
-                self.finalize_alone().await;
+                self.finalize_single_node().await;
                 Ok(())
             }
             MetaReply::Refused { reason } if self.identity.lock().incarnation == 1 => Err(StartError::Invalid(reason)),
@@ -230,9 +230,9 @@ impl ClusterNode {
     }
 
     /// Activates the newest version, because a new cluster has no nodes with older builds to wait for.
-    async fn finalize_alone(&self) {
+    async fn finalize_single_node(&self) {
         let within = Duration::from_secs(10);
-        let report = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::MINE };
+        let report = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::SUPPORTED };
         self.meta_propose(report, within).await;
         // One version at a time, until the command is refused. An operator can repeat this at any time.
         while self.finalize(within).await == MetaReply::Done {}
@@ -240,9 +240,9 @@ impl ClusterNode {
 
     fn spawn_tasks(self: Arc<Self>, address: NodeAddress, zone: String) {
         let peer_address = address.peer.clone();
-        self.tasks.spawn(self.vital(self.clone().supervise(address, zone)));
+        self.tasks.spawn(self.shutdown_on_panic(self.clone().supervise(address, zone)));
         let node = self.clone();
-        self.tasks.spawn(self.vital(async move {
+        self.tasks.spawn(self.shutdown_on_panic(async move {
             loop {
                 tokio::select! {
                     () = node.router.next_tick() => {
@@ -253,13 +253,13 @@ impl ClusterNode {
                 }
             }
         }));
-        self.maintenance.spawn(self.vital(self.clone().checkpoint_loop()));
-        self.spawn(self.vital(self.clone().purge_loop()));
+        self.maintenance.spawn(self.shutdown_on_panic(self.clone().checkpoint_loop()));
+        self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.spawn(self.clone().relay_audit_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().check_membership_while_unlinked(peer_address));
-        self.tasks.spawn(self.vital(self.clone().wake_log_writer()));
+        self.tasks.spawn(self.shutdown_on_panic(self.clone().wake_log_writer()));
     }
 
     /// Wakes the log writer after the tasks that are ready have run, so that the appends of all groups share a sync.
@@ -309,7 +309,7 @@ pub(super) fn random_u128() -> Result<u128, StartError> {
     Ok(u128::from_le_bytes(bytes))
 }
 
-fn found_cluster(config: &NodeConfig) -> Result<(Identity, Credentials, u16), StartError> {
+fn create_cluster(config: &NodeConfig) -> Result<(Identity, Credentials, u16), StartError> {
     let identity = Identity {
         cluster: random_u128()?,
         node: NodeId(1),
@@ -341,7 +341,7 @@ fn assemble(
 ) -> Result<Arc<ClusterNode>, StartError> {
     let stop = CancellationToken::new();
     let cluster = ClusterId(identity.cluster);
-    let tls = Arc::new(Identities::new(cluster, &credentials)?);
+    let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
     let incarnation = random_u128()? as u64;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
@@ -379,12 +379,12 @@ fn assemble(
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),
-            amnesiac: Mutex::default(),
+            replicas_with_lost_log: Mutex::default(),
             suspects: Mutex::default(),
             dead_after: config.dead_after,
             desired_state: watch::channel(NodeState::Active).0,
             founded: AtomicBool::new(false),
-            cuts: Default::default(),
+            backup_snapshots: Default::default(),
             creating_meta: Default::default(),
             snapshot_limits: Arc::default(),
             holds: Default::default(),

@@ -78,8 +78,8 @@ impl ClusterNode {
     /// bytes.
     pub fn own_shards(&self) -> Vec<(ShardStatus, (u64, u64))> {
         let bytes = |group: &Group| (group.core.table.bytes(), group.log.bytes());
-        let held = self.running().into_iter();
-        held.map(|running| (self.with_leader_check(replica_status(&running)), bytes(&running.group))).collect()
+        let replicas = self.running().into_iter();
+        replicas.map(|running| (self.with_leader_check(replica_status(&running)), bytes(&running.group))).collect()
     }
 
     /// Returns the report that other nodes need about this node's replica of a group. May wait for the disk.
@@ -123,12 +123,13 @@ impl ClusterNode {
         ClusterStatus { node: self.me, nodes, shards }
     }
 
-    /// The unreachable nodes that cost a shard its majority. Empty while the shard has one, as far as this node knows.
-    pub fn missing_for(&self, shard: ShardId) -> Vec<NodeId> {
+    /// The unreachable voters of a shard that has lost its quorum. Empty while it has one, as far as this node knows.
+    pub fn nodes_missing_for_quorum(&self, shard: ShardId) -> Vec<NodeId> {
         let known = self.running_of(shard).map(|running| running.group.members());
         let voters: Vec<NodeId> = match known.filter(|(voters, _)| !voters.is_empty()) {
             Some((voters, members)) => voters.iter().filter_map(|id| members.get(id).copied()).collect(),
-            // Replicas beyond the oldest ones are learners, which may have been added after the quorum was lost.
+            // Only the oldest replicas count as voters. Newer ones may be learners that were added after the quorum was
+            // lost.
             None => self
                 .with_meta(|state| state.live(shard).take(REPLICATION).map(|(_, row)| row.node).collect())
                 .unwrap_or_default(),
@@ -141,7 +142,8 @@ impl ClusterNode {
     pub(super) fn is_served_by(&self, shard: ShardId, leader: NodeId) -> bool {
         if leader != self.me {
             // A leader that has lost its quorum does not announce that.
-            return self.transport.peer(leader).is_some_and(|peer| peer.is_up()) && self.missing_for(shard).is_empty();
+            return self.transport.peer(leader).is_some_and(|peer| peer.is_up())
+                && self.nodes_missing_for_quorum(shard).is_empty();
         }
         self.running_of(shard).is_some_and(|running| running.group.has_recent_quorum(self.silence_max()))
     }

@@ -44,7 +44,7 @@ impl TestCluster {
             matches!(&group.voter_sets()[..], [voters] if voters.len() == count) && group.in_sync().len() == count
         };
         for shard in [ShardId(0), SHARD] {
-            until("all nodes vote", || cluster.leader(shard).map(|(_, group)| group).filter(has_voters)).await;
+            until("all nodes are voters", || cluster.leader(shard).map(|(_, group)| group).filter(has_voters)).await;
         }
         cluster
     }
@@ -54,7 +54,7 @@ impl TestCluster {
         let number = self.machines.len() + 1;
         let mut join = None;
         if let Some(founder) = self.machines.first().and_then(|machine| machine.node.clone()) {
-            until("the cluster can sign", || founder.with_meta(|state| state.signing_authority()).flatten()).await;
+            until("the authority exists", || founder.with_meta(|state| state.signing_authority()).flatten()).await;
             let token = format!("join.{number}.{}", founder.join_pins());
             let create = MetaCommand::CreateJoinToken { token: Sha256::digest(&token).into(), expires_ms: u64::MAX };
             founder.meta_propose(create, Duration::from_secs(30)).await;

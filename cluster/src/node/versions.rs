@@ -35,29 +35,29 @@ pub struct UpgradeStatus {
     pub next: Option<u16>,
 }
 
-/// Reads the version of a data directory; `None` when it has no mark yet.
+/// Reads the version of a data directory; `None` when it has no version marker yet.
 /// # Errors
-/// The mark cannot be read or contains no version, or `Version` if this build does not support it.
-pub fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
+/// The marker cannot be read or contains no version, or `Version` if this build does not support it.
+pub fn read_version_marker(data_dir: &Path) -> Result<Option<u16>, StartError> {
     let text = match std::fs::read_to_string(data_dir.join(FILE)) {
         Ok(text) => text,
         Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(None),
         Err(cause) => return Err(FileError::Io { what: "cannot read", file: FILE, cause }.into()),
     };
     match marked(&text) {
-        Some(version) if Versions::MINE.speaks(version) => Ok(Some(version)),
-        Some(version) => Err(StartError::Version { version, speaks: Versions::MINE }),
+        Some(version) if Versions::SUPPORTED.supports(version) => Ok(Some(version)),
+        Some(version) => Err(StartError::Version { version, supports: Versions::SUPPORTED }),
         None => Err(FileError::damaged(FILE, "it contains no version").into()),
     }
 }
 
-/// The version in the text of a mark.
+/// Parses the version from the text of a marker file.
 pub(crate) fn marked(text: &str) -> Option<u16> {
     text.trim_end().strip_prefix(PREFIX)?.parse().ok()
 }
 
-/// Writes the mark. It is on the disk once this returns.
-pub(crate) fn put_mark(data_dir: &Path, version: u16) -> Result<(), FileError> {
+/// Writes the version marker. It is on the disk once this returns.
+pub(crate) fn write_version_marker(data_dir: &Path, version: u16) -> Result<(), FileError> {
     atomic_file::replace(data_dir, FILE, &[format!("{PREFIX}{version}\n").as_bytes()])
 }
 
@@ -85,7 +85,7 @@ impl ClusterNode {
     /// Activates the next version if every node supports it. Afterwards, no node can return to a build that does not
     /// support it.
     pub async fn finalize(&self, within: Duration) -> MetaReply {
-        // Read the newest reports first: a node may just have returned with another build.
+        // Read the newest reports first: a node may just have restarted with another build.
         self.meta_catch_up(within).await;
         match self.with_meta(|state| state.next_version()).flatten() {
             Some(version) => self.meta_propose(MetaCommand::Finalize { version }, within).await,
@@ -97,7 +97,7 @@ impl ClusterNode {
         let behind = self.with_meta(|state| state.behind()).unwrap_or_default();
         let names: Vec<String> = behind.iter().map(ToString::to_string).collect();
         let version = self.version();
-        if names.is_empty() || !Versions::MINE.speaks(version + 1) {
+        if names.is_empty() || !Versions::SUPPORTED.supports(version + 1) {
             return format!("no version newer than {version} is supported by every node");
         }
         format!("these nodes support no version newer than {version} and must be upgraded first: {}", names.join(", "))
@@ -129,7 +129,7 @@ impl ClusterNode {
         let version = self.version();
         if version > self.marked.load(Ordering::Acquire) {
             let dir = self.data_dir.clone();
-            match on_disk(move || put_mark(&dir, version)).await {
+            match on_disk(move || write_version_marker(&dir, version)).await {
                 Ok(()) => self.marked.store(version, Ordering::Release),
                 Err(error) => tracing::error!(%error, "failed to write the version to the data directory"),
             }
@@ -138,9 +138,9 @@ impl ClusterNode {
         let reported =
             self.with_meta(|state| state.nodes.contains_key(&node).then(|| state.versions.get(&node).copied()));
         if let Some(Some(reported)) = reported
-            && reported != Some(Versions::MINE)
+            && reported != Some(Versions::SUPPORTED)
         {
-            self.submit_to_meta(MetaCommand::SetNodeVersions { node, versions: Versions::MINE }).await;
+            self.submit_to_meta(MetaCommand::SetNodeVersions { node, versions: Versions::SUPPORTED }).await;
         }
         let Some(version) = self.with_meta(|state| state.version()) else { return };
         for running in self.running() {
@@ -159,17 +159,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_directory_of_another_version_is_refused_and_the_text_says_which_build_would_do() {
+    fn unsupported_directory_version_error_names_a_compatible_build() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(matches!(check_mark(dir.path()), Ok(None)));
-        put_mark(dir.path(), Versions::MINE.max).unwrap();
-        assert!(matches!(check_mark(dir.path()), Ok(Some(version)) if version == Versions::MINE.max));
-        for wrong in [0, Versions::MINE.max + 1] {
-            put_mark(dir.path(), wrong).unwrap();
-            let text = check_mark(dir.path()).unwrap_err().to_string();
+        assert!(matches!(read_version_marker(dir.path()), Ok(None)));
+        write_version_marker(dir.path(), Versions::SUPPORTED.max).unwrap();
+        assert!(matches!(read_version_marker(dir.path()), Ok(Some(version)) if version == Versions::SUPPORTED.max));
+        for wrong in [0, Versions::SUPPORTED.max + 1] {
+            write_version_marker(dir.path(), wrong).unwrap();
+            let text = read_version_marker(dir.path()).unwrap_err().to_string();
             assert!(text.contains(&format!("use a build that supports version {wrong}")), "{text}");
         }
         std::fs::write(dir.path().join(FILE), "garbage").unwrap();
-        assert!(check_mark(dir.path()).unwrap_err().to_string().contains("contains no version"));
+        assert!(read_version_marker(dir.path()).unwrap_err().to_string().contains("contains no version"));
     }
 }

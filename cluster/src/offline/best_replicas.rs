@@ -8,7 +8,7 @@
 use super::OfflineError;
 use crate::meta::{MetaState, NewClusterParams};
 use crate::node::Identity;
-use crate::offline::new_cluster::{Draft, RestoreSummary};
+use crate::offline::new_cluster::{ClusterBuilder, RestoreSummary};
 use proto::codec::{self, Frozen};
 use proto::ids::{ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{Batch, MetaBatch};
@@ -20,7 +20,7 @@ use storage::{SalvagedReplica, StoppedNode};
 
 /// The losses that the operator accepts.
 #[derive(Debug, Clone, Default)]
-pub struct Accepted {
+pub struct AcceptedLosses {
     /// Shards that may start empty because no replica is left.
     pub empty: BTreeSet<ShardId>,
     /// Groups whose damaged log may be used as far as it can be read.
@@ -29,7 +29,7 @@ pub struct Accepted {
 
 /// The replica from which a group continues.
 #[derive(Debug, Clone)]
-pub struct Choice {
+pub struct ChosenReplica {
     pub node: NodeId,
     pub replica: ReplicaId,
     /// The last entry of its log.
@@ -114,8 +114,8 @@ impl Survivors {
     }
 
     /// The best replica of a group; `None` when no directory has a readable one.
-    pub fn choose(&self, shard: ShardId) -> Option<Choice> {
-        let mut all: Vec<Choice> = Vec::new();
+    pub fn choose(&self, shard: ShardId) -> Option<ChosenReplica> {
+        let mut all: Vec<ChosenReplica> = Vec::new();
         let mut present = BTreeSet::new();
         for (from, survivor) in self.survivors.iter().enumerate() {
             for surviving in &survivor.replicas {
@@ -125,7 +125,8 @@ impl Survivors {
                 }
             }
         }
-        let rank = |choice: &Choice| (choice.damage.is_none(), choice.last.term, choice.last.index, choice.is_voter);
+        let rank =
+            |choice: &ChosenReplica| (choice.damage.is_none(), choice.last.term, choice.last.index, choice.is_voter);
         let mut best = all.into_iter().max_by_key(rank)?;
         let surviving =
             self.survivors[best.from].replicas.iter().find(|surviving| surviving.survey.replica == best.replica)?;
@@ -148,7 +149,7 @@ impl Survivors {
     /// Checks that the given directories and the accepted losses are enough.
     /// # Errors
     /// `Refused` or `Shard` for the first group that cannot be recovered.
-    pub fn check(&self, accepted: &Accepted) -> Result<(), OfflineError> {
+    pub fn check(&self, accepted: &AcceptedLosses) -> Result<(), OfflineError> {
         for shard in self.groups() {
             match self.choose(shard) {
                 None if shard != META_SHARD && accepted.empty.contains(&shard) => {}
@@ -161,7 +162,7 @@ impl Survivors {
                     let text = "no directory has a replica of this shard: add one that does, or accept the loss of its conversations with";
                     return Err(OfflineError::of(shard, format!("{text} --accept-empty {shard}")));
                 }
-                Some(Choice { node, damage: Some(damage), .. }) if !accepted.damaged.contains(&shard) => {
+                Some(ChosenReplica { node, damage: Some(damage), .. }) if !accepted.damaged.contains(&shard) => {
                     let text = format!("its newest log, on {node}, is damaged ({damage})");
                     let text =
                         format!("{text}: add the directory of another replica, or recover the readable part with");
@@ -180,14 +181,14 @@ impl Survivors {
     pub fn recover(
         &self,
         into: &Path,
-        accepted: &Accepted,
+        accepted: &AcceptedLosses,
         params: &NewClusterParams,
     ) -> Result<RestoreSummary, OfflineError> {
         self.check(accepted)?;
         let meta = self.choose(META_SHARD).ok_or_else(|| OfflineError::Refused("no meta group".into()))?;
         let disk = &self.survivors[meta.from].disk;
         let state = read_meta(disk, &meta.survey, meta.applied)?;
-        let mut draft = Draft::begin(into, state, meta.last, params)?;
+        let mut draft = ClusterBuilder::begin(into, state, meta.last, params)?;
         for shard in draft.data_shards() {
             let mut shard_draft = draft.shard(shard)?;
             let Some(best) = self.choose(shard) else {
@@ -254,13 +255,13 @@ impl SurvivingReplica {
         Ok(SurvivingReplica { survey, applied: header.applied, membership, last_ms })
     }
 
-    /// Whether the stored state reaches the start of the log.
+    /// Whether the stored state includes all purged entries, so that the remaining log can be applied to it.
     fn is_usable(&self) -> bool {
         let purged = self.survey.purged.map_or(0, |(index, _)| index + 1);
         next_index(self.applied) >= purged && (self.applied.is_some() || self.survey.last.is_some())
     }
 
-    fn choice(&self, from: usize, node: NodeId) -> Option<Choice> {
+    fn choice(&self, from: usize, node: NodeId) -> Option<ChosenReplica> {
         if !self.is_usable() {
             return None;
         }
@@ -272,7 +273,7 @@ impl SurvivingReplica {
             (one, other) => one.or(other)?,
         };
         let replica = self.survey.replica;
-        Some(Choice {
+        Some(ChosenReplica {
             node,
             replica,
             last,

@@ -3,15 +3,15 @@
 //! Invariant: existing data directories are never written to.
 //!
 //! Restoring a backup and recovering without a quorum use the same steps: the rows are read from their source, a
-//! [`Draft`] builds a single-node cluster from them, and the cluster grows again through ordinary joins.
+//! [`ClusterBuilder`] builds a single-node cluster from them, and the cluster grows again through ordinary joins.
 
 mod best_replicas;
 mod new_cluster;
 mod shard_draft;
 
-pub use best_replicas::{Accepted, Choice, Survivors};
-pub use new_cluster::{Draft, RestoreSummary};
-pub use shard_draft::{Erasure, ErasureOutcome, ShardDraft};
+pub use best_replicas::{AcceptedLosses, ChosenReplica, Survivors};
+pub use new_cluster::{ClusterBuilder, RestoreSummary};
+pub use shard_draft::{Erasure, ErasureOutcome, ShardBuilder};
 
 use proto::ids::ShardId;
 use storage::StorageError;

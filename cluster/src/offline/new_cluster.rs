@@ -2,15 +2,15 @@
 //! Invariant: `identity` is written last, when everything else is on the disk. No node starts without it.
 
 use super::OfflineError;
-use super::shard_draft::{EMPTY_SHARD_POSITION, ShardDraft};
+use super::shard_draft::{EMPTY_SHARD_POSITION, ShardBuilder};
 use crate::meta::{MetaState, NewClusterParams, RevokedCredentials};
-use crate::node::{Identity, UNFINISHED, put_mark};
+use crate::node::{Identity, UNFINISHED, write_version_marker};
 use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
 use proto::codec;
 use proto::ids::{AgentId, ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::Target;
-use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
+use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
 use proto::peer::{AppliedRow, LogPoint, MembershipRow, VoteRow};
 use proto::version::VERSION_MIN;
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ use storage::{
 const WRITE_BATCH_ROWS: usize = 10_000;
 
 /// A new cluster that is being written.
-pub struct Draft {
+pub struct ClusterBuilder {
     dir: PathBuf,
     engine: Arc<dyn Engine>,
     writer: Arc<LogWriter>,
@@ -33,7 +33,7 @@ pub struct Draft {
     meta_at: LogPoint,
     cluster: u128,
     /// The entry for the audit log.
-    act: AuditAct,
+    act: AuditAction,
     at_ms: u64,
     shards: u32,
     node: NodeId,
@@ -58,7 +58,7 @@ pub struct RestoreSummary {
     pub unknown_agents: Vec<AgentId>,
 }
 
-impl Draft {
+impl ClusterBuilder {
     /// Starts a new cluster in `dir`, which must be new or empty. `meta` is the state of the old cluster, as of
     /// `meta_at`.
     /// # Errors
@@ -68,7 +68,7 @@ impl Draft {
         mut meta: MetaState,
         meta_at: LogPoint,
         params: &NewClusterParams,
-    ) -> Result<Draft, OfflineError> {
+    ) -> Result<ClusterBuilder, OfflineError> {
         check_empty(dir)?;
         let (node, replicas) = meta.reset_for_restore(params).map_err(OfflineError::Refused)?;
         let shards = replicas.len() as u32 - 1;
@@ -77,7 +77,7 @@ impl Draft {
         // Every write here is awaited, and an error aborts the operation.
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|_| ());
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
-        Ok(Draft {
+        Ok(ClusterBuilder {
             dir: dir.to_owned(),
             engine,
             writer,
@@ -101,17 +101,17 @@ impl Draft {
     /// Opens an empty data shard, ready to be filled.
     /// # Errors
     /// `Refused` when the shard does not exist; `Storage`.
-    pub fn shard(&self, id: ShardId) -> Result<ShardDraft, OfflineError> {
+    pub fn shard(&self, id: ShardId) -> Result<ShardBuilder, OfflineError> {
         let replica = self.replicas.get(&id).filter(|_| id != META_SHARD);
         let replica = replica.ok_or_else(|| OfflineError::Refused(format!("the cluster has no data shard {id}")))?;
         let (table, _) = StateTable::open(self.engine.clone(), *replica)?;
-        Ok(ShardDraft::new(id, self.shards, table))
+        Ok(ShardBuilder::new(id, self.shards, table))
     }
 
     /// Accepts a completely filled shard. Its rows include the log up to `at`, which is `None` when the shard is empty.
     /// # Errors
     /// `Storage`, `Shard`.
-    pub fn filled(&mut self, mut shard: ShardDraft, at: Option<LogPoint>) -> Result<(), OfflineError> {
+    pub fn filled(&mut self, mut shard: ShardBuilder, at: Option<LogPoint>) -> Result<(), OfflineError> {
         shard.settle()?;
         self.filled.insert(shard.id, (shard.table, at.unwrap_or(EMPTY_SHARD_POSITION)));
         Ok(())
@@ -153,9 +153,9 @@ impl Draft {
             peers: Vec::new(),
         };
         // The first start must write data in the active version.
-        put_mark(&self.dir, self.meta.version().max(VERSION_MIN))?;
+        write_version_marker(&self.dir, self.meta.version().max(VERSION_MIN))?;
         identity.save(&self.dir)?;
-        let name = self.meta.name().expect("start_over() found a cluster");
+        let name = self.meta.name().expect("reset_for_restore() found a cluster");
         Ok(RestoreSummary {
             cluster: ClusterId(self.cluster),
             name,
@@ -222,9 +222,9 @@ impl Draft {
 }
 
 /// Builds the audit entry. It names no person, because anyone with write access to the directory can run the command.
-fn audit_entry(params: &NewClusterParams) -> AuditAct {
+fn audit_entry(params: &NewClusterParams) -> AuditAction {
     let command = if params.restored { "everdesk backup restore" } else { "everdesk recover" };
-    AuditAct {
+    AuditAction {
         act: params.cluster,
         phase: AuditPhase::Single { status: 200 },
         who: "command-line".into(),
@@ -247,8 +247,8 @@ fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)
 }
 
-/// Checks that the directory is new, or contains only this process's lock file, its data keys and the mark that it is
-/// being filled.
+/// Checks that the directory is new, or contains only this process's lock file, its data keys and the `UNFINISHED`
+/// marker.
 fn check_empty(dir: &Path) -> Result<(), OfflineError> {
     let refused = |why: &str| Err(OfflineError::Refused(format!("{} {why}", dir.display())));
     let Ok(entries) = std::fs::read_dir(dir) else {

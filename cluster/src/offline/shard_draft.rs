@@ -37,12 +37,12 @@ pub enum ErasureOutcome {
     /// The backup holds no events of the session that are not erased.
     Unchanged,
     Erased,
-    /// The backup holds events from after the erasure, and they stay.
+    /// The backup holds events from after the erasure, and they are kept.
     Kept,
 }
 
 /// A data shard that is being filled.
-pub struct ShardDraft {
+pub struct ShardBuilder {
     pub id: ShardId,
     pub(super) table: Arc<StateTable>,
     shards: u32,
@@ -51,9 +51,9 @@ pub struct ShardDraft {
     state: Option<chat::Shard>,
 }
 
-impl ShardDraft {
-    pub(super) fn new(id: ShardId, shards: u32, table: Arc<StateTable>) -> ShardDraft {
-        ShardDraft { id, table, shards, rows: Vec::new(), bytes: 0, state: None }
+impl ShardBuilder {
+    pub(super) fn new(id: ShardId, shards: u32, table: Arc<StateTable>) -> ShardBuilder {
+        ShardBuilder { id, table, shards, rows: Vec::new(), bytes: 0, state: None }
     }
 
     /// Adds one row unchanged.

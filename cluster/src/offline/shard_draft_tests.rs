@@ -19,7 +19,7 @@ fn restore(is_applied: bool, erasure: Erasure) -> (ErasureOutcome, String) {
     let dir = tempfile::tempdir().unwrap();
     let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
     let (table, _) = StateTable::open(engine, ReplicaId(1)).unwrap();
-    let mut draft = ShardDraft::new(ShardId(1), 1, table);
+    let mut draft = ShardBuilder::new(ShardId(1), 1, table);
     let mut apply = |now_ms, commands| draft.replay(&codec::encode(&Batch { now_ms, commands })).unwrap();
     let open = Command::OpenSession { session: SESSION, site: SiteId(1), visitor: VisitorId(1), token: [7; 32] };
     apply(100, vec![open, send(1, "old")]);
@@ -39,7 +39,7 @@ fn restore(is_applied: bool, erasure: Erasure) -> (ErasureOutcome, String) {
 }
 
 #[test]
-fn an_erasure_is_repeated_up_to_its_own_time() {
+fn erasure_is_reapplied_only_up_to_its_timestamp() {
     use ErasureOutcome::{Erased, Kept};
     for (is_applied, erasure, outcome, left) in [
         (true, Erasure::Before(200), Kept, "new"),

@@ -1,5 +1,5 @@
-//! Records for each replica when the newest call that it answered was sent. A leader uses this to prove that a majority
-//! still follows it.
+//! Records, for each replica, the send time of the newest call that it answered. A leader uses this to prove that a
+//! majority still follows it.
 //! openraft (0.10.0-alpha.37) tracks such times too, but it counts one answer for all calls that end at the same log
 //! entry, including later calls that are still unanswered. After a partition heals, late answers would let an old
 //! leader appear current.
@@ -11,11 +11,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 #[derive(Debug, Default)]
-pub struct Answers {
+pub struct ResponseTimes {
     sent_at: Mutex<BTreeMap<u64, Instant>>,
 }
 
-impl Answers {
+impl ResponseTimes {
     /// Records that the replica accepted this leader in its answer to a call that was sent at `sent_at`.
     pub fn record(&self, replica: u64, sent_at: Instant) {
         let mut all = self.sent_at.lock();
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn quorum_counts_only_answers_to_recent_calls() {
-        let answers = Answers::default();
+        let answers = ResponseTimes::default();
         let (earlier, since) = (Instant::now(), Instant::now() + Duration::from_secs(1));
         let later = since + Duration::from_millis(1);
         let three = [BTreeSet::from([1, 2, 3])];

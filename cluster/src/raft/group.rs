@@ -1,16 +1,16 @@
-//! Runs one replica: its raft, log, state table and rules.
+//! Runs one replica: its Raft instance, log, state table and state machine.
 //! Invariant: `Leadership::serving` is set only after the leader has applied its own blank entry.
 
-use super::answers::Answers;
+use super::answers::ResponseTimes;
 use super::log_store::LogStore;
-use super::network::Networks;
+use super::network::NetworkFactory;
 use super::progress::LAG_MAX;
 use super::snapshot_limits::SnapshotLimits;
 use super::snapshot_sender::SnapshotSender;
 use super::spare::Followers;
 use super::types::{Applied, Callback, Data, LogId, TypeConfig, Vote};
 use crate::config::RaftTimings;
-use crate::raft::state_machine::{Core, StateMachine};
+use crate::raft::state_machine::{ReplicaCore, StateMachine};
 use crate::raft::timers::GRID;
 use crate::transport::Transport;
 use bytes::Bytes;
@@ -36,7 +36,7 @@ pub struct GroupConfig {
     pub limits: Arc<SnapshotLimits>,
 }
 
-/// Maximum number of quorum rounds for one read, while only answers to earlier calls arrive.
+/// Maximum number of quorum rounds for one read. A round is repeated if only answers to earlier calls arrived.
 const READ_ROUNDS_MAX: usize = 5;
 
 /// The leadership of a group, as seen by one replica.
@@ -62,11 +62,11 @@ pub struct Group {
     pub shard: ShardId,
     pub replica: ReplicaId,
     pub raft: Raft<TypeConfig, StateMachine>,
-    pub core: Arc<Core>,
+    pub core: Arc<ReplicaCore>,
     pub log: Arc<RaftLog>,
     pub snapshots: Arc<SnapshotSender>,
     pub(super) limits: Arc<SnapshotLimits>,
-    answers: Arc<Answers>,
+    answers: Arc<ResponseTimes>,
     leadership: watch::Receiver<Leadership>,
 }
 
@@ -77,17 +77,18 @@ impl Group {
     pub async fn start(
         config: GroupConfig,
         log: Arc<RaftLog>,
-        core: Arc<Core>,
+        core: Arc<ReplicaCore>,
         transport: Arc<Transport>,
         tasks: &TaskTracker,
     ) -> Result<Arc<Group>, String> {
         let raft_config = Arc::new(raft_config(&config).validate().map_err(|error| error.to_string())?);
-        let answers = Arc::new(Answers::default());
+        let answers = Arc::new(ResponseTimes::default());
         let applied = core.clone();
         let followers = Followers::new(move || applied.applied_index());
         let GroupConfig { shard, replica, limits, .. } = config;
         let snapshots = Arc::new(SnapshotSender::new(shard, core.clone(), log.clone(), limits.clone()));
-        let networks = Networks { shard, transport, answers: answers.clone(), followers, snapshots: snapshots.clone() };
+        let networks =
+            NetworkFactory { shard, transport, answers: answers.clone(), followers, snapshots: snapshots.clone() };
         let store = LogStore::new(log.clone());
         let machine = StateMachine::new(core.clone());
         let raft = Raft::new(u64::from(replica.0), raft_config, networks, store, machine)
@@ -278,7 +279,7 @@ fn raft_config(config: &GroupConfig) -> Config {
 /// Publishes the leadership whenever raft's view or the last applied blank entry changes.
 async fn follow_leadership(
     raft: Raft<TypeConfig, StateMachine>,
-    core: Arc<Core>,
+    core: Arc<ReplicaCore>,
     me: u64,
     leadership: watch::Sender<Leadership>,
 ) {
@@ -308,7 +309,7 @@ async fn follow_leadership(
             changed = blank.changed() => changed.is_err(),
         };
         if has_stopped {
-            // A stopped raft leads nothing, whatever it reported last.
+            // A stopped Raft instance is not a leader, regardless of what it last reported.
             leadership.send_replace(Leadership::default());
             return;
         }
@@ -330,7 +331,7 @@ mod tests {
             };
             let group = GroupConfig { shard: ShardId(0), replica: ReplicaId(1), timings, limits: Arc::default() };
             let config = raft_config(&group).validate().expect("openraft accepts the timings");
-            let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum pauses");
+            let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum pauses its heartbeats");
             assert!(
                 silence >= 2 * config.election_timeout_max,
                 "voters have no time to elect another leader: {silence} ms"

@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use proto::codec::{self, Frozen};
-use proto::peer::{AppendReply, LostCall, LostReply, SnapshotReply, TransferCall, VoteCall};
+use proto::peer::{AppendReply, LeaderLostCall, LeaderLostReply, SnapshotReply, TransferCall, VoteCall};
 use proto::testing::failpoints::FailPoint;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,19 +27,20 @@ pub fn take_replica(message: &mut Message) -> Option<u32> {
 }
 
 pub(super) fn answer<T: Frozen>(caller: &Caller, message: &Message, value: &T) {
-    caller.answer(Lane::Pulse, MessageKind::Answer, message.group, message.call, |out| codec::encode_into(value, out));
+    caller
+        .answer(Lane::Control, MessageKind::Answer, message.group, message.call, |out| codec::encode_into(value, out));
 }
 
 /// Passes the appends from one link to one group, in order.
-pub struct AppendFeed {
+pub struct AppendQueue {
     queue: mpsc::Sender<(Caller, Message)>,
 }
 
-impl AppendFeed {
+impl AppendQueue {
     pub fn start(group: Arc<Group>, tasks: &tokio_util::task::TaskTracker) -> Self {
         let (queue, waiting) = mpsc::channel(APPENDS_WAITING_MAX);
         tasks.spawn(feed(group, waiting));
-        AppendFeed { queue }
+        AppendQueue { queue }
     }
 
     /// Queues an append. A full queue drops it, and the leader sends it again.
@@ -54,7 +55,7 @@ async fn feed(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>)
     let mut in_flight: FuturesUnordered<BoxFuture<'static, ()>> = FuturesUnordered::new();
     loop {
         tokio::select! {
-            // The order of polling hands each append to raft's queue before the next one is taken.
+            // Polling in this order ensures that each append reaches raft's queue before the next one is received.
             biased;
             Some(()) = in_flight.next(), if !in_flight.is_empty() => {}
             next = waiting.recv() => match next {
@@ -77,7 +78,7 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
             AppendReply::Gone
         }
         Ok(request) => {
-            FailPoint::AppendCame.pass();
+            FailPoint::AppendReceived.pass();
             let committed = request.leader_commit;
             let appended = group.raft.append_entries(request).await;
             FailPoint::BeforeAppendAnswer.pass();
@@ -133,14 +134,14 @@ async fn transfer(group: &Group, caller: &Caller, message: &Message) -> Result<(
     let call: TransferCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
     let accepted = group.raft.handle_transfer_leader(wire::transfer_request(&call)).await;
     let accepted = matches!(accepted, Ok(Ok(())));
-    caller.answer(Lane::Pulse, MessageKind::Answer, message.group, message.call, |out| out.push(u8::from(accepted)));
+    caller.answer(Lane::Control, MessageKind::Answer, message.group, message.call, |out| out.push(u8::from(accepted)));
     Ok(())
 }
 
 fn lost(group: &Group, caller: &Caller, message: &Message, leader_link_down: bool) -> Result<(), String> {
-    let call: LostCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
+    let call: LeaderLostCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
     let same_term = group.leadership().epoch.0 == call.term;
-    let reply = LostReply { lost: leader_link_down && same_term, last: group.last_log().as_ref().map(point) };
+    let reply = LeaderLostReply { lost: leader_link_down && same_term, last: group.last_log().as_ref().map(point) };
     answer(caller, message, &reply);
     Ok(())
 }

@@ -21,7 +21,7 @@ pub use group::{Group, GroupConfig, Leadership};
 pub use progress::LAG_MAX;
 pub use snapshot_limits::{Disk, SnapshotLimits};
 pub use snapshot_sender::CopyProgress;
-pub use state_machine::{Core, Halt, Machine};
+pub use state_machine::{Halt, Machine, ReplicaCore};
 
 #[cfg(test)]
 mod suite_tests;

@@ -1,7 +1,7 @@
 //! Sends the raft calls of a group to its other replicas, over the links between nodes.
 //! Invariant: the append calls of one stream are sent in order and answered in order.
 
-use super::answers::Answers;
+use super::answers::ResponseTimes;
 use super::snapshot_sender::SnapshotSender;
 use super::spare::{Follower, Followers};
 use super::types::{LogId, TypeConfig, Vote};
@@ -34,32 +34,32 @@ use tokio::time::Instant;
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
 /// An append that is unanswered after this time is sent again. This is well above the time that a slow disk needs to
 /// flush.
-const APPEND_WITHIN: Duration = Duration::from_secs(2);
+const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 /// The append timeout for the backlog of a follower, which may have a slow link.
-const BACKLOG_WITHIN: Duration = Duration::from_secs(10);
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for heartbeats. A leader sends the next heartbeat only after the last one was answered or timed out, so
 /// this must expire before followers miss it.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(500);
 /// An answer to a vote that takes longer is useless: by then the candidate has usually started a new election.
-const VOTE_WITHIN: Duration = Duration::from_millis(500);
+const VOTE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Pause before a failed replica is tried again.
-const RETRY_EVERY: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Creates the connections of one group to its replicas.
-pub struct Networks {
+pub struct NetworkFactory {
     pub shard: ShardId,
     pub transport: Arc<Transport>,
-    pub answers: Arc<Answers>,
+    pub answers: Arc<ResponseTimes>,
     pub followers: Arc<Followers>,
     pub snapshots: Arc<SnapshotSender>,
 }
 
-impl RaftNetworkFactory<TypeConfig> for Networks {
+impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     type Network = Network;
 
     async fn new_client(&mut self, replica: u64, node: &NodeId) -> Network {
         let (shard, transport, answers) = (self.shard, self.transport.clone(), self.answers.clone());
-        let (node, append_timeout, accepted_link) = (*node, APPEND_WITHIN, Arc::default());
+        let (node, append_timeout, accepted_link) = (*node, APPEND_TIMEOUT, Arc::default());
         let (followers, snapshots) = (self.followers.clone(), self.snapshots.clone());
         Network { shard, replica, node, transport, answers, followers, snapshots, append_timeout, accepted_link }
     }
@@ -76,7 +76,7 @@ pub struct Network {
     pub(super) replica: u64,
     node: NodeId,
     transport: Arc<Transport>,
-    answers: Arc<Answers>,
+    answers: Arc<ResponseTimes>,
     followers: Arc<Followers>,
     snapshots: Arc<SnapshotSender>,
     append_timeout: Duration,
@@ -113,7 +113,7 @@ impl Network {
         let peer = self.transport.peer(self.node).filter(|_| !self.transport.is_muted(self.shard));
         let pending = peer.map(|peer| {
             peer.start_call(lane, kind, self.shard.0, |out| {
-                // The replica ID comes first, because the node may have replaced its replica since.
+                // The replica ID comes first, because the node may have replaced its replica in the meantime.
                 out.extend_from_slice(&(self.replica as u32).to_le_bytes());
                 body(out);
             })
@@ -133,7 +133,7 @@ impl Network {
             FailPoint::BeforeAppendSent.pass();
         }
         let sent_at = Instant::now();
-        let within = if is_backlog(request) { BACKLOG_WITHIN } else { self.append_timeout };
+        let within = if is_backlog(request) { BACKLOG_TIMEOUT } else { self.append_timeout };
         let answer = self.start(lane, MessageKind::Append, within, |out| wire::put_append(request, out));
         let is_early = Mutant::AckBeforeCommit.is_on() && !request.entries.is_empty();
         let (accepted_link, link) = (self.accepted_link.clone(), if is_early { self.link() } else { 0 });
@@ -156,7 +156,7 @@ impl Network {
     async fn send_vote(&self, kind: MessageKind, request: &VoteRequest<TypeConfig>) -> Rpc<VoteResponse<TypeConfig>> {
         let call = wire::vote_call(request);
         FailPoint::BeforeVoteSent.pass();
-        let answer = self.start(Lane::Pulse, kind, VOTE_WITHIN, |out| codec::encode_into(&call, out)).await?;
+        let answer = self.start(Lane::Control, kind, VOTE_TIMEOUT, |out| codec::encode_into(&call, out)).await?;
         let reply: VoteReply = decode(&answer)?;
         Ok(wire::vote_response(&reply))
     }
@@ -165,7 +165,7 @@ impl Network {
     /// answer.
     pub(super) async fn probe(&self, vote: Vote, entry: Option<LogId>) -> Option<AppendEntriesResponse<TypeConfig>> {
         let request = AppendEntriesRequest { vote, prev_log_id: entry, entries: Vec::new(), leader_commit: None };
-        self.start_append(Lane::Pulse, &request).await.ok()
+        self.start_append(Lane::Control, &request).await.ok()
     }
 
     pub(super) async fn send_part(&self, part: &SnapshotCall, within: Duration) -> Result<SnapshotReply, String> {
@@ -198,7 +198,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         _option: RPCOption,
     ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
         // Heartbeats must not wait behind a megabyte of entries.
-        let lane = if request.entries.is_empty() { Lane::Pulse } else { Lane::Append };
+        let lane = if request.entries.is_empty() { Lane::Control } else { Lane::Append };
         self.start_append(lane, &request).await
     }
 
@@ -278,8 +278,9 @@ impl RaftNetworkV2<TypeConfig> for Network {
         // The successor needs the whole log.
         self.followers.flush();
         let call = wire::transfer_call(&request);
-        let answer =
-            self.start(Lane::Pulse, MessageKind::Transfer, VOTE_WITHIN, |out| codec::encode_into(&call, out)).await?;
+        let answer = self
+            .start(Lane::Control, MessageKind::Transfer, VOTE_TIMEOUT, |out| codec::encode_into(&call, out))
+            .await?;
         // One byte: 1 = accepted, 0 = refused. A replica that cannot take over simply stays a follower.
         if answer.first() == Some(&1) {
             Ok(Ok(()))
@@ -289,6 +290,6 @@ impl RaftNetworkV2<TypeConfig> for Network {
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(RETRY_EVERY)))
+        Some(Backoff::new(std::iter::repeat(RETRY_INTERVAL)))
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 pub const LAG_MAX: Duration = Duration::from_secs(3);
 /// A follower must apply each goal (a commit index) within this time. Its lag can reach twice this value before it
 /// misses one.
-const GOAL_WITHIN: Duration = Duration::from_secs(2);
+const APPLY_DEADLINE: Duration = Duration::from_secs(2);
 /// The resolution of the history of applied indexes.
 const STEP: Duration = Duration::from_millis(250);
 
@@ -72,7 +72,7 @@ impl CatchUp {
         let (mut state, now) = (self.0.lock(), Instant::now());
         state.last_append_at = now;
         let goal = if applied >= committed { Some((committed, now)) } else { state.goal };
-        match goal.map(|(index, at)| (applied >= index, now - at <= GOAL_WITHIN)) {
+        match goal.map(|(index, at)| (applied >= index, now - at <= APPLY_DEADLINE)) {
             Some((false, true)) => return,
             Some((true, true)) => (state.is_current, state.was_current) = (true, true),
             Some((false, false)) => state.is_current = false,

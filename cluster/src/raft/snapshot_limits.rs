@@ -18,7 +18,7 @@ pub struct Disk {
 
 impl Disk {
     /// The free space that must remain after a snapshot of this size. A small one may use the reserve, so that an
-    /// almost full node can still heal.
+    /// almost full node can still repair its replicas.
     pub fn margin(self, snapshot_bytes: u64) -> u64 {
         self.reserved_bytes.min(snapshot_bytes)
     }

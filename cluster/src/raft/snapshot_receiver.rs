@@ -4,7 +4,7 @@
 
 use super::group::Group;
 use super::inbound::answer;
-use super::snapshot_sender::CHUNK_WITHIN;
+use super::snapshot_sender::CHUNK_TIMEOUT;
 use super::state_machine::SnapshotData;
 use super::types::{SnapshotMeta, applied_state, vote, vote_row};
 use crate::hooks::Hooks;
@@ -24,21 +24,21 @@ use tokio::time::Instant;
 /// After this long without a part, the receiver checks whether the sender still leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// After this long without a part, the sender has given up.
-const IDLE_MAX: Duration = CHUNK_WITHIN.saturating_mul(3);
+const IDLE_MAX: Duration = CHUNK_TIMEOUT.saturating_mul(3);
 /// Longest wait for compactions before a chunk is stored anyway.
 const COMPACTION_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Receives the snapshots that arrive over one link for one group.
-pub struct SnapshotFeed {
+pub struct SnapshotQueue {
     queue: mpsc::Sender<(Caller, Message)>,
 }
 
-impl SnapshotFeed {
+impl SnapshotQueue {
     pub fn start(group: Arc<Group>, hooks: Arc<dyn Hooks>, tasks: &tokio_util::task::TaskTracker) -> Self {
         // The sender waits for each answer, so only one part is in flight.
         let (queue, waiting) = mpsc::channel(4);
         tasks.spawn(receive(group, hooks, waiting));
-        SnapshotFeed { queue }
+        SnapshotQueue { queue }
     }
 
     pub fn push(&self, caller: &Caller, message: Message) {

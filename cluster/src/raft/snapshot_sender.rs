@@ -4,7 +4,7 @@
 
 use super::network::Network;
 use super::snapshot_limits::SnapshotLimits;
-use super::state_machine::{Core, SnapshotData};
+use super::state_machine::{ReplicaCore, SnapshotData};
 use super::types::{LogId, TypeConfig, Vote, applied_row, vote, vote_row};
 use openraft::raft::AppendEntriesResponse;
 use openraft::type_config::alias::SnapshotOf;
@@ -20,17 +20,17 @@ use tokio::time::Instant;
 /// Bytes of rows in one chunk.
 const CHUNK_BYTES: usize = 256 << 10;
 /// Timeout for the first answer. Older builds do not answer while their replica has not started.
-const BEGIN_WITHIN: Duration = Duration::from_secs(3);
+const BEGIN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout for storing one chunk.
-pub(super) const CHUNK_WITHIN: Duration = Duration::from_secs(30);
+pub(super) const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout for the switch to the new rows. It is long, because a timeout repeats the whole snapshot.
-const END_WITHIN: Duration = Duration::from_secs(300);
+const END_TIMEOUT: Duration = Duration::from_secs(300);
 /// Pause after a failure, and the longest pause before the rate is read again.
 const PAUSE: Duration = Duration::from_millis(250);
 /// A group that has applied none of its waiting entries for this long probably needs the receiver for its quorum.
 const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// A failure that was not repeated within this time is no longer reported.
-const FAILURE_SHOWN_FOR: Duration = Duration::from_secs(5);
+const FAILURE_REPORT_TTL: Duration = Duration::from_secs(5);
 
 /// The progress of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,7 +51,7 @@ enum Attempt {
 
 pub struct SnapshotSender {
     shard: ShardId,
-    core: Arc<Core>,
+    core: Arc<ReplicaCore>,
     log: Arc<RaftLog>,
     limits: Arc<SnapshotLimits>,
     /// The last attempt for each replica that needs a snapshot.
@@ -59,7 +59,12 @@ pub struct SnapshotSender {
 }
 
 impl SnapshotSender {
-    pub fn new(shard: ShardId, core: Arc<Core>, log: Arc<RaftLog>, limits: Arc<SnapshotLimits>) -> SnapshotSender {
+    pub fn new(
+        shard: ShardId,
+        core: Arc<ReplicaCore>,
+        log: Arc<RaftLog>,
+        limits: Arc<SnapshotLimits>,
+    ) -> SnapshotSender {
         SnapshotSender { shard, core, log, limits, attempts: Mutex::default() }
     }
 
@@ -73,7 +78,7 @@ impl SnapshotSender {
                     left.and_then(|left| Duration::try_from_secs_f64(began.elapsed().as_secs_f64() * left).ok());
                 Some(CopyProgress { sent_bytes, total_bytes, remaining, blocked: None })
             }
-            Attempt::Failed { at, reason } => (at.elapsed() < FAILURE_SHOWN_FOR).then(|| CopyProgress {
+            Attempt::Failed { at, reason } => (at.elapsed() < FAILURE_REPORT_TTL).then(|| CopyProgress {
                 sent_bytes: 0,
                 total_bytes: 0,
                 remaining: None,
@@ -123,7 +128,7 @@ impl SnapshotSender {
         };
         let (replica, index) = (to.replica, snapshot.meta.last_log_id.map_or(0, |id| id.index));
         let applied = applied_row(snapshot.meta.last_log_id.as_ref(), &snapshot.meta.last_membership);
-        let mut reply = to.send_part(&SnapshotCall::Begin { vote: vote_row(&from), applied }, BEGIN_WITHIN).await?;
+        let mut reply = to.send_part(&SnapshotCall::Begin { vote: vote_row(&from), applied }, BEGIN_TIMEOUT).await?;
         if reply != SnapshotReply::Next {
             return Ok(reply);
         }
@@ -152,7 +157,7 @@ impl SnapshotSender {
                 self.limits.charge(chunk.len());
             }
             sent_bytes += chunk.len() as u64;
-            reply = to.send_part(&SnapshotCall::Chunk { number: chunks, rows: chunk.into() }, CHUNK_WITHIN).await?;
+            reply = to.send_part(&SnapshotCall::Chunk { number: chunks, rows: chunk.into() }, CHUNK_TIMEOUT).await?;
             chunks += 1;
             if is_paced {
                 self.pause(chunk_began.elapsed()).await;
@@ -161,8 +166,8 @@ impl SnapshotSender {
         Ok(reply)
     }
 
-    /// Waits for the rate limit, and at least as long as the last chunk took. A link or disk that is slower than the
-    /// limit thus stays half free.
+    /// Waits for the rate limit, and at least as long as the last chunk took. On a link or disk that is slower than the
+    /// limit, this leaves half of the capacity for live traffic.
     async fn pause(&self, took: Duration) {
         let earliest = Instant::now() + took;
         while !self.is_urgent() {
@@ -174,7 +179,8 @@ impl SnapshotSender {
         }
     }
 
-    /// The meta group is small, and a node can do nothing without it. A stalled group has no live traffic to protect.
+    /// Whether to skip throttling: the meta group is small and every node needs it, and a stalled group has no live
+    /// traffic to protect.
     fn is_urgent(&self) -> bool {
         let applied = self.core.applied_index();
         let has_waiting = self.log.state().last.is_some_and(|(last, _)| last > applied);
@@ -185,8 +191,8 @@ impl SnapshotSender {
 /// Tells the receiver to switch to the new rows. If its answer is lost, this asks whether it has the snapshot's last
 /// entry, because Raft would otherwise send the whole snapshot again.
 async fn finish(to: &Network, from: Vote, last: Option<LogId>, chunks: u32) -> Result<SnapshotReply, String> {
-    let (deadline, vote) = (Instant::now() + END_WITHIN, vote_row(&from));
-    let lost = match to.send_part(&SnapshotCall::End { vote, chunks }, END_WITHIN).await {
+    let (deadline, vote) = (Instant::now() + END_TIMEOUT, vote_row(&from));
+    let error = match to.send_part(&SnapshotCall::End { vote, chunks }, END_TIMEOUT).await {
         Ok(reply) => return Ok(reply),
         Err(reason) => reason,
     };
@@ -198,5 +204,5 @@ async fn finish(to: &Network, from: Vote, last: Option<LogId>, chunks: u32) -> R
             None => {}
         }
     }
-    Err(lost)
+    Err(error)
 }

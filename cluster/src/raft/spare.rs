@@ -1,7 +1,7 @@
-//! Reduces the work of a busy shard's followers where no message waits for it (ADR 0035).
+//! Batches the work of a busy shard's followers wherever that does not delay a message (ADR 0035).
 //! A follower is spare when its last answer arrived after those entries were already applied. It then gets one append
 //! per raft tick, with all new entries. Every follower learns of commits once per tick, and applies them in one batch.
-//! Invariant: this only delays what raft sends, and entries at most until the next tick. Raft alone decides what is
+//! Invariant: this only delays what raft sends, and never holds an entry past the next tick. Raft alone decides what is
 //! committed.
 
 use super::timers::{GRID, next_multiple};

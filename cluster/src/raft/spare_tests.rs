@@ -58,7 +58,7 @@ async fn a_transfer_or_a_growing_lag_ends_the_wait() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_second_answer_is_spare_only_if_the_first_one_was_enough() {
+async fn second_follower_is_spare_only_if_the_first_made_a_quorum() {
     for (applied_after_first, is_spare) in [(11, true), (10, false)] {
         let applied = Arc::new(AtomicU64::new(10));
         let read = applied.clone();

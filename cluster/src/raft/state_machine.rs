@@ -1,4 +1,4 @@
-//! Connects openraft to the rules of a replica: apply, checkpoints and snapshots.
+//! Connects openraft to a replica's state machine: apply, checkpoints and snapshots.
 //! Invariant: a checkpoint holds exactly the state at its applied index, and the log is purged only below a flushed
 //! checkpoint.
 
@@ -27,8 +27,8 @@ pub type RowChanges = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 #[error("cannot apply: {0}")]
 pub struct Halt(pub String);
 
-/// The rules of one group. Implemented by `shard::ShardMachine` for data shards and `meta::MetaMachine` for the meta
-/// group.
+/// The state machine of one group. Implemented by `shard::ShardMachine` for data shards and `meta::MetaMachine` for the
+/// meta group.
 pub trait Machine: Send + Sync + 'static {
     /// Applies one normal entry. `proposed_here`: a caller on this node waits for the result.
     /// # Errors
@@ -52,7 +52,7 @@ pub trait Machine: Send + Sync + 'static {
 }
 
 /// The state that apply and the checkpointer of one replica share.
-pub struct Core {
+pub struct ReplicaCore {
     pub machine: Arc<dyn Machine>,
     pub table: Arc<StateTable>,
     engine: Arc<dyn Engine>,
@@ -69,7 +69,7 @@ pub struct Core {
     /// Whether an entry failed, possibly after some of its commands had changed the state. Set and read under
     /// `applied`.
     has_halted: AtomicBool,
-    /// See [`Core::reuse_checkpoint`].
+    /// See [`ReplicaCore::reuse_checkpoint`].
     reuses_checkpoint: AtomicBool,
     /// The term of the newest blank entry that was applied. A leader serves once its own blank entry is applied.
     pub blank_term: watch::Sender<u64>,
@@ -77,7 +77,7 @@ pub struct Core {
     pub catch_up: CatchUp,
 }
 
-impl Core {
+impl ReplicaCore {
     /// # Errors
     /// `Halt` if the header row cannot be decoded.
     pub fn new(
@@ -85,11 +85,11 @@ impl Core {
         engine: Arc<dyn Engine>,
         table: Arc<StateTable>,
         header: Option<&[u8]>,
-    ) -> Result<Arc<Core>, Halt> {
+    ) -> Result<Arc<ReplicaCore>, Halt> {
         let applied = decode_header(header)?;
         let index = applied.0.as_ref().map_or(0, |id| id.index);
         let checkpointed = next_index(applied.0.as_ref());
-        Ok(Arc::new(Core {
+        Ok(Arc::new(ReplicaCore {
             machine,
             engine,
             table,
@@ -122,7 +122,7 @@ impl Core {
     }
 
     /// True when the state holds every entry up to and including `purged`, which the log no longer has.
-    pub fn reaches(&self, purged: Option<u64>) -> bool {
+    pub fn covers_purged_log(&self, purged: Option<u64>) -> bool {
         next_index(self.applied.lock().0.as_ref()) >= purged.map_or(0, |index| index + 1)
     }
 
@@ -191,11 +191,11 @@ pub enum SnapshotData {
 
 /// openraft's state machine of one replica.
 pub struct StateMachine {
-    core: Arc<Core>,
+    core: Arc<ReplicaCore>,
 }
 
 impl StateMachine {
-    pub fn new(core: Arc<Core>) -> Self {
+    pub fn new(core: Arc<ReplicaCore>) -> Self {
         StateMachine { core }
     }
 
@@ -281,7 +281,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 }
 
 /// The state at the last checkpoint as a snapshot. Before the first checkpoint it is empty and has no log ID.
-fn current_snapshot(core: &Core) -> io::Result<SnapshotOf<TypeConfig, SnapshotData>> {
+fn current_snapshot(core: &ReplicaCore) -> io::Result<SnapshotOf<TypeConfig, SnapshotData>> {
     let data = core.table.snapshot().map_err(|error| io::Error::other(error.to_string()))?;
     let (last_log_id, last_membership) = decode_header(data.header()).map_err(io::Error::other)?;
     let meta = SnapshotMeta { last_log_id, last_membership };
@@ -290,7 +290,7 @@ fn current_snapshot(core: &Core) -> io::Result<SnapshotOf<TypeConfig, SnapshotDa
 
 /// Builds a snapshot by writing and flushing a checkpoint: nothing is copied until a follower needs it.
 pub struct SnapshotBuilder {
-    core: Arc<Core>,
+    core: Arc<ReplicaCore>,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
@@ -334,11 +334,11 @@ mod tests {
     }
 
     #[test]
-    fn half_an_entry_is_never_written_to_a_checkpoint() {
+    fn partially_applied_entry_is_never_checkpointed() {
         let engine = storage::MemEngine::new();
         let (table, _) = StateTable::open(engine.clone(), ReplicaId(1)).unwrap();
         let machine = ShardMachine::open(ShardId(1), 1, table.clone()).unwrap();
-        let core = Core::new(machine, engine, table.clone(), None).unwrap();
+        let core = ReplicaCore::new(machine, engine, table.clone(), None).unwrap();
         let applier = StateMachine::new(core.clone());
         applier.apply_one(entry(1, vec![open(1)]), false).unwrap();
         core.checkpoint().unwrap();

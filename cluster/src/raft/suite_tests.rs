@@ -2,7 +2,7 @@
 
 use super::log_store::LogStore;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, log_id};
-use crate::raft::state_machine::{Core, SnapshotBuilder, SnapshotData, StateMachine};
+use crate::raft::state_machine::{ReplicaCore, SnapshotBuilder, SnapshotData, StateMachine};
 use crate::shard::ShardMachine;
 use futures_util::Stream;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -54,11 +54,11 @@ impl Builder {
         let fatal = Arc::new(|error: &StorageError| panic!("the suite must not break the log: {error}"));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
         let Opened::Intact(log) = RaftLog::open(engine.clone(), writer, REPLICA, LogOptions::default())? else {
-            panic!("a new log has lost nothing");
+            panic!("a new log must open intact");
         };
         let (table, header) = StateTable::open(engine.clone(), REPLICA)?;
         let machine = ShardMachine::open(SHARD, SHARDS, table.clone()).unwrap();
-        let core = Core::new(machine, engine, table.clone(), header.as_deref()).unwrap();
+        let core = ReplicaCore::new(machine, engine, table.clone(), header.as_deref()).unwrap();
         Ok((dir, LogStore::new(log), Machine { inner: StateMachine::new(core.clone()), core, table }))
     }
 }
@@ -75,7 +75,7 @@ impl StoreBuilder<TypeConfig, LogStore, Machine, Guard> for Builder {
 /// ours installs only snapshots that arrived in chunks.
 struct Machine {
     inner: StateMachine,
-    core: Arc<Core>,
+    core: Arc<ReplicaCore>,
     table: Arc<StateTable>,
 }
 

@@ -29,7 +29,7 @@ pub fn next_multiple(step: Duration) -> Instant {
     now + (step - Duration::from_nanos(since_last as u64))
 }
 
-/// When a wait from `now` until `deadline` ends. All three are measured from the origin.
+/// Returns when a wait from `now` until `deadline` ends. All three times are measured from the origin.
 fn aligned(now: Duration, deadline: Duration) -> Duration {
     if deadline.saturating_sub(now) <= YIELD_WAIT_MAX {
         return Duration::ZERO;
@@ -41,7 +41,7 @@ fn aligned(now: Duration, deadline: Duration) -> Duration {
 /// Tokio's runtime, with `sleep_until` on the grid and a minimum for timeouts.
 /// openraft uses `sleep_until` for its ticks, five per heartbeat, at a different offset in each group. Without the
 /// grid, seven idle groups woke a node 350 times a second, and their heartbeats were sent one by one. Its only other
-/// use gathers finished writes for a microsecond.
+/// use is a one-microsecond wait that batches finished writes.
 #[derive(Debug)]
 pub struct GridRuntime(TokioRuntime);
 
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wait_ends_on_the_grid_and_never_early() {
+    fn sleep_ends_on_a_tick_boundary_and_never_early() {
         let ms = Duration::from_millis;
         assert_eq!(aligned(ms(0), ms(20)), ms(25));
         assert_eq!(aligned(ms(25), ms(45)), ms(50));

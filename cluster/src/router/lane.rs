@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// Maximum number of unanswered calls per lane. Further calls get `Overloaded`.
 const CALLS_MAX: usize = 16 << 10;
 /// A call that is unanswered after this time is answered `Unknown`: it may or may not have been applied.
-const CALL_WITHIN: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// After this long without any answer from the leader, all unanswered calls are sent again.
 const RESEND_AFTER: Duration = Duration::from_millis(1500);
 /// Pause before calls are repeated after a node refused one because it is not the leader, or answered `Unknown`.
@@ -225,7 +225,7 @@ impl Lane {
             let late: Vec<u64> = state
                 .calls
                 .iter()
-                .take_while(|(_, call)| call.sent_at + CALL_WITHIN <= now)
+                .take_while(|(_, call)| call.sent_at + CALL_TIMEOUT <= now)
                 .map(|(id, _)| id)
                 .collect();
             overdue.extend(late.into_iter().filter_map(|id| state.calls.remove(id)));

@@ -8,7 +8,7 @@ mod reply;
 
 pub use lane::Lane;
 pub use pending::Pending;
-pub use reply::{Guarded, ReplySink, ReplyTo};
+pub use reply::{ReplyGuard, ReplySink, ReplyTo};
 
 use crate::hooks::Hooks;
 use crate::shard::Shard;
@@ -120,11 +120,11 @@ impl Router {
         }
     }
 
-    /// Like [`Router::send`], but the future gives the answer. `Unknown`: the call is overdue and may or may not have
+    /// Like [`Router::send`], but the future returns the answer. `Unknown`: the call is overdue and may or may not have
     /// been applied.
     pub fn call(self: &Arc<Self>, shard: ShardId, call: ShardCall) -> impl Future<Output = ShardReply> + Send + use<> {
         let (tx, rx) = oneshot::channel();
-        self.send(shard, call, ReplyTo::Once(tx));
+        self.send(shard, call, ReplyTo::Oneshot(tx));
         async move { rx.await.unwrap_or(ShardReply::Unknown) }
     }
 

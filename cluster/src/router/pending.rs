@@ -30,7 +30,7 @@ impl<T> Pending<T> {
         self.len == 0
     }
 
-    /// The number of the oldest request, or else the one that the next will get.
+    /// The number of the oldest request, or the next unused number if none is pending.
     pub fn first_number(&self) -> u64 {
         self.slots.front().map_or(self.next, |(number, _)| *number)
     }

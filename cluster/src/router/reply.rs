@@ -18,7 +18,7 @@ pub trait ReplySink: Send + Sync {
 /// The recipient of the answer to a call.
 pub enum ReplyTo {
     /// A future on this node.
-    Once(oneshot::Sender<ShardReply>),
+    Oneshot(oneshot::Sender<ShardReply>),
     /// A call of this node's own lane, served by this node.
     Lane { router: Weak<Router>, lane: Arc<Lane>, call: u64 },
     /// A call that a peer sent over a link.
@@ -30,12 +30,13 @@ pub enum ReplyTo {
 }
 
 /// Answers `Overloaded` if it is dropped unanswered, for example because its holder panicked or a mailbox was dropped.
-/// This holds only while nothing was logged for the call: code that proposes a command takes the `ReplyTo` out first.
-pub struct Guarded(Option<ReplyTo>);
+/// That answer is correct only while nothing was logged for the call, so code that proposes a command takes the
+/// `ReplyTo` out first.
+pub struct ReplyGuard(Option<ReplyTo>);
 
-impl Guarded {
+impl ReplyGuard {
     pub fn new(reply: ReplyTo) -> Self {
-        Guarded(Some(reply))
+        ReplyGuard(Some(reply))
     }
 
     pub fn send(self, reply: ShardReply) {
@@ -47,7 +48,7 @@ impl Guarded {
     }
 }
 
-impl Drop for Guarded {
+impl Drop for ReplyGuard {
     fn drop(&mut self) {
         if let Some(reply) = self.0.take() {
             reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
@@ -61,14 +62,14 @@ impl ReplyTo {
         match self {
             ReplyTo::Lane { router, .. } => router.upgrade().map(|router| router.me),
             ReplyTo::Peer { caller, .. } => Some(caller.peer.node),
-            ReplyTo::Once(_) | ReplyTo::Sink { .. } | ReplyTo::Nobody => None,
+            ReplyTo::Oneshot(_) | ReplyTo::Sink { .. } | ReplyTo::Nobody => None,
         }
     }
 
     pub fn send(self, reply: ShardReply) {
         match self {
             // A caller that gave up needs no answer.
-            ReplyTo::Once(waiter) => drop(waiter.send(reply)),
+            ReplyTo::Oneshot(waiter) => drop(waiter.send(reply)),
             ReplyTo::Lane { router, lane, call } => {
                 if let Some(router) = router.upgrade() {
                     lane.answered(&router, router.me, call, reply);

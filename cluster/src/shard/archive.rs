@@ -27,8 +27,8 @@ impl Shard {
     /// Like [`Shard::read`], but includes archived events. `read` is called again after each missing object was
     /// fetched.
     /// # Errors
-    /// Those of [`Shard::read`], and `Refused::ArchiveAway` when an archived object is currently unavailable.
-    pub async fn read_whole<T>(
+    /// Those of [`Shard::read`], and `Refused::ArchiveUnavailable` when an archived object is currently unavailable.
+    pub async fn read_with_archive<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<T, ShardReply> {
@@ -43,8 +43,8 @@ impl Shard {
 
     /// Like [`Shard::peek`], but includes archived events.
     /// # Errors
-    /// Those of [`Shard::read_whole`], except for `NotLeader`.
-    pub async fn peek_whole<T>(
+    /// Those of [`Shard::read_with_archive`], except for `NotLeader`.
+    pub async fn peek_with_archive<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<T, ShardReply> {
@@ -57,10 +57,10 @@ impl Shard {
         }
     }
 
-    /// Like [`Shard::peek_whole`], but events that the archive has lost read as if they were erased.
+    /// Like [`Shard::peek_with_archive`], but events that the archive has lost are treated as erased.
     /// # Errors
-    /// Those of [`Shard::peek_whole`].
-    pub async fn peek_without_lost<T>(
+    /// Those of [`Shard::peek_with_archive`].
+    pub async fn peek_skipping_lost<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<T, ShardReply> {
@@ -74,7 +74,7 @@ impl Shard {
         }
     }
 
-    /// Like [`Shard::peek_without_lost`], for callers that block. Call it only on a task of the runtime.
+    /// Like [`Shard::peek_skipping_lost`], for callers that block. Call it only on a task of the runtime.
     /// # Errors
     /// `Archived` when an archived object is currently unavailable, and every error that `read` returns.
     pub fn peek_in_place<T>(
@@ -113,7 +113,7 @@ impl Shard {
     /// repeated. A lost object is reported only by the next read, because its events may have been erased during the
     /// fetch.
     async fn resolve<T>(&self, (found, lost): Attempt<T>, objects: &mut Objects) -> Result<Option<T>, ShardReply> {
-        const ARCHIVE_UNAVAILABLE: ShardReply = ShardReply::Refused(Refused::ArchiveAway);
+        const ARCHIVE_UNAVAILABLE: ShardReply = ShardReply::Refused(Refused::ArchiveUnavailable);
         if !lost.is_empty() {
             self.report_lost(&lost);
             // An error, because a page without these events would look as if there were none.

@@ -20,7 +20,7 @@ pub(crate) struct Backpressure(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     pressure: f64,
-    /// When the entries proposed so far have used up their time.
+    /// The time until which the entries proposed so far use up the allowed rate.
     busy_until: Option<Instant>,
 }
 

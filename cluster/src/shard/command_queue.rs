@@ -50,7 +50,7 @@ impl CommandQueue {
         }
         let body = join_commands(now_ms, count, &self.encoded[self.start..][..bytes]);
         self.start += bytes;
-        // The rest is moved only when it is the smaller part, so that a command costs no more in a long queue.
+        // Compact the buffer only when at least half of it is consumed, so that the cost per command stays constant.
         if self.start >= self.encoded.len() - self.start {
             self.encoded.drain(..std::mem::take(&mut self.start));
             self.encoded.shrink_to(BATCH_BYTES_MAX);
@@ -70,7 +70,12 @@ mod tests {
     use proto::log::command::{Batch, Party};
 
     fn command(number: usize, bytes: usize) -> Command {
-        Command::CloseSeen { session: SessionId(1), by: Party::Visitor, seen: number as u64, reason: "x".repeat(bytes) }
+        Command::CloseIfUnchanged {
+            session: SessionId(1),
+            by: Party::Visitor,
+            seen: number as u64,
+            reason: "x".repeat(bytes),
+        }
     }
 
     fn take(queue: &mut CommandQueue) -> Option<Vec<Command>> {

@@ -8,11 +8,11 @@ use crate::transport::{Lane, MessageKind, Transport};
 use openraft::raft::TransferLeaderRequest;
 use proto::codec;
 use proto::ids::NodeId;
-use proto::peer::{LogPoint, LostCall, LostReply};
+use proto::peer::{LeaderLostCall, LeaderLostReply, LogPoint};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A voter that has not answered by then counts as one that still reaches the leader.
+/// A voter that does not answer within this time is assumed to still reach the leader.
 const POLL_TIMEOUT: Duration = Duration::from_millis(120);
 /// A replica waits this long for each voter that is a better candidate, before it becomes a candidate itself.
 const STAGGER: Duration = Duration::from_millis(60);
@@ -42,14 +42,17 @@ pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: Nod
         // This replica and every voter in `answers` have lost the leader.
         if (1 + answers.len()) * 2 > voters.len() {
             let own_position = (group.last_log().as_ref().map(point).map(order), std::cmp::Reverse(my_id));
-            let place =
+            let rank =
                 answers.iter().filter(|(id, last)| (last.map(order), std::cmp::Reverse(*id)) > own_position).count()
                     as u32;
-            tokio::time::sleep(STAGGER * place).await;
+            tokio::time::sleep(STAGGER * rank).await;
             if group.leader_vote() != Some(vote) {
                 return;
             }
-            tracing::info!(shard = %group.shard, %dead, place, "lost the connection to the leader, starting an election");
+            tracing::info!(
+                shard = %group.shard, %dead, place = rank,
+                "lost the connection to the leader, starting an election"
+            );
             let _ = group.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, my_id, None)).await;
         }
         tokio::time::sleep(STAGGER * 2).await;
@@ -68,12 +71,12 @@ async fn poll_voters(
     voters: &[(u64, NodeId)],
 ) -> Vec<(u64, Option<LogPoint>)> {
     let calls = voters.iter().map(|(id, node)| async move {
-        let pending = transport.peer(*node)?.start_call(Lane::Pulse, MessageKind::Lost, group.shard.0, |out| {
+        let pending = transport.peer(*node)?.start_call(Lane::Control, MessageKind::Lost, group.shard.0, |out| {
             out.extend_from_slice(&(*id as u32).to_le_bytes());
-            codec::encode_into(&LostCall { term }, out);
+            codec::encode_into(&LeaderLostCall { term }, out);
         });
         let answer = pending.wait(POLL_TIMEOUT).await.ok()?;
-        let reply: LostReply = codec::decode(&answer).ok()?;
+        let reply: LeaderLostReply = codec::decode(&answer).ok()?;
         reply.lost.then_some((*id, reply.last))
     });
     futures_util::future::join_all(calls).await.into_iter().flatten().collect()

@@ -49,7 +49,7 @@ pub struct Shard {
     pub group: Arc<Group>,
     machine: Arc<ShardMachine>,
     proposer: Arc<Proposer>,
-    reads: Arc<read_barrier::Reads>,
+    reads: Arc<read_barrier::ReadBarrier>,
     outbox: outbox::Outbox,
     hooks: Arc<dyn Hooks>,
     /// The cluster's active version, as far as this node knows.
@@ -83,7 +83,7 @@ impl Shard {
             Shard {
                 id: group.shard,
                 proposer: Proposer::start(group.clone(), me.clone(), round, spawn),
-                reads: read_barrier::Reads::start(group.clone(), spawn),
+                reads: read_barrier::ReadBarrier::start(group.clone(), spawn),
                 outbox: outbox::Outbox::start(me.clone(), router, tasks),
                 group: group.clone(),
                 machine,
@@ -134,12 +134,13 @@ impl Shard {
     /// applied.
     pub fn propose_and_wait(self: &Arc<Self>, command: &Command) -> impl Future<Output = ShardReply> + Send + use<> {
         let (tx, rx) = tokio::sync::oneshot::channel();
-        self.propose(command, ReplyTo::Once(tx));
+        self.propose(command, ReplyTo::Oneshot(tx));
         async move { rx.await.unwrap_or(ShardReply::Unknown) }
     }
 
-    /// Logs that the shard has the cluster's version, before a command that needs it. The reconciler does this too, but
-    /// in a new cluster its rounds take seconds. Returns the reply for the command if it must not be proposed.
+    /// Proposes an upgrade of the shard to the cluster's version, ahead of a command that needs it. The reconciler does
+    /// this too, but in a new cluster its rounds take seconds. Returns the reply for the command if it must not be
+    /// proposed.
     fn raise_version(&self, epoch: Epoch, needed: u16) -> Option<ShardReply> {
         let version = (self.cluster_version)();
         if needed > version {
@@ -213,7 +214,8 @@ impl Shard {
             Page::Before(seq) => HistoryRange::Before(seq),
             Page::Latest => HistoryRange::Latest,
         };
-        let read = self.read_whole(|state, rows| state.history(rows, session, range, limit, HISTORY_BYTES_MAX)).await;
+        let read =
+            self.read_with_archive(|state, rows| state.history(rows, session, range, limit, HISTORY_BYTES_MAX)).await;
         match read {
             Err(reply) => reply,
             Ok(None) => ShardReply::Refused(Refused::UnknownSession),
@@ -266,7 +268,7 @@ async fn follow(shard: Arc<Shard>) {
         let epoch = if now.serving { now.epoch.0 } else { 0 };
         let before = shard.serving.load(Ordering::Acquire);
         if before != epoch {
-            // Effects are collected from before the first call is accepted until after the last one is refused.
+            // Start collecting effects before the first call is accepted, and stop only after calls are refused.
             if epoch != 0 {
                 FailPoint::BeforeServing.pass();
                 shard.machine.set_leading(true);

@@ -21,7 +21,7 @@ const WINDOW: usize = 64;
 /// Pause after a failed delivery.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 /// For a mutant in tests: after this time a mail is sent a second time.
-const TWICE_AFTER: Duration = Duration::from_millis(400);
+const DUPLICATE_AFTER: Duration = Duration::from_millis(400);
 
 pub struct Outbox {
     wake: Arc<Notify>,
@@ -94,7 +94,7 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
     let calls: Vec<_> = mails
         .into_iter()
         .map(|(seq, message)| {
-            (seq, router.call(to, ShardCall::Propose(Command::Inbox { from: shard.id, seq, message })))
+            (seq, router.call(to, ShardCall::Propose(Command::DeliverMail { from: shard.id, seq, message })))
         })
         .collect();
     let mut upto = None;
@@ -120,8 +120,8 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
     let acked = router.call(shard.id, ShardCall::Propose(Command::OutboxAcked { to, upto })).await == ShardReply::Done;
     FailPoint::AfterMailAcked.pass();
     if let Some((seq, message)) = duplicate {
-        tokio::time::sleep(TWICE_AFTER).await;
-        router.call(to, ShardCall::Propose(Command::Inbox { from: shard.id, seq, message })).await;
+        tokio::time::sleep(DUPLICATE_AFTER).await;
+        router.call(to, ShardCall::Propose(Command::DeliverMail { from: shard.id, seq, message })).await;
     }
     acked
 }

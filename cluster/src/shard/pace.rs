@@ -2,7 +2,7 @@
 //! fixed amount of work regardless of its size, so fewer and larger entries raise throughput and lower latency.
 //! Invariant: an isolated command never waits.
 
-use super::round::{InRound, Round};
+use super::round::{InFlightEntry, Round};
 use crate::raft::timers::next_multiple;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,19 +21,19 @@ const ROUND_COMMANDS: std::ops::Range<usize> = 2..256;
 
 /// Remembers a shard's last entry.
 #[derive(Debug)]
-pub struct Pace {
+pub struct BatchPacer {
     round: Arc<Round>,
     last: Option<(usize, Instant)>,
 }
 
-impl Pace {
-    pub fn new(round: Arc<Round>) -> Pace {
-        Pace { round, last: None }
+impl BatchPacer {
+    pub fn new(round: Arc<Round>) -> BatchPacer {
+        BatchPacer { round, last: None }
     }
 
     /// Records that an entry with this many commands is being proposed. Keep the result until the entry is done.
     #[must_use]
-    pub fn proposed(&mut self, commands: usize) -> Option<InRound> {
+    pub fn proposed(&mut self, commands: usize) -> Option<InFlightEntry> {
         self.last = Some((commands, Instant::now()));
         ROUND_COMMANDS.contains(&commands).then(|| self.round.enter(commands))
     }
@@ -98,8 +98,8 @@ mod tests {
     /// and takes `other_takes`, after which `arriving` commands are queued.
     async fn measure_wait(commands: usize, other_takes: Duration, arriving: usize) -> Duration {
         let round = Arc::<Round>::default();
-        let in_round = Pace::new(round.clone()).proposed(5);
-        let mut pace = Pace::new(round.clone());
+        let in_round = BatchPacer::new(round.clone()).proposed(5);
+        let mut pace = BatchPacer::new(round.clone());
         drop(pace.proposed(commands));
         let began = Instant::now();
         let other = async {
@@ -135,7 +135,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn gathering_ends_at_the_operators_limit() {
         for limit in [ms(0), ms(3)] {
-            let mut pace = Pace::new(Arc::default());
+            let mut pace = BatchPacer::new(Arc::default());
             *pace.round.delay_max.lock() = Some(limit);
             let (_in_flight, began) = (pace.proposed(100), Instant::now());
             pace.next_entry().await;

@@ -5,7 +5,7 @@
 use super::super::config::{ENTRIES_IN_FLIGHT_MAX, OVERLOADED_RETRY_MS, PROPOSALS_WAITING_MAX};
 use super::Shard;
 use super::command_queue::{CommandQueue, Waiting};
-use super::pace::Pace;
+use super::pace::BatchPacer;
 use super::round::Round;
 use crate::raft::Group;
 use crate::raft::group::ProposeError;
@@ -111,7 +111,7 @@ impl Proposer {
 }
 
 async fn run(proposer: Arc<Proposer>) {
-    let mut pace = Pace::new(proposer.round.clone());
+    let mut pace = BatchPacer::new(proposer.round.clone());
     let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
     let proposed = metrics::histogram!("chat_stage_propose_seconds");
     let committed = metrics::histogram!("chat_stage_commit_seconds");
@@ -126,7 +126,7 @@ async fn run(proposer: Arc<Proposer>) {
         let free = in_flight.clone().acquire_many_owned(permits as u32).await;
         let permit = free.expect("this semaphore is never closed").split(1).expect("there is at least one");
         pace.next_entry().await;
-        // The epoch may have ended meanwhile, and then these commands were answered.
+        // The epoch may have ended meanwhile, in which case these commands were already answered.
         let Some((epoch, body, taken)) = proposer.take() else { continue };
         let in_round = pace.proposed(taken.len());
         let started = Instant::now();

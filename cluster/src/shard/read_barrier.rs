@@ -7,14 +7,14 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, oneshot};
 
-pub struct Reads {
+pub struct ReadBarrier {
     waiting: Mutex<Vec<oneshot::Sender<bool>>>,
     wake: Notify,
 }
 
-impl Reads {
+impl ReadBarrier {
     pub(super) fn start(group: Arc<Group>, spawn: impl FnOnce(BoxFuture<'static, ()>)) -> Arc<Self> {
-        let reads = Arc::new(Reads { waiting: Mutex::default(), wake: Notify::new() });
+        let reads = Arc::new(ReadBarrier { waiting: Mutex::default(), wake: Notify::new() });
         spawn(Box::pin(run(reads.clone(), group)));
         reads
     }
@@ -28,7 +28,7 @@ impl Reads {
     }
 }
 
-async fn run(reads: Arc<Reads>, group: Arc<Group>) {
+async fn run(reads: Arc<ReadBarrier>, group: Arc<Group>) {
     loop {
         reads.wake.notified().await;
         let waiting = std::mem::take(&mut *reads.waiting.lock());

@@ -26,7 +26,7 @@ pub struct Round {
 }
 
 /// An entry in flight. Drop it before its commands are answered.
-pub struct InRound {
+pub struct InFlightEntry {
     round: Arc<Round>,
     commands: usize,
     _entry: watch::Receiver<()>,
@@ -35,11 +35,11 @@ pub struct InRound {
 impl Round {
     /// Records that an entry with this many commands is being proposed. Shards that wait for more commands propose
     /// along with it.
-    pub fn enter(self: &Arc<Self>, commands: usize) -> InRound {
+    pub fn enter(self: &Arc<Self>, commands: usize) -> InFlightEntry {
         if self.expected.swap(0, Ordering::Relaxed) > 0 {
             self.refilled.notify_waiters();
         }
-        InRound { round: self.clone(), commands, _entry: self.entries.subscribe() }
+        InFlightEntry { round: self.clone(), commands, _entry: self.entries.subscribe() }
     }
 
     /// Records that a shard has queued a command.
@@ -64,7 +64,7 @@ impl Round {
     }
 }
 
-impl Drop for InRound {
+impl Drop for InFlightEntry {
     fn drop(&mut self) {
         self.round.expected.fetch_add(self.commands, Ordering::Relaxed);
     }

@@ -56,8 +56,8 @@ impl Authority {
         Ok(Authority { certificate, key: key.serialize_der() })
     }
 
-    /// Signs a request. Whatever the request asks for, the certificate has the name `name` and is valid for both ends
-    /// of a link.
+    /// Signs a request. Regardless of what the request asks for, the certificate has the name `name` and is valid for
+    /// both ends of a link.
     /// # Errors
     /// The request is not a PKCS#10 request signed by its own key.
     pub fn sign(&self, request: &[u8], name: &str) -> Result<Vec<u8>, TlsError> {

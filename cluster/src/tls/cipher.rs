@@ -1,5 +1,5 @@
 //! Chooses the cipher of the links between nodes.
-//! Invariant: every node accepts both ciphers, so nodes link even while they disagree about the setting.
+//! Invariant: every node accepts both ciphers, so nodes can connect even while they disagree about the setting.
 
 use rustls::SupportedCipherSuite;
 use rustls::crypto::{CryptoProvider, ring};

@@ -19,7 +19,7 @@ pub struct Credentials {
     pub certificate: Vec<u8>,
     /// The certificate of the authority that signed it.
     pub issuer: Vec<u8>,
-    /// Certificates of all trusted authorities, the newest last. Nodes with a certificate of one of them may link.
+    /// Certificates of all trusted authorities, the newest last. Nodes with a certificate from one of them may connect.
     pub trusted: Vec<Vec<u8>>,
     /// The authority of a cluster that was just founded, until the meta group has stored it.
     pub authority: Option<Authority>,

@@ -11,4 +11,4 @@ mod tests;
 pub use authority::{Authority, Pin, TlsError, check_request, new_key, request};
 pub use cipher::{PEER_CIPHER, PeerCipher};
 pub use credentials::{Credentials, CredentialsError};
-pub use session::{Identities, NODE_NAME_SUFFIX, joiner_config, node_name};
+pub use session::{NODE_NAME_SUFFIX, TlsIdentities, joiner_config, node_name};

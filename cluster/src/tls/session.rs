@@ -29,7 +29,7 @@ fn server_name(cluster: ClusterId, node: NodeId) -> Result<ServerName<'static>, 
 
 /// The certificate that this node presents to its peers, and the authorities it trusts. Replaced at run time when
 /// authorities change.
-pub struct Identities {
+pub struct TlsIdentities {
     cluster: ClusterId,
     current: RwLock<ByCipher>,
     preferred: watch::Sender<PeerCipher>,
@@ -52,11 +52,11 @@ struct Configs {
     client: Arc<ClientConfig>,
 }
 
-impl Identities {
+impl TlsIdentities {
     /// # Errors
     /// The key and the certificates are invalid or do not match.
-    pub fn new(cluster: ClusterId, credentials: &Credentials) -> Result<Identities, TlsError> {
-        Ok(Identities {
+    pub fn new(cluster: ClusterId, credentials: &Credentials) -> Result<TlsIdentities, TlsError> {
+        Ok(TlsIdentities {
             cluster,
             current: RwLock::new(ByCipher::new(credentials)?),
             preferred: watch::Sender::new(PeerCipher::Aes),
@@ -117,7 +117,7 @@ fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, Tls
     let roots = Arc::new(roots);
     let chain = || vec![credentials.certificate.clone().into(), credentials.issuer.clone().into()];
     let key = || PrivatePkcs8KeyDer::from(credentials.key.clone()).into();
-    // A machine that wants to join has no certificate yet. A link needs one: see `Identities::is_certificate_of`.
+    // A machine that wants to join has no certificate yet. A link needs one: see `TlsIdentities::is_certificate_of`.
     let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), cipher.provider())
         .allow_unauthenticated()
         .build()

@@ -9,17 +9,18 @@ use tokio_rustls::{TlsConnector, TlsStream};
 const CLUSTER: ClusterId = ClusterId(0xabc);
 
 fn issue(authority: &Authority, node: u32) -> Credentials {
-    Credentials::issue(authority, vec![authority.certificate.clone()], CLUSTER, NodeId(node)).expect("an authority")
+    Credentials::issue(authority, vec![authority.certificate.clone()], CLUSTER, NodeId(node))
+        .expect("the authority is valid")
 }
 
-fn identities(credentials: &Credentials) -> Identities {
-    Identities::new(CLUSTER, credentials).expect("credentials")
+fn identities(credentials: &Credentials) -> TlsIdentities {
+    TlsIdentities::new(CLUSTER, credentials).expect("the credentials are valid")
 }
 
 /// Does a handshake and sends a byte in each direction. Returns whether the server accepts the client as node
 /// `claimed`.
 async fn handshake(
-    server: &Identities,
+    server: &TlsIdentities,
     (connector, name): (TlsConnector, ServerName<'static>),
     claimed: NodeId,
 ) -> std::io::Result<bool> {
@@ -43,7 +44,7 @@ async fn handshake(
 }
 
 #[tokio::test]
-async fn a_node_is_taken_only_for_itself_and_dialled_only_by_its_name() {
+async fn certificate_authenticates_only_its_own_node() {
     let authority = Authority::generate_authority(CLUSTER).unwrap();
     let (one, two) = (identities(&issue(&authority, 1)), identities(&issue(&authority, 2)));
     assert!(handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
@@ -54,13 +55,13 @@ async fn a_node_is_taken_only_for_itself_and_dialled_only_by_its_name() {
 }
 
 #[tokio::test]
-async fn a_joining_machine_talks_only_to_a_cluster_with_the_pinned_key() {
+async fn joining_node_accepts_only_the_pinned_cluster_key() {
     let (ours, other) =
         (Authority::generate_authority(CLUSTER).unwrap(), Authority::generate_authority(CLUSTER).unwrap());
     let any = || ServerName::try_from("any.internal").unwrap();
     let joiner = |pin| (joiner_config(vec![pin]).unwrap(), any());
     let one = identities(&issue(&ours, 1));
-    assert!(!handshake(&one, joiner(ours.pin()), NodeId(2)).await.unwrap(), "it has no certificate");
+    assert!(!handshake(&one, joiner(ours.pin()), NodeId(2)).await.unwrap(), "a joining node has no certificate");
     assert!(handshake(&one, joiner(other.pin()), NodeId(2)).await.is_err());
     // A server that presents the pinned certificate without having its key cannot sign with it.
     let forged = Credentials { issuer: ours.certificate.clone(), ..issue(&other, 1) };
@@ -78,7 +79,7 @@ async fn both_authorities_are_trusted_during_a_rotation() {
     one.replace(&issue(&new, 1)).unwrap();
     assert!(handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
     let late = identities(&issue(&old, 3));
-    assert!(handshake(&one, late.connector(NodeId(1)).unwrap(), NodeId(3)).await.is_err(), "the old authority is gone");
+    assert!(handshake(&one, late.connector(NodeId(1)).unwrap(), NodeId(3)).await.is_err(), "untrusted old authority");
 }
 
 #[test]
@@ -105,7 +106,7 @@ fn pin_round_trips_as_text_and_garbage_requests_fail() {
     assert_eq!(format!("{authority:?}"), format!("Authority({})", authority.pin()), "no key in logs");
 }
 
-async fn negotiate(server: &Identities, (connector, name): (TlsConnector, ServerName<'static>)) -> PeerCipher {
+async fn negotiate(server: &TlsIdentities, (connector, name): (TlsConnector, ServerName<'static>)) -> PeerCipher {
     let (near, far) = tokio::io::duplex(16 << 10);
     let (accepted, _dialled) = tokio::try_join!(server.acceptor().accept(far), connector.connect(name, near)).unwrap();
     PeerCipher::from_suite(accepted.get_ref().1.negotiated_cipher_suite())

@@ -14,7 +14,7 @@ pub const LANE_BYTES_MAX: usize = 6 << 20;
 #[repr(u8)]
 pub enum Lane {
     /// Heartbeats, votes and all short answers to them.
-    Pulse = 0,
+    Control = 0,
     Append = 1,
     App = 2,
     Snapshot = 3,
@@ -38,9 +38,9 @@ pub enum MessageKind {
     Pushes = 9,
     MetaCall = 10,
     /// The sender leads the group. The field `call` holds the epoch.
-    Leads = 11,
+    LeaderAnnouncement = 11,
     /// A backup's request for a shard's rows.
-    Cut = 12,
+    BackupCall = 12,
     /// An admin request for this specific node, encoded by the `node` crate.
     NodeCall = 13,
     /// A message of the next release, used only in upgrade tests.
@@ -63,8 +63,8 @@ impl MessageKind {
             K::ShardReply,
             K::Pushes,
             K::MetaCall,
-            K::Leads,
-            K::Cut,
+            K::LeaderAnnouncement,
+            K::BackupCall,
             K::NodeCall,
         ];
         #[cfg(feature = "next")]
@@ -166,7 +166,7 @@ mod tests {
         let mut out = Vec::new();
         put_message(&mut out, MessageKind::Append, 3, 77, |out| out.extend_from_slice(b"abc"));
         put_message(&mut out, MessageKind::Answer, 0, 1, |_| {});
-        let found = messages(out.into()).expect("own bytes");
+        let found = messages(out.into()).expect("the frame is valid");
         assert_eq!((found[0].kind, found[0].group, found[0].call), (MessageKind::Append, 3, 77));
         assert_eq!(&found[0].body[..], b"abc");
         assert_eq!((found[1].kind, found[1].body.len()), (MessageKind::Answer, 0));

@@ -6,7 +6,7 @@ use super::frame::{Message, MessageKind, messages, next_frame};
 use super::hello::{HandshakeError, read_message, write_message};
 use super::peer::{Caller, OtherProcess, Peer};
 use super::socket::{Listener, Socket};
-use crate::tls::{Identities, PeerCipher, Pin, joiner_config};
+use crate::tls::{PeerCipher, Pin, TlsIdentities, joiner_config};
 use bytes::BytesMut;
 use parking_lot::Mutex;
 use proto::ids::{ClusterId, NodeId, ShardId};
@@ -23,13 +23,13 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 /// A connection that has not completed its handshake after this time is closed.
-const HELLO_WITHIN: Duration = Duration::from_secs(5);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between attempts to dial a peer that is down.
-const REDIAL_EVERY: Duration = Duration::from_millis(100);
+const REDIAL_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause before the next attempt after a peer has refused the link.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 /// A link that received nothing for this long is closed: a machine that lost its power does not close its sockets.
-const SILENT_MAX: Duration = Duration::from_secs(5);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of concurrent handshakes.
 const HANDSHAKES_MAX: usize = 64;
 /// How much a link reads from its socket at once. rustls alone reads 4 KiB at a time, so an append of a megabyte would
@@ -50,9 +50,9 @@ pub struct TransportConfig {
     pub node: NodeId,
     /// A random number that identifies this process, so that peers notice two copies of one data directory.
     pub incarnation: u64,
-    /// A link on which nothing else is sent sends an empty frame this often.
+    /// An idle link sends an empty frame at this interval.
     pub keepalive: Duration,
-    pub tls: Arc<Identities>,
+    pub tls: Arc<TlsIdentities>,
 }
 
 /// The callbacks from the transport into the node. They run on the link's reader task and must not block.
@@ -185,9 +185,9 @@ impl Transport {
     async fn dial_loop(self: Arc<Self>, peer: Arc<Peer>, address: Arc<Mutex<String>>) {
         while !self.stop.is_cancelled() && !peer.removed.is_cancelled() {
             let target = address.lock().clone();
-            let mut pause = REDIAL_EVERY;
+            let mut pause = REDIAL_INTERVAL;
             let preferred = self.config.tls.watch_cipher();
-            match tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, &target)).await {
+            match tokio::time::timeout(HANDSHAKE_TIMEOUT, self.dial(&peer, &target)).await {
                 Ok(Ok((socket, incarnation))) => self.run_link(&peer, incarnation, socket, preferred).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
@@ -228,19 +228,19 @@ impl Transport {
 
     /// Asks a node why it would refuse a link to this one. Returns `None` if it has no reason or does not respond. This
     /// creates no link, because no build supports version 0, and the other node checks versions last.
-    pub async fn ask_refusal(&self, node: NodeId, address: &str) -> Option<String> {
-        match tokio::time::timeout(HELLO_WITHIN, self.send_hello(node, address, (0, 0))).await {
+    pub async fn fetch_refusal_reason(&self, node: NodeId, address: &str) -> Option<String> {
+        match tokio::time::timeout(HANDSHAKE_TIMEOUT, self.send_hello(node, address, (0, 0))).await {
             Ok(Ok((_, HelloReply::Refused { reason }))) => Some(reason),
             _ => None,
         }
     }
 
-    /// Opens a link to a node with a lower ID, which dials an address that this node no longer has.
+    /// Opens a link to a node with a lower ID. That node normally dials, but it only knows this node's old address.
     /// # Errors
     /// The node could not be reached, or refused the link.
     pub async fn dial_back(self: &Arc<Self>, peer: Arc<Peer>, address: &str) -> Result<(), HandshakeError> {
         let (transport, preferred) = (self.clone(), self.config.tls.watch_cipher());
-        let dialled = tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, address)).await;
+        let dialled = tokio::time::timeout(HANDSHAKE_TIMEOUT, self.dial(&peer, address)).await;
         let (socket, incarnation) = dialled.unwrap_or(Err(HandshakeError::Timeout))?;
         self.tasks.spawn(async move { transport.run_link(&peer, incarnation, socket, preferred).await });
         Ok(())
@@ -264,7 +264,7 @@ impl Transport {
 
     async fn accept(self: Arc<Self>, socket: Socket, permit: tokio::sync::OwnedSemaphorePermit) {
         let preferred = self.config.tls.watch_cipher();
-        let received = tokio::time::timeout(HELLO_WITHIN, self.receive_hello(socket)).await;
+        let received = tokio::time::timeout(HANDSHAKE_TIMEOUT, self.receive_hello(socket)).await;
         let (mut socket, hello) = match received {
             Ok(Ok(received)) => received,
             Ok(Err(error)) => {
@@ -332,7 +332,7 @@ impl Transport {
                 if *protocol_max < version {
                     return HelloReply::WrongVersion { version };
                 }
-                // This node normally dials, so a node that dials back must not replace a link.
+                // The node with the lower ID normally dials, so a connection from `dial_back` must not replace a link.
                 if *node > self.config.node && self.peer(*node).is_some_and(|peer| peer.is_up()) {
                     return refuse(CONNECTED_TEXT);
                 }
@@ -343,7 +343,7 @@ impl Transport {
         }
     }
 
-    /// `preferred` dates from before the handshake, so that a change during the handshake is not missed.
+    /// `preferred` was subscribed before the handshake, so that a change during the handshake is not missed.
     async fn run_link(
         self: &Arc<Self>,
         peer: &Arc<Peer>,
@@ -393,8 +393,8 @@ impl Transport {
     }
 }
 
-/// Ends a link when the setting changes to another cipher. A mere difference does not end it, because an older peer has
-/// no SM4.
+/// Ends a link when the setting changes to another cipher. A link that merely differs from the setting stays open,
+/// because an older peer does not support SM4.
 async fn cipher_changed(mut preferred: watch::Receiver<PeerCipher>, in_use: PeerCipher) -> std::io::Result<()> {
     while preferred.changed().await.is_ok() && *preferred.borrow() == in_use {}
     Err(std::io::Error::other("peer_cipher has changed"))
@@ -422,7 +422,7 @@ async fn read_loop(inbound: &Arc<dyn Inbound>, caller: Caller, mut reader: ReadH
         if buffer.len() < 4 && buffer.capacity() < 4 << 10 {
             buffer.reserve(64 << 10);
         }
-        match tokio::time::timeout(SILENT_MAX, reader.read_buf(&mut buffer)).await {
+        match tokio::time::timeout(SILENCE_TIMEOUT, reader.read_buf(&mut buffer)).await {
             Ok(read) => {
                 if read? == 0 {
                     return Ok(());
@@ -469,5 +469,5 @@ pub async fn dial_join(address: &str, pins: &[Pin], hello: &Hello) -> Result<Hel
         write_message(&mut socket, hello).await?;
         read_message(&mut socket).await
     };
-    tokio::time::timeout(HELLO_WITHIN * 2, ask).await.unwrap_or(Err(HandshakeError::Timeout))
+    tokio::time::timeout(HANDSHAKE_TIMEOUT * 2, ask).await.unwrap_or(Err(HandshakeError::Timeout))
 }

@@ -126,7 +126,7 @@ impl Peer {
         *self.ends.lock() = ends;
     }
 
-    /// Follows the number of the current link; `None` while it is down.
+    /// Watches the number of the current link; `None` while it is down.
     pub fn watch_link(&self) -> watch::Receiver<Option<u64>> {
         self.link.subscribe()
     }
@@ -145,7 +145,11 @@ impl Peer {
         // Every release answers an empty meta call at once.
         let answer = self.start_call(Lane::App, MessageKind::MetaCall, META_SHARD.0, |_| {}).wait(PING_TIMEOUT).await;
         // The link may have changed during the call.
-        (is_other() && self.is_up()).then_some(if answer.is_ok() { OtherProcess::Running } else { OtherProcess::Silent })
+        (is_other() && self.is_up()).then_some(if answer.is_ok() {
+            OtherProcess::Running
+        } else {
+            OtherProcess::Silent
+        })
     }
 
     /// Queues a message that needs no answer.
@@ -304,11 +308,11 @@ mod tests {
     fn take_messages(peer: &Peer, link: u64) -> Vec<Message> {
         let mut frame = Vec::new();
         assert!(peer.take(link, &mut frame), "{link} is the current link");
-        messages(Bytes::from(frame.split_off(4))).expect("own bytes")
+        messages(Bytes::from(frame.split_off(4))).expect("the frame is valid")
     }
 
     #[test]
-    fn an_answer_does_not_go_to_the_node_that_was_started_again() {
+    fn response_is_not_sent_to_a_restarted_peer() {
         let peer = Arc::new(Peer::new(NodeId(2)));
         peer.link_up(7);
         let caller = Caller { peer: peer.clone(), link: 7 };
@@ -322,7 +326,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_call_over_a_link_that_ends_is_open() {
+    async fn call_outcome_is_unknown_when_the_link_closes() {
         let peer = Arc::new(Peer::new(NodeId(2)));
         peer.link_up(1);
         let call = peer.start_call(Lane::App, MessageKind::MetaCall, 0, |_| {});

@@ -8,7 +8,7 @@ use std::io::{self, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 /// The extension of a file that is being written and will be renamed.
-pub(crate) const DRAFT: &str = "new";
+pub(crate) const TEMP_EXTENSION: &str = "new";
 
 /// The name that a file's encryption is bound to.
 pub fn file_name(path: &Path) -> &str {
@@ -30,7 +30,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 /// It cannot be written.
 pub fn write(path: &Path, plain: &[u8]) -> io::Result<()> {
     replace(path, plain, |stored| {
-        let draft = path.with_added_extension(DRAFT);
+        let draft = path.with_added_extension(TEMP_EXTENSION);
         std::fs::write(&draft, stored)?;
         std::fs::rename(draft, path)
     })
@@ -58,7 +58,7 @@ impl Keyring {
         Encryptor::new(&current.key, current.cipher, layout, file_name(path))
     }
 
-    /// Opens a log. One whose first write did not reach the disk is empty.
+    /// Opens a log. If its first write did not reach the disk, the log is empty.
     /// # Errors
     /// It cannot be read, or has no valid header although the whole directory is encrypted.
     pub fn open_records(&self, path: &Path) -> io::Result<Box<dyn Read + Send>> {
@@ -75,7 +75,7 @@ impl Keyring {
         }
     }
 
-    /// `None`: the file is plain, and that is still allowed.
+    /// `None`: the file is unencrypted, and the directory still allows that.
     pub(crate) fn decryptor(&self, file: &File, path: &Path) -> io::Result<Option<Decryptor>> {
         match Header::read(file, file_name(path))? {
             Some(header) => {

@@ -69,7 +69,7 @@ impl Header {
         }
     }
 
-    /// `key` is the key that the header names.
+    /// `key` must be the key whose fingerprint is in the header.
     pub fn decryptor(&self, key: &Key) -> Decryptor {
         Decryptor(self.file_key(key))
     }
@@ -133,7 +133,7 @@ impl Encryptor {
         self.pending.extend_from_slice(data);
     }
 
-    /// Appends the last page to `out`. Records need no end.
+    /// Appends the last page to `out`. The record layout needs no final page.
     pub fn finish(mut self, out: &mut Vec<u8>) {
         if self.layout == Layout::Pages {
             out.append(&mut self.header);
@@ -169,7 +169,7 @@ impl Decryptor {
         self.0.open(&nonce(number), &[], sealed).map(|plain| plain.len()).ok_or_else(damaged)
     }
 
-    /// The plaintext in `range`, given the stored bytes that [`page_range`] names.
+    /// Decrypts `range`. `stored` must hold the bytes at the offsets that [`page_range`] returns.
     /// # Errors
     /// The bytes are damaged.
     pub fn range(&self, range: Range<u64>, mut stored: Vec<u8>) -> io::Result<Vec<u8>> {
@@ -186,7 +186,7 @@ impl Decryptor {
         if len < wanted { Err(damaged()) } else { Ok(stored) }
     }
 
-    /// The plaintext of a whole file of pages, given with its header.
+    /// Decrypts a whole file of pages. `stored` includes the header.
     /// # Errors
     /// The file is damaged or incomplete.
     pub fn whole(&self, mut stored: Vec<u8>) -> io::Result<Vec<u8>> {

@@ -1,7 +1,7 @@
 //! The data keys of a directory, which are stored in it under a master key.
 //! Invariant: a data key is on the disk before it encrypts anything, and is never removed.
 
-use crate::files::DRAFT;
+use crate::files::TEMP_EXTENSION;
 use crate::format::encrypt;
 use crate::keys::{Cipher, DataKey, Key, KeyError, KeyId, MasterKeys};
 use crate::paged::PagedFile;
@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 /// The name of the file with the data keys.
 pub const KEYS_FILE: &str = "keys";
 
-/// A directory stays unlocked until the process ends, so that a late write cannot be plain.
+/// A directory stays unlocked until the process ends, so that a late write is never unencrypted.
 static UNLOCKED: RwLock<Vec<Arc<Keyring>>> = RwLock::new(Vec::new());
 
 /// Unfinished work, which continues after a restart.
@@ -68,7 +68,7 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// The keyring of the unlocked directory that `path` begins with.
+    /// The keyring of the unlocked directory that contains `path`.
     pub fn of(path: &Path) -> Option<Arc<Keyring>> {
         UNLOCKED.read().iter().rev().find(|keyring| path.starts_with(&keyring.dir)).cloned()
     }
@@ -140,14 +140,14 @@ impl Keyring {
         self.state.read().stored.progress.clone()
     }
 
-    /// Begins a new data key, by default for the same cipher.
+    /// Generates a new data key, by default for the same cipher.
     /// # Errors
     /// The directory cannot be written.
     pub fn new_data_key(&self, cipher: Option<Cipher>, now_ms: u64) -> io::Result<()> {
         self.change(|state| state.add_key(cipher, now_ms))
     }
 
-    /// Stores the data keys under `master`, and begins a new one that the previous master key never protected.
+    /// Stores the data keys under `master`, and generates a new one that the previous master key never protected.
     /// # Errors
     /// The directory cannot be written.
     pub fn rotate(&self, master: &Key, now_ms: u64) -> io::Result<()> {
@@ -179,7 +179,7 @@ impl Keyring {
 fn save(dir: &Path, state: &State) -> io::Result<()> {
     let plain = Zeroizing::new(serde_json::to_vec(&state.stored)?);
     let path = dir.join(KEYS_FILE);
-    let draft = path.with_extension(DRAFT);
+    let draft = path.with_extension(TEMP_EXTENSION);
     let mut file = create_private(&draft)?;
     file.write_all(&encrypt(&state.master, state.current().cipher, KEYS_FILE, &plain))?;
     file.sync_all()?;

@@ -41,9 +41,12 @@ impl Keyring {
 
 impl PagedFile {
     pub(crate) fn new(keyring: &Keyring, file: File, path: &Path) -> io::Result<PagedFile> {
-        let (key, about) = (keyring.decryptor(&file, path)?, file.metadata()?);
-        let len = if key.is_some() { plain_len(about.len()).ok_or_else(damaged)? } else { about.len() };
-        Ok(PagedFile { len, source: RwLock::new(Arc::new(Source { file, inode: (about.dev(), about.ino()), key })) })
+        let (key, metadata) = (keyring.decryptor(&file, path)?, file.metadata()?);
+        let len = if key.is_some() { plain_len(metadata.len()).ok_or_else(damaged)? } else { metadata.len() };
+        Ok(PagedFile {
+            len,
+            source: RwLock::new(Arc::new(Source { file, inode: (metadata.dev(), metadata.ino()), key })),
+        })
     }
 
     /// The length of the plaintext.

@@ -1,7 +1,7 @@
 //! Lists the files of a directory with their keys, and encrypts them again while they are in use.
 //! Invariant: a file is replaced atomically, by a synced copy with the same plaintext.
 
-use crate::files::{DRAFT, file_name};
+use crate::files::{TEMP_EXTENSION, file_name};
 use crate::format::{Header, Layout};
 use crate::keyring::{Keyring, create_private};
 use crate::paged::PagedFile;
@@ -21,20 +21,20 @@ pub struct StoredFile {
 }
 
 impl StoredFile {
-    /// The file at `path`, or all files below it. Empty files and drafts are left out.
+    /// The file at `path`, or all files below it. Empty and temporary files are left out.
     /// # Errors
     /// A file exists but cannot be read.
     pub fn list(path: &Path) -> io::Result<Vec<StoredFile>> {
         let mut found = Vec::new();
         let mut visit = || -> io::Result<()> {
-            let about = path.metadata()?;
-            if about.is_dir() {
+            let metadata = path.metadata()?;
+            if metadata.is_dir() {
                 for entry in path.read_dir()? {
                     found.extend(StoredFile::list(&entry?.path())?);
                 }
-            } else if about.len() > 0 && path.extension().is_none_or(|extension| extension != DRAFT) {
+            } else if metadata.len() > 0 && path.extension().is_none_or(|extension| extension != TEMP_EXTENSION) {
                 let header = Header::read(&File::open(path)?, file_name(path))?;
-                found.push(StoredFile { path: path.to_owned(), bytes: about.len(), header });
+                found.push(StoredFile { path: path.to_owned(), bytes: metadata.len(), header });
             }
             Ok(())
         };
@@ -53,7 +53,7 @@ impl Keyring {
     /// # Errors
     /// The file is damaged or still being written, or the copy cannot be written. The file is unchanged then.
     pub fn rewrite(&self, path: &Path, pace: impl FnMut(usize)) -> io::Result<()> {
-        let draft = path.with_file_name("rewrite").with_extension(DRAFT);
+        let draft = path.with_file_name("rewrite").with_extension(TEMP_EXTENSION);
         let result = self.copy_and_replace(path, &draft, pace);
         unless_deleted(result).and(unless_deleted(std::fs::remove_file(draft)))
     }

@@ -59,7 +59,7 @@ fn changed_shortened_reordered_and_renamed_pages_are_refused() {
 }
 
 #[test]
-fn a_log_gives_a_prefix_and_reports_all_damage() {
+fn log_reader_returns_a_prefix_and_reports_all_corruption() {
     let (dir, keyring) = directory(Cipher::Aes, false);
     let (path, plain, mut stored) = (dir.path().join("log"), noise(100), Vec::new());
     let mut encryptor = keyring.encryptor(&path, Layout::Records);

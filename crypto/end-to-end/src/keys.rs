@@ -99,7 +99,7 @@ pub struct DeviceKey {
 }
 
 impl DeviceKey {
-    /// Generates a key that trusts only the site's present signing key.
+    /// Generates a key that trusts only the site's current signing key.
     pub fn generate(keyring: &Keyring, agent: AgentId) -> Result<DeviceKey, Error> {
         let (suite, signing_key) = keyring.suite.zip(keyring.signing_key.clone()).ok_or(Error::MissingKey)?;
         let (private, public) = suite::key_pair(suite);
@@ -197,7 +197,7 @@ fn open_secret(suite: Suite, key: &Secret, number: u64, sealed: &Binary) -> Resu
     Secret::from_slice(&Zeroizing::new(suite::open(suite, key, &secret_label(suite, number), &sealed.0)?))
 }
 
-/// Hex digits as people type them, without the grouping.
+/// Normalizes hex digits that a person typed: removes dashes and spaces, and converts to lower case.
 fn digits(text: &str) -> String {
     text.replace(|char: char| char == '-' || char.is_whitespace(), "").to_ascii_lowercase()
 }

@@ -27,7 +27,7 @@ impl From<&str> for Plaintext {
     }
 }
 
-/// An encrypted upload. Its name and type are the sender's claims.
+/// An encrypted upload. Its name and type come from the sender and are not verified.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct File {
     pub id: AttachmentId,

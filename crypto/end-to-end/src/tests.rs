@@ -1,4 +1,4 @@
-//! Tests that clients of both suites detect what a node could change.
+//! Tests that clients of both suites detect tampering by a node.
 
 use super::*;
 use proto::client::{Content, Event, Party};

@@ -46,7 +46,7 @@ fn sm3_and_its_hmac_match_openssl() {
 }
 
 #[test]
-fn a_handshake_signature_of_openssl_is_valid_only_for_handshakes() {
+fn openssl_handshake_signature_is_valid_only_for_handshakes() {
     let key = bytes(
         "045fcfcbe3fa84b451b8c83848219887d6664dc33571de18cce832cdc976d8f287\
          678a5ba43296a6d293e371859445ed2628a02faa2d674a79184ed90fd370fd7c",

@@ -7,19 +7,19 @@ use proto::model::resources::Item;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::Xxh3;
 
-/// Most entries that an LLM gets for one question, and how many of them may be passages.
+/// Maximum number of entries that an LLM gets for one question, and how many of them may be passages.
 const SOURCES_MAX: usize = 10;
 const PASSAGES_MAX: usize = 5;
 /// Phrasings that are at least this similar are near-duplicates.
 const DUPLICATE_SIMILARITY_MIN: f32 = 0.8;
-/// Most near-duplicates that are reported for one entry.
+/// Maximum number of near-duplicates that are reported for one entry.
 const DUPLICATES_MAX: usize = 10;
 
 #[derive(Default)]
 pub struct KnowledgeBase {
     pub revision: u64,
     pub entries: BTreeMap<String, Entry>,
-    /// The size of all stored entries, as their limit counts it.
+    /// The size of all stored entries, as counted against the size limit.
     pub bytes: usize,
     /// The names of the passages, in the order of their index.
     passages: Vec<String>,
@@ -29,11 +29,11 @@ pub struct KnowledgeBase {
 /// The phrasings that a model is trained on.
 pub struct TrainingSet {
     pub classes: Vec<Class>,
-    /// Equal sets have equal hashes, so changing an answer trains nothing.
+    /// Equal sets have equal hashes, so changing only an answer does not retrain the model.
     pub hash: u128,
 }
 
-fn is_for(entry: &Entry, bot: Option<&str>) -> bool {
+fn applies_to_bot(entry: &Entry, bot: Option<&str>) -> bool {
     entry.on
         && (entry.bots.is_empty()
             || bot.is_none_or(|bot| entry.bots.iter().any(|name| name.to_lowercase() == bot.to_lowercase())))
@@ -53,22 +53,24 @@ impl KnowledgeBase {
 
     /// The entry with this name, if `bot` may send its answer. Without a bot, the entries of all bots count.
     pub fn answer(&self, name: &str, bot: Option<&str>) -> Option<&Entry> {
-        self.entries.get(name).filter(|entry| is_for(entry, bot) && !entry.questions.is_empty())
+        self.entries.get(name).filter(|entry| applies_to_bot(entry, bot) && !entry.questions.is_empty())
     }
 
     pub fn training_set(&self, bot: Option<&str>) -> TrainingSet {
-        let entries = self.entries.iter().filter(|(_, entry)| is_for(entry, bot) && !entry.questions.is_empty());
+        let entries =
+            self.entries.iter().filter(|(_, entry)| applies_to_bot(entry, bot) && !entry.questions.is_empty());
         let class = |(name, entry): (&String, &Entry)| Class { name: name.clone(), phrasings: entry.questions.clone() };
         let (classes, mut hash) = (entries.map(class).collect::<Vec<_>>(), Xxh3::new());
         classes.iter().for_each(|class| hash.update(&proto::codec::encode_bare(&(&class.name, &class.phrasings))));
         TrainingSet { classes, hash: hash.digest128() }
     }
 
-    /// The entries and passages that an LLM gets for a question: all of a small base, or else the closest.
+    /// The entries and passages that an LLM gets for a question: all of them if the knowledge base is small, otherwise
+    /// the closest.
     pub fn sources(&self, question: &str, ranking: &Ranking, bot: Option<&str>) -> Vec<llm::Source> {
         let passages = self.passage_index.search(question, 10 * PASSAGES_MAX);
-        let is_usable = |name: &&String| self.entries.get(*name).is_some_and(|entry| is_for(entry, bot));
-        let usable = self.entries.iter().filter(|(_, entry)| is_for(entry, bot)).map(|(name, _)| name);
+        let is_usable = |name: &&String| self.entries.get(*name).is_some_and(|entry| applies_to_bot(entry, bot));
+        let usable = self.entries.iter().filter(|(_, entry)| applies_to_bot(entry, bot)).map(|(name, _)| name);
         let names: Vec<&String> = if usable.clone().nth(SOURCES_MAX).is_none() {
             usable.collect()
         } else {

@@ -1,5 +1,7 @@
-//! Decides what a bot does with a visitor's question. The rules that apply its decisions are in `chat`, and `node` runs it on the shard's leader.
-//! Invariant: a decision depends only on the bot, the knowledge base, and what the visitor can see of their own conversation.
+//! Decides what a bot does with a visitor's question. The rules that apply its decisions are in `chat`, and `node` runs
+//! it on the shard's leader.
+//! Invariant: a decision depends only on the bot, the knowledge base, and what the visitor can see of their own
+//! conversation.
 
 mod base;
 mod pipeline;

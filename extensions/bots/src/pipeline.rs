@@ -1,5 +1,6 @@
 //! Runs a bot's steps in order until one answers or hands off.
-//! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but answer or hand off.
+//! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but
+//! answer or hand off.
 
 use crate::KnowledgeBase;
 use crate::texts;
@@ -54,7 +55,7 @@ pub struct Question {
 /// The result of asking an LLM.
 pub enum LlmOutcome {
     Reply(llm::Reply),
-    /// It was not asked because of a limit, or its answer was discarded. The pipeline continues.
+    /// The LLM was not called because of a limit, or its answer was discarded. The pipeline continues.
     Skipped,
     /// The LLM is down. The visitor is handed off immediately.
     Outage,
@@ -85,18 +86,18 @@ pub struct Pipeline<'a> {
 impl Pipeline<'_> {
     /// Finds the bot's response. `None`: a custom bot has received the question and will answer it.
     pub async fn run(&self, question: &Question, services: &impl Services) -> Option<BotAnswer> {
-        let text = joined(&question.messages);
-        let texts = texts::of(&text);
+        let text = join_messages(&question.messages);
+        let texts = texts::for_message(&text);
         let mut answer = BotAnswer::default();
         answer.record.question_seq = question.messages.last()?.seq;
         answer.record.steps.push(Step::HandoffIntent);
-        let wants_person = question.messages.iter().any(|message| detect::wants_person(&message.text));
+        let requests_human = question.messages.iter().any(|message| detect::requests_human(&message.text));
         // Entities are saved before a handoff too, because the agent needs them most.
         if self.steps.entities {
             answer.record.steps.push(Step::Entities);
             answer.acts = detect::entities(&text, self.patterns).into_iter().map(attribute).collect();
         }
-        if wants_person {
+        if requests_human {
             return Some(handoff(answer, HandoffReason::Requested, texts.handoff));
         }
         if self.steps.sentiment {
@@ -118,8 +119,8 @@ impl Pipeline<'_> {
         Some(self.find_answer(question, answer, services).await)
     }
 
-    /// The messages that the next answer is for. Lines that arrive together usually form one question, but one that an entry answers is a question
-    /// of its own. The pipeline runs again for the rest.
+    /// The messages that the next answer is for. Messages that arrive together usually form one question, but a message
+    /// that matches an entry by itself is a separate question. The pipeline runs again for the rest.
     async fn next_question<'m>(&self, messages: &'m [Message], services: &impl Services) -> &'m [Message] {
         let greetings = messages.iter().take_while(|message| detect::small_talk(&message.text).is_some()).count();
         let messages = &messages[greetings.min(messages.len() - 1)..];
@@ -133,8 +134,8 @@ impl Pipeline<'_> {
 
     async fn find_answer(&self, question: &Question, mut answer: BotAnswer, services: &impl Services) -> BotAnswer {
         let messages = self.next_question(&question.messages, services).await;
-        let text = &joined(messages);
-        let (texts, seq) = (texts::of(text), messages[messages.len() - 1].seq);
+        let text = &join_messages(messages);
+        let (texts, seq) = (texts::for_message(text), messages[messages.len() - 1].seq);
         answer.record.question_seq = seq;
         if text.is_empty() {
             answer.record.steps.push(Step::Fallback);
@@ -145,7 +146,7 @@ impl Pipeline<'_> {
         if self.answer_from_entry(&ranking, &mut answer) {
             return answer;
         }
-        if let Some(rest) = without_details(text, self.patterns)
+        if let Some(rest) = strip_entity_clauses(text, self.patterns)
             && self.answer_from_entry(&services.rank(&rest).await, &mut answer)
         {
             return answer;
@@ -166,8 +167,8 @@ impl Pipeline<'_> {
             answer.record.steps.push(Step::Fallback);
             return handoff(answer, HandoffReason::LowConfidence, texts.no_answer);
         }
-        for found in ranking.plausible() {
-            let choice = self.base.answer(&found.name, Some(self.bot)).and_then(|entry| choice_of(entry, text));
+        for found in ranking.plausible_matches() {
+            let choice = self.base.answer(&found.name, Some(self.bot)).and_then(|entry| choice_label(entry, text));
             if let Some(choice) = choice.filter(|choice| !answer.choices.contains(choice)) {
                 answer.choices.push(choice);
                 answer.record.entries.push(found.name.clone());
@@ -218,14 +219,15 @@ impl Pipeline<'_> {
     }
 }
 
-fn joined(messages: &[Message]) -> String {
+fn join_messages(messages: &[Message]) -> String {
     let lines = messages.iter().map(|message| message.text.trim()).filter(|text| !text.is_empty());
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// The text without its clauses that contain an entity, such as "my order number is 10241855", because they weaken a match.
-/// `None` if that would keep all of it or nothing.
-fn without_details(text: &str, patterns: &[Pattern]) -> Option<String> {
+/// The text without its clauses that contain an entity, such as "my order number is 10241855", because they weaken a
+/// match.
+/// `None` if no clause or every clause would be removed.
+fn strip_entity_clauses(text: &str, patterns: &[Pattern]) -> Option<String> {
     // A period or comma without a space can be part of an address or an amount.
     let text = text.replace(". ", ".\n").replace(", ", ",\n");
     let clauses = text.split_inclusive(['\n', '?', '!', ';', '。', '？', '！', '，', '；']);
@@ -242,9 +244,9 @@ fn handoff(mut answer: BotAnswer, reason: HandoffReason, text: &str) -> BotAnswe
     BotAnswer { text: text.to_owned(), ..answer }
 }
 
-/// The phrasing that is offered for an entry: the first that fits a choice, preferably in the visitor's language. Choosing it sends it as a
-/// message, which then matches exactly.
-fn choice_of(entry: &Entry, message: &str) -> Option<String> {
+/// The phrasing that is offered for an entry: the first that fits a choice, preferably in the visitor's language.
+/// Choosing it sends it as a message, which then matches exactly.
+fn choice_label(entry: &Entry, message: &str) -> Option<String> {
     let fitting =
         || entry.questions.iter().filter(|text| text.len() <= CHOICE_BYTES_MAX && !text.contains(char::is_control));
     let in_language = fitting().find(|text| detect::is_chinese(text) == detect::is_chinese(message));

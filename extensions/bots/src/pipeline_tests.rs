@@ -71,14 +71,14 @@ fn entry_answers_with_its_actions() {
 }
 
 #[test]
-fn request_for_a_person_comes_first_and_keeps_entities() {
+fn human_request_takes_priority_and_keeps_entities() {
     let answer = Shop::with(&[parking()]).ask(&["Where can I park my bike?", "ann@example.com", "转人工"], false);
     assert_eq!((answer.record.handoff, answer.record.question_seq), (Some(HandoffReason::Requested), 3));
     assert!(matches!(&answer.acts[..], [Act::Attribute { name, .. }] if name == "email"), "{answer:?}");
 }
 
 #[test]
-fn second_miss_hands_off_and_a_greeting_is_no_miss() {
+fn second_miss_hands_off_and_greeting_is_not_a_miss() {
     let shop = Shop::with(&[]);
     let first = shop.ask(&[UNKNOWN], false);
     assert_eq!(
@@ -126,14 +126,14 @@ fn disabled_steps_are_skipped() {
 }
 
 #[test]
-fn near_duplicates_name_other_entries_only() {
+fn near_duplicates_list_only_other_entries() {
     let (base, questions) = (Shop::with(&[parking()]).base, ["where can i park my bike".to_owned()]);
     assert_eq!(base.near_duplicates("New", &questions), [("Parking".into(), "Where can I park my bike?".into())]);
     assert_eq!(base.near_duplicates("Parking", &questions), []);
 }
 
 #[test]
-fn order_details_do_not_hide_the_question() {
+fn question_matches_despite_order_details() {
     let shop = Shop::with(&[]);
     for (text, entry) in [
         ("怎么退货？订单号 10241855，邮箱 a@b.example", "退换货"),

@@ -1,11 +1,11 @@
-//! What bots say on their own, in the language of the visitor's message.
+//! The built-in messages of bots, in the language of the visitor's message.
 
 pub struct Texts {
     pub greeting: &'static str,
     pub thanks: &'static str,
     pub suggestions: &'static str,
     pub rephrase: &'static str,
-    /// A choice. `knowledge::detect::wants_person` recognizes it.
+    /// The choice that asks for an agent. `knowledge::detect::requests_human` recognizes it.
     pub person: &'static str,
     pub handoff: &'static str,
     pub no_answer: &'static str,
@@ -31,6 +31,6 @@ const CHINESE: Texts = Texts {
     no_answer: "抱歉，这个问题我无法回答，正在为您转接人工客服。",
 };
 
-pub fn of(message: &str) -> &'static Texts {
+pub fn for_message(message: &str) -> &'static Texts {
     if knowledge::detect::is_chinese(message) { &CHINESE } else { &ENGLISH }
 }

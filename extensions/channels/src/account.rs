@@ -1,4 +1,5 @@
-//! A site's account on a messaging platform. Invariant: secrets are separate from settings, and an account has no `Debug` output.
+//! A site's account on a messaging platform. Invariant: secrets are separate from settings, and an account has no
+//! `Debug` output.
 
 use crate::Platform;
 use proto::ids::SiteId;

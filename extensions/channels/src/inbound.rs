@@ -1,5 +1,6 @@
 //! Stores what a platform delivers in the visitor's session.
-//! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event again changes nothing.
+//! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
+//! again changes nothing.
 
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, Reference};
@@ -17,8 +18,8 @@ use std::pin::pin;
 use std::time::Duration;
 
 /// A file that takes longer is copied in the background. Feishu waits 3 s for a callback's response.
-const DOWNLOAD_WITHIN: Duration = Duration::from_millis(1_500);
-/// The files of one message that are stored.
+const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Maximum number of files that are stored per message.
 const FILES_MAX: usize = 10;
 
 /// An authentic callback.
@@ -122,7 +123,7 @@ pub struct Media {
     pub name: String,
 }
 
-/// What became of an event.
+/// The result of storing an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     /// A new message of the visitor.
@@ -136,12 +137,13 @@ pub enum Outcome {
         seq: u64,
         detail: String,
     },
-    /// Such as a message of a blocked visitor.
+    /// The event was refused, for example because the visitor is blocked.
     Refused(String),
 }
 
-/// The visitor with this id on the account's platform. No user id of a web visitor gives the same one. The hashed text must never change.
-pub fn visitor_of(account: &Account, user: &str) -> VisitorId {
+/// Derives the visitor ID for a user of the account's platform. It never collides with a web visitor's ID. The hashed
+/// text must never change.
+pub fn derive_visitor_id(account: &Account, user: &str) -> VisitorId {
     let (platform, app) = (account.platform.spec().name, account.platform.app_id(account));
     let hash = Sha256::digest(format!("channel\n{}\n{platform}\n{app}\n{user}", account.site));
     VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")))
@@ -154,7 +156,7 @@ pub async fn open(host: &impl Host, account: &Account, from: &Sender) -> Result<
     if from.user.is_empty() {
         return Err(Error::new(422, "the message has no sender"));
     }
-    let visitor = visitor_of(account, &from.user);
+    let visitor = derive_visitor_id(account, &from.user);
     let facts = from.facts.iter().map(|(name, value)| ((*name).to_owned(), one_line(value, FACT_BYTES_MAX)));
     let facts = facts.filter(|(_, value)| !value.is_empty()).collect();
     let channel = account.platform.spec().name.parse().expect("a platform has the name of a channel");
@@ -188,8 +190,9 @@ pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
 
 async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
     let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
-    let known = chat::session_of(account.site, visitor_of(account, &from.user));
-    // The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the platform's clock.
+    let known = chat::session_of(account.site, derive_visitor_id(account, &from.user));
+    // The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the
+    // platform's clock.
     let device = if at_ms > 0 && at_ms.saturating_add(60_000) < account.settings.created_ms {
         DEVICE_WITHOUT_BOTS
     } else {
@@ -203,7 +206,7 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             let text = if text.trim().is_empty() { "" } else { text.as_str() };
             let mut is_new = send_text(host, session, (Party::Visitor, device), &id, text).await?;
             for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
-                let cid = if number == 0 { cid_of(&id) } else { cid_of(&format!("{id}\nfile {number}")) };
+                let cid = if number == 0 { derive_cid(&id) } else { derive_cid(&format!("{id}\nfile {number}")) };
                 let file = Download { cid, id: media.id, name: one_line(&media.name, 255), since_ms: host.now_ms() };
                 is_new |= copy_or_defer(host, client, session, file).await?;
             }
@@ -213,15 +216,15 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             let session = open(host, account, &from).await?;
             host.moderate(session, "").await?;
             let text = format!("[Unsupported {}]", one_line(&what, 64));
-            let is_new = send_to_people(host, session, cid_of(&id), text, Vec::new()).await?;
+            let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
         Content::Edit { of, text } => {
             let session = open(host, account, &from).await?;
             host.moderate(session, &text).await?;
-            let edit = ChannelChange::Amend { of: cid_of(&of), cid: cid_of(&id), text: Some(text.clone()) };
+            let edit = ChannelChange::Amend { of: derive_cid(&of), cid: derive_cid(&id), text: Some(text.clone()) };
             match change(host, account, session, edit).await {
-                // The edit has overtaken the original and takes its place, or the original can no longer be changed.
+                // The edit arrived before the original and replaces it, or the original can no longer be changed.
                 Err(error) if !error.is_temporary() => {
                     if !send_text(host, session, (Party::Visitor, device), &of, &text).await? {
                         let text = format!("[Edit of an earlier message] {text}");
@@ -233,7 +236,7 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             }
         }
         Content::Recall { of } => {
-            let recall = ChannelChange::Amend { of: cid_of(&of), cid: cid_of(&id), text: None };
+            let recall = ChannelChange::Amend { of: derive_cid(&of), cid: derive_cid(&id), text: None };
             change(host, account, known, recall).await.map(|_| Outcome::Applied)
         }
         Content::Echo(text) => {
@@ -243,7 +246,7 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
         Content::Note { session, text } => {
             // The session refuses a note from another site.
             let (site, act) = (Some(account.site), Act::Note { text, mentions: Vec::new() });
-            let (from, device, cid) = (Party::System, DEVICE.into(), cid_of(&id).into());
+            let (from, device, cid) = (Party::System, DEVICE.into(), derive_cid(&id).into());
             let note = Command::Act { session, site, from, device, n: 0, cid, act };
             propose(host, session, note).await.map(|_| Outcome::Applied)
         }
@@ -260,7 +263,7 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
     }
 }
 
-/// Returns whether a new message was stored now.
+/// Copies a file now, or queues it for a later download. Returns whether a new message was stored.
 async fn copy_or_defer(
     host: &impl Host,
     client: &Client<'_>,
@@ -268,7 +271,7 @@ async fn copy_or_defer(
     file: Download,
 ) -> Result<bool, Error> {
     let media = Media { id: file.id.clone(), name: file.name.clone() };
-    let downloaded = match select(pin!(client.download(&media)), pin!(host.sleep(DOWNLOAD_WITHIN))).await {
+    let downloaded = match select(pin!(client.download(&media)), pin!(host.sleep(INLINE_DOWNLOAD_TIMEOUT))).await {
         Either::Left((downloaded, _)) => downloaded,
         Either::Right(_) => Err(Failure::retry("the download is slow")),
     };
@@ -302,7 +305,7 @@ pub async fn store_file(
         Err(error) if error.is_temporary() => return Err(error),
         Err(error) => (format!("[The file {} could not be stored: {}]", file.name, error.detail), Vec::new()),
     };
-    send_to_people(host, session, file.cid.clone(), text, attachments).await
+    send_with_handoff(host, session, file.cid.clone(), text, attachments).await
 }
 
 /// Stores a text, as several messages if it is long. Returns whether any of them is new.
@@ -313,17 +316,17 @@ async fn send_text(
     id: &str,
     mut rest: &str,
 ) -> Result<bool, Error> {
-    let (mut cid, mut is_new) = (cid_of(id), false);
+    let (mut cid, mut is_new) = (derive_cid(id), false);
     while !rest.is_empty() {
         let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
         is_new |= send(host, session, (from, device, cid), text.to_owned(), Vec::new()).await?;
-        (cid, rest) = (cid_of(&format!("{id}\nrest {}", after.len())), after);
+        (cid, rest) = (derive_cid(&format!("{id}\nrest {}", after.len())), after);
     }
     Ok(is_new)
 }
 
-/// Stores a message that a bot cannot read, so a bot that has the conversation hands it off.
-async fn send_to_people(
+/// Stores a message that bots cannot read. If a bot is handling the conversation, it hands off first.
+async fn send_with_handoff(
     host: &impl Host,
     session: SessionId,
     cid: String,
@@ -351,7 +354,7 @@ async fn propose(host: &impl Host, session: SessionId, command: Command) -> Resu
 }
 
 /// The id by which a session recognizes a repeated event. It is stored, so it must never change.
-pub(crate) fn cid_of(key: &str) -> String {
+pub(crate) fn derive_cid(key: &str) -> String {
     hex::encode(Sha256::digest(key))
 }
 

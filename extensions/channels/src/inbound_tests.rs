@@ -46,7 +46,7 @@ fn a_repeated_message_stores_its_text_and_file_once() {
 }
 
 #[test]
-fn pitfall_05_a_file_that_is_not_ready_is_queued_before_the_response() {
+fn file_that_is_not_ready_is_queued_before_the_response() {
     let (fixture, deferred) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
     let seen = deferred.clone();
     fixture.host.state().responder = Some(Box::new(move |call| {
@@ -59,11 +59,11 @@ fn pitfall_05_a_file_that_is_not_ready_is_queued_before_the_response() {
     }));
     fixture.respond(503, &[], "");
     deliver(&fixture, "m1", 0, photo("")).unwrap();
-    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![cid_of("m1")]));
+    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![derive_cid("m1")]));
 }
 
 #[test]
-fn pitfall_12_only_a_temporary_failure_is_an_error() {
+fn only_a_temporary_failure_is_an_error() {
     let fixture = fixture();
     fixture.respond(200, &[], "bytes");
     fixture.host.state().storage_error = Some(Error::new(507, "no room"));
@@ -85,7 +85,7 @@ fn bots_get_neither_stickers_nor_messages_older_than_the_account() {
 }
 
 #[test]
-fn an_edit_that_overtakes_its_original_takes_its_place() {
+fn edit_received_before_original_replaces_it() {
     let fixture = fixture();
     fixture.host.state().responder = Some(Box::new(|call| {
         let ShardCall::Propose(Command::Channel { change, .. }) = call else { return None };

@@ -1,5 +1,7 @@
-//! Decides what to send to a platform next: splits texts, turns choices into buttons or lines, and applies the reply window and the quota.
-//! Invariant: a message always gives the same parts with the same keys, so that a new leader continues where the old one stopped.
+//! Decides what to send to a platform next: splits texts, turns choices into buttons or lines, and applies the reply
+//! window and the quota.
+//! Invariant: a message always gives the same parts with the same keys, so that a new leader continues where the old
+//! one stopped.
 
 use crate::{Account, Spec};
 use chat::ChannelWork;
@@ -47,7 +49,7 @@ impl Part {
         Part { session, key, body }
     }
 
-    /// The key with the whole session id, for platforms that return any text in their statuses.
+    /// The key with the whole session id, for platforms that echo arbitrary text in their status callbacks.
     pub fn reference(&self) -> String {
         format!("{}.{}", self.session, self.key)
     }
@@ -63,7 +65,7 @@ pub struct Reference {
 }
 
 impl Reference {
-    /// Reads a part's key or reference. `None`: somebody else sent the message.
+    /// Reads a part's key or reference. `None`: Everdesk did not send the message.
     pub fn parse(text: &str) -> Option<Reference> {
         let (session, key) = match text.split_once('.') {
             Some((session, key)) => (Some(session.parse().ok()?), key),
@@ -102,7 +104,8 @@ pub enum Piece {
     Template,
 }
 
-/// The message that sends the account's template, if it has one. Platforms charge for templates, so one day has one cid.
+/// The message that sends the account's template, if it has one. Platforms charge for templates, so the cid is the
+/// date, which allows one template per day.
 pub fn template_message(account: &Account, session: SessionId, now_ms: u64) -> Option<Command> {
     let name = Some(account.get("template_name")).filter(|name| !name.is_empty())?;
     let (device, cid) = (TEMPLATE_DEVICE.into(), (now_ms / DAY_MS).to_string().into());
@@ -111,7 +114,7 @@ pub fn template_message(account: &Account, session: SessionId, now_ms: u64) -> O
 }
 
 /// When the reply window closes, in milliseconds since 1970, and how many parts may still be sent. `None`: no limit.
-pub fn allowance(spec: &Spec, link: &ChannelLink) -> (Option<u64>, Option<u32>) {
+pub fn send_limits(spec: &Spec, link: &ChannelLink) -> (Option<u64>, Option<u32>) {
     let until_ms = spec.window_ms.map(|window_ms| link.inbound_ms.saturating_add(window_ms));
     (until_ms, spec.quota.map(|quota| quota.saturating_sub(link.used)))
 }
@@ -123,9 +126,9 @@ pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
     if matches!(&event.body, EventBody::Message { from: Party::System, device, .. } if *device == TEMPLATE_DEVICE) {
         return Step::Send { piece: Piece::Template, completes: 1, numbered: Vec::new() };
     }
-    let (pieces, numbered) = pieces_of(account, event);
+    let (pieces, numbered) = split_into_pieces(account, event);
     let rest = pieces.get(queued.parts_sent as usize..).unwrap_or_default();
-    let (until_ms, left) = allowance(spec, &work.link);
+    let (until_ms, left) = send_limits(spec, &work.link);
     match rest {
         [] => Step::Skip,
         _ if until_ms.is_some_and(|until_ms| now_ms >= until_ms) => {
@@ -135,17 +138,17 @@ pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
             Step::Fail(FailureReason::QuotaUsed, "the platform allows no more messages until the visitor writes again")
         }
         [Piece::Text { text, choices }] if left == Some(1) && spec.merges_texts && choices.is_empty() => {
-            merged(account, work, text.clone(), numbered)
+            merge_remaining_texts(account, work, text.clone(), numbered)
         }
         [piece, more @ ..] => Step::Send { piece: piece.clone(), completes: u32::from(more.is_empty()), numbered },
     }
 }
 
 /// Adds the following texts to the last part that the quota allows.
-fn merged(account: &Account, work: &ChannelWork, mut text: String, mut numbered: Vec<String>) -> Step {
+fn merge_remaining_texts(account: &Account, work: &ChannelWork, mut text: String, mut numbered: Vec<String>) -> Step {
     let (spec, mut completes) = (account.platform.spec(), 1);
     for event in work.messages[1..].iter().map_while(|(_, event)| event.as_ref()) {
-        let (pieces, choices) = pieces_of(account, event);
+        let (pieces, choices) = split_into_pieces(account, event);
         let longer = match &pieces[..] {
             [] => text.clone(),
             [Piece::Text { text: next, choices }] if choices.is_empty() => format!("{text}\n\n{next}"),
@@ -177,7 +180,7 @@ pub fn content_of<'a>(account: &Account, event: &'a Event) -> (String, &'a [Stri
 }
 
 /// The pieces of a message, and the choices that became numbered lines.
-fn pieces_of(account: &Account, event: &Event) -> (Vec<Piece>, Vec<String>) {
+fn split_into_pieces(account: &Account, event: &Event) -> (Vec<Piece>, Vec<String>) {
     let (spec, (mut text, choices, files)) = (account.platform.spec(), content_of(account, event));
     let has_buttons = !choices.is_empty() && (spec.has_buttons)(&text, choices);
     let numbered = if has_buttons { &[] } else { choices };

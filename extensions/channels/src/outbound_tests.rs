@@ -28,7 +28,7 @@ fn text_step(text: &str, completes: u32) -> Step {
 }
 
 #[test]
-fn pitfall_06_texts_are_split_at_characters_in_the_platforms_unit() {
+fn texts_are_split_at_char_boundaries_using_platform_unit() {
     for (text_unit, lengths) in [(TextUnit::Bytes, vec![4, 4, 2]), (TextUnit::Utf16, vec![8, 2])] {
         let spec = Spec { text_max: 17, text_unit, ..Spec::DEFAULT };
         assert_eq!(split(&spec, &"😀".repeat(10)).map(|part| part.chars().count()).collect::<Vec<_>>(), lengths);
@@ -41,7 +41,7 @@ fn pitfall_06_texts_are_split_at_characters_in_the_platforms_unit() {
 }
 
 #[test]
-fn pitfall_07_a_message_beyond_the_window_or_quota_fails_at_once() {
+fn message_beyond_the_window_or_quota_fails_at_once() {
     let reason =
         |work, now_ms| if let Step::Fail(reason, _) = step("wechat", &work, now_ms) { Some(reason) } else { None };
     let two_days_ms = 48 * 3_600_000;
@@ -52,7 +52,7 @@ fn pitfall_07_a_message_beyond_the_window_or_quota_fails_at_once() {
 }
 
 #[test]
-fn waiting_texts_share_the_last_message_of_the_quota() {
+fn queued_texts_are_merged_into_last_message_of_quota() {
     let bodies = || vec![reply("**one**"), reply(""), reply("two"), reply(&"x".repeat(2_040))];
     assert_eq!(step("wechat", &work(3, 0, bodies()), 0), text_step("one", 1));
     assert_eq!(step("wechat", &work(4, 0, bodies()), 0), text_step("one\n\ntwo", 3));
@@ -71,7 +71,7 @@ fn choices_that_do_not_fit_buttons_become_numbered_lines() {
 }
 
 #[test]
-fn keys_and_references_name_their_message() {
+fn keys_and_references_identify_their_message() {
     let part = text_part("hi", &[]);
     assert_eq!(part.key, "abcdef012345_5_0_0");
     assert_eq!(Reference::parse(&part.key), Some(Reference { session: None, seq: 5, attempt: 0 }));

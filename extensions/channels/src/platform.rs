@@ -48,13 +48,14 @@ pub trait Platform: Sync {
         Box::pin(async { Err(Failure::Setup("this platform has no access tokens".into())) })
     }
 
-    /// Fetches the messages after `cursor`, on platforms whose callbacks contain none. `hint` is from [`Inbound::poll`], or empty.
+    /// Fetches the messages after `cursor`, on platforms whose callbacks contain none. `hint` is from
+    /// [`Inbound::poll`], or empty.
     fn poll<'a>(&'a self, _client: &'a Client<'_>, _cursor: &'a str, _hint: &'a str) -> Call<'a, Page> {
         Box::pin(async { Ok(Page::default()) })
     }
 }
 
-/// The fixed facts of a platform.
+/// The constant properties and limits of a platform.
 #[derive(Debug)]
 pub struct Spec {
     /// One of `Channel::NAMES`.
@@ -68,7 +69,8 @@ pub struct Spec {
     pub window_ms: Option<u64>,
     /// How many parts may be sent after the visitor's last message.
     pub quota: Option<u32>,
-    /// Whether waiting texts are merged into the last part of the quota. Not for platforms with idempotency keys or late failures, which refer to one message.
+    /// Whether queued texts are merged into the last part that the quota allows. Must be false for platforms with
+    /// idempotency keys or delayed failure reports, because those refer to a single message.
     pub merges_texts: bool,
     pub text_max: usize,
     pub text_unit: TextUnit,
@@ -156,7 +158,8 @@ pub enum Failure {
     /// The access token was rejected. [`Client`] gets a new one and repeats the call once.
     #[error("{0}")]
     Token(String),
-    /// An admin must fix the account, such as a wrong secret or an address that is not allowlisted. Messages keep waiting.
+    /// An admin must fix the account, such as a wrong secret or an address that is not allowlisted. Messages keep
+    /// waiting.
     #[error("{0}")]
     Setup(String),
     /// A retry would fail, too.

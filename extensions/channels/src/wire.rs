@@ -28,7 +28,7 @@ pub fn post_form(
     fields: &[(&str, &str)],
     (field, file): (&str, &OutboundFile),
 ) -> Result<Request, Failure> {
-    // A file cannot contain its own hash.
+    // The boundary is the file's hash, so it cannot occur in the file.
     let boundary = hex::encode(&Sha256::digest(&file.bytes)[..20]);
     let head = |name: &str| format!("--{boundary}\r\nContent-Disposition: form-data; name=\"{name}\"");
     let mut text: String = fields.iter().map(|(name, value)| format!("{}\r\n\r\n{value}\r\n", head(name))).collect();
@@ -71,7 +71,7 @@ pub fn is_same_secret(given: &str, expected: &str) -> bool {
     !expected.is_empty() && bool::from(given.as_bytes().ct_eq(expected.as_bytes()))
 }
 
-/// Whether a Unix timestamp in seconds is recent enough that the request is no replay.
+/// Whether a Unix timestamp in seconds is recent enough to rule out a replay.
 pub fn is_recent(timestamp: &str, now_ms: u64) -> bool {
     timestamp.parse::<u64>().is_ok_and(|seconds| seconds.abs_diff(now_ms / 1_000) <= CLOCK_SKEW_S)
 }
@@ -83,7 +83,7 @@ pub fn json(response: &Response) -> Result<Value, Failure> {
     serde_json::from_slice(response.body()).map_err(|_| unexpected(response))
 }
 
-/// A failure to retry, after the response's `Retry-After`.
+/// A retryable failure, with the delay from the response's `Retry-After` header.
 pub fn unexpected(response: &Response) -> Failure {
     let after = Duration::from_secs(header(response.headers(), "retry-after").parse().unwrap_or(0));
     Failure::Retry(after, format!("the platform returned an unexpected response ({})", response.status().as_u16()))

@@ -6,7 +6,7 @@ use crate::Error;
 
 pub const FILE: &str = "the ONNX file";
 const DEPTH_MAX: usize = 40;
-/// A message of two bytes takes several hundred once it is parsed. A 24-layer export has about 30,000.
+/// A message of two bytes takes several hundred bytes once it is parsed. A 24-layer export has about 30,000 messages.
 const MESSAGES_MAX: usize = 500_000;
 
 /// The message types of `onnx.proto` that the parser enters.

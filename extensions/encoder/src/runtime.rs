@@ -39,11 +39,12 @@ impl Runtime {
     pub fn load(onnx: Vec<u8>) -> Result<Runtime, Error> {
         onnx_check::check(&onnx)?;
         // Without prepacked weights, a run takes three times as long.
-        let model = contain(|| ModelOptions::with_all_ops().prepack_weights(true).load(onnx)).map_err(|reason| {
-            Error::Unsupported(format!(
-                "cannot load the ONNX file ({reason}): export the model again, with standard operators only"
-            ))
-        })?;
+        let model =
+            catch_panic(|| ModelOptions::with_all_ops().prepack_weights(true).load(onnx)).map_err(|reason| {
+                Error::Unsupported(format!(
+                    "cannot load the ONNX file ({reason}): export the model again, with standard operators only"
+                ))
+            })?;
         let inputs = find_inputs(&model)?;
         let fixed_tokens = inputs.iter().find_map(|(id, _)| match model.node_info(*id)?.shape()?.get(1)? {
             Dimension::Fixed(len) => Some(*len),
@@ -78,7 +79,7 @@ impl Runtime {
         });
         let options = RunOptions::default().with_thread_pool(Some(WORKER.with(Arc::clone)));
         let [output] =
-            contain(|| self.model.run_n(inputs.collect(), [self.output], Some(options))).map_err(Error::Run)?;
+            catch_panic(|| self.model.run_n(inputs.collect(), [self.output], Some(options))).map_err(Error::Run)?;
         pool(output, ids.len(), len).map_err(|reason| Error::Run(reason.to_owned()))
     }
 }
@@ -145,7 +146,7 @@ fn pool(output: Value, tokens: usize, padded_tokens: usize) -> Result<Vec<f32>, 
 }
 
 /// Reports a panic in rten, which an invalid graph can cause, as an error.
-fn contain<T, E: ToString>(call: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
+fn catch_panic<T, E: ToString>(call: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| error.to_string()),
         Err(_) => Err("the graph is invalid".to_owned()),

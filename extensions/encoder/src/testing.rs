@@ -18,8 +18,8 @@ pub(crate) type Tensors = BTreeMap<String, (Vec<usize>, Vec<f32>)>;
 
 /// Writes `config.json`, `vocab.txt` and `model.safetensors` (3 MB) to `dir`, which is created if needed.
 ///
-/// The same seed gives the same hash, and different seeds give different hashes. The model knows no meanings, but
-/// English or Chinese texts that share words have similar vectors.
+/// The same seed gives the same hash, and different seeds give different hashes. The model does not capture meaning,
+/// but English or Chinese texts that share words have similar vectors.
 /// # Errors
 /// A file cannot be written.
 pub fn write_tiny_model(dir: &Path, seed: u64) -> io::Result<()> {

@@ -1,4 +1,5 @@
-//! The messages, client and server of the configuration service, generated from `config.proto`. See docs/reference/grpc.md.
+//! The messages, client and server of the configuration service, generated from `config.proto`. See
+//! docs/reference/grpc.md.
 
 tonic::include_proto!("everdesk.config.v1");
 

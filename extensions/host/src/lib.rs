@@ -17,7 +17,7 @@ pub type Request = http::Request<Vec<u8>>;
 /// The response to a [`Request`], with its whole body.
 pub type Response = http::Response<Vec<u8>>;
 
-/// As an extension of a [`Request`]: send it through the operator's proxy.
+/// Add this to a [`Request`]'s extensions to send it through the operator's proxy.
 #[derive(Debug, Clone, Copy)]
 pub struct ViaProxy;
 
@@ -32,10 +32,12 @@ pub struct File {
 pub trait Host: Send + Sync {
     /// Calls the leader of the target's shard: commands, history, typing, or a site's resources.
     /// # Errors
-    /// The shard refuses the call, or has no leader. After a temporary error, a command may or may not have been applied.
+    /// The shard refuses the call, or has no leader. After a temporary error, a command may or may not have been
+    /// applied.
     fn call(&self, target: Target, call: ShardCall) -> impl Future<Output = Result<ShardReply, Error>> + Send;
 
-    /// Sends a request out of the cluster. Checks the address, and applies limits and a circuit breaker. Every HTTP status is a response.
+    /// Sends a request out of the cluster. Checks the address, and applies limits and a circuit breaker. Every HTTP
+    /// status is a response.
     /// # Errors
     /// See [`FetchError`].
     fn fetch(&self, site: SiteId, request: Request) -> impl Future<Output = Result<Response, FetchError>> + Send;

@@ -7,11 +7,11 @@ mod intents;
 mod tests;
 
 pub use entities::{Pattern, entities};
-pub use intents::{SmallTalk, is_upset, small_talk, wants_person};
+pub use intents::{SmallTalk, is_upset, requests_human, small_talk};
 
 /// Compiles the built-in expressions, so that the first question does not wait for them.
 pub fn warm_up() {
-    let _ = (wants_person("a"), is_upset("a"), small_talk("a"), entities("1", &[]));
+    let _ = (requests_human("a"), is_upset("a"), small_talk("a"), entities("1", &[]));
 }
 
 /// Whether the text is mainly Chinese. Product names and numbers in it do not count against that.

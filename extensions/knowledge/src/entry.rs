@@ -3,23 +3,23 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Entries of a site.
+/// Maximum number of entries per site.
 pub const ENTRIES_MAX: usize = 10_000;
-/// One entry, in bytes of JSON.
+/// Maximum size of one entry, in bytes of JSON.
 pub const ENTRY_BYTES_MAX: usize = 16 << 10;
-/// The name of an entry, in bytes of UTF-8.
+/// Maximum length of an entry's name, in bytes of UTF-8.
 pub const NAME_BYTES_MAX: usize = 100;
-/// Phrasings of one entry.
+/// Maximum number of phrasings per entry.
 pub const QUESTIONS_MAX: usize = 200;
-/// One phrasing, in bytes of UTF-8.
+/// Maximum length of a phrasing, in bytes of UTF-8.
 pub const QUESTION_BYTES_MAX: usize = 1_000;
-/// Actions of one entry.
+/// Maximum number of actions per entry.
 pub const ACTIONS_MAX: usize = 16;
-/// A label, in bytes of UTF-8. Must equal the limit in `chat::limits`.
+/// Maximum length of a label, in bytes of UTF-8. Must equal the limit in `chat::limits`.
 const LABEL_BYTES_MAX: usize = 64;
-/// The reason for closing a conversation, in bytes of UTF-8. Must equal the limit in `chat::limits`.
+/// Maximum length of a close reason, in bytes of UTF-8. Must equal the limit in `chat::limits`.
 const REASON_BYTES_MAX: usize = 256;
-/// The name of a bot, in bytes of UTF-8.
+/// Maximum length of a bot's name, in bytes of UTF-8.
 const BOT_NAME_BYTES_MAX: usize = 64;
 
 /// An answer, and the questions that it answers.

@@ -9,7 +9,7 @@ pub fn run(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     assert!(!markdown::to_html(&text).contains("<script"));
     let _ =
-        (markdown::to_plain(&text), detect::wants_person(&text), detect::is_upset(&text), detect::small_talk(&text));
+        (markdown::to_plain(&text), detect::requests_human(&text), detect::is_upset(&text), detect::small_talk(&text));
     assert!(detect::entities(&text, &[]).iter().all(|(_, value)| !value.contains(char::is_control)));
 }
 

@@ -1,4 +1,5 @@
-//! Imports entries from CSV, xlsx, JSON, Markdown and HTML files. The content decides the format, and the name breaks ties.
+//! Imports entries from CSV, xlsx, JSON, Markdown and HTML files. The content decides the format, and the name breaks
+//! ties.
 //! Invariant: every returned entry is valid and has a unique name, and every skipped row or question has a warning.
 
 mod charset;
@@ -23,13 +24,13 @@ pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
 use crate::Entry;
 use collector::Collector;
 
-/// An imported file, in bytes.
+/// Maximum size of an imported file, in bytes.
 pub const FILE_BYTES_MAX: usize = 16 << 20;
-/// Rows of all tables, or lines of a document, that are not blank.
+/// Maximum number of non-blank rows in all tables, or lines in a document.
 const ROWS_MAX: usize = 500_000;
-/// Cells or JSON values of a file that are not blank.
+/// Maximum number of non-blank cells or JSON values in a file.
 const CELLS_MAX: usize = 1_000_000;
-/// The unpacked parts of a workbook, and also the text of all cells after merged cells are copied, in bytes.
+/// Maximum size of an unpacked workbook, and also of the text of all cells after merged cells are copied, in bytes.
 const EXPANDED_BYTES_MAX: usize = 128 << 20;
 
 /// The result of an import.
@@ -57,7 +58,8 @@ pub enum ImportError {
 
 type Result<T = (), E = ImportError> = std::result::Result<T, E>;
 
-/// Decodes a text file in any common encoding. Returns the text, with `\n` as its line break, and warnings for the user.
+/// Decodes a text file in any common encoding. Returns the text, with `\n` as its line break, and warnings for the
+/// user.
 pub fn decode_text(bytes: &[u8]) -> Result<(String, Vec<String>)> {
     let mut out = Collector::default();
     Ok((charset::decode(bytes, &mut out)?, out.warnings))

@@ -38,7 +38,7 @@ mod tests {
             assert!((8..=12).contains(&entry.questions.len()), "{name}");
             for question in &entry.questions {
                 assert!(seen.insert(question), "{question}");
-                assert!(!detect::wants_person(question) && !detect::is_upset(question), "{question}");
+                assert!(!detect::requests_human(question) && !detect::is_upset(question), "{question}");
                 assert_eq!(detect::small_talk(question), None);
             }
         }

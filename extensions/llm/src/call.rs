@@ -6,7 +6,7 @@ use http::Request;
 use crate::format::{self, Decoder, Update};
 use crate::prompt::Prompt;
 use crate::sse::{Event, Parser};
-use crate::text::{Reader, Shape};
+use crate::text::{OutputShape, Reader};
 use crate::{Endpoint, Error, Question, Task};
 
 /// The limit on what the model writes, including reasoning.
@@ -51,9 +51,9 @@ pub struct Call {
     body_bytes: usize,
     output_bytes: usize,
     /// How much of the reader's text `push` has returned.
-    shown_bytes: usize,
+    streamed_bytes: usize,
     /// Dify replaced the text, so streaming has stopped.
-    is_muted: bool,
+    is_streaming_stopped: bool,
     has_output: bool,
     reported_tokens: u64,
     conversation_id: Option<String>,
@@ -86,8 +86,8 @@ impl Call {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
-        let text = if self.is_muted { "" } else { &self.reader.visible()[self.shown_bytes..] };
-        self.shown_bytes += text.len();
+        let text = if self.is_streaming_stopped { "" } else { &self.reader.visible()[self.streamed_bytes..] };
+        self.streamed_bytes += text.len();
         Ok(text.to_owned())
     }
 
@@ -130,8 +130,8 @@ impl Call {
             request_bytes: request.body().len(),
             body_bytes: 0,
             output_bytes: 0,
-            shown_bytes: 0,
-            is_muted: false,
+            streamed_bytes: 0,
+            is_streaming_stopped: false,
             has_output: false,
             reported_tokens: 0,
             conversation_id: None,
@@ -169,13 +169,13 @@ impl Call {
                 Update::Reasoning(bytes) => self.count_output(bytes)?,
                 Update::Text(text) => self.push_output(&text)?,
                 // An assist task's text is already in the agent's composer and cannot be taken back.
-                Update::Replace(_) if self.reader.shape == Shape::Text => return Err(Error::Refused),
+                Update::Replace(_) if self.reader.shape == OutputShape::Text => return Err(Error::Refused),
                 Update::Replace(text) => {
-                    self.is_muted = true;
+                    self.is_streaming_stopped = true;
                     self.reader.reset();
                     self.push_output(&text)?;
                 }
-                Update::Truncated if self.reader.shape != Shape::Ping => return Err(Error::TooLong),
+                Update::Truncated if self.reader.shape != OutputShape::Ping => return Err(Error::TooLong),
                 Update::Stop | Update::Truncated => self.reply = Some(self.reader.finish()?),
                 // Nothing but the end marker was understood, so the service probably uses another format.
                 Update::Done if !self.has_output && self.reported_tokens == 0 => return Err(Error::Protocol),

@@ -46,8 +46,8 @@ impl Error {
 
     /// Classifies an error event, or an error body that came with a success status.
     pub(crate) fn reported(body: &[u8]) -> Self {
-        let body = searchable(body);
-        about_input(&body).unwrap_or_else(|| Self::Service(cause(&body).unwrap_or("see the service's log")))
+        let body = normalize_for_search(body);
+        classify_input_error(&body).unwrap_or_else(|| Self::Service(cause(&body).unwrap_or("see the service's log")))
     }
 }
 
@@ -58,8 +58,8 @@ pub fn should_retry_plain(status: u16) -> bool {
 
 /// The error for a response whose status is not 2xx. The start of the body is enough.
 pub fn status_error(status: u16, body: &[u8]) -> Error {
-    let body = searchable(body);
-    if let (400 | 403 | 413 | 422, Some(error)) = (status, about_input(&body)) {
+    let body = normalize_for_search(body);
+    if let (400 | 403 | 413 | 422, Some(error)) = (status, classify_input_error(&body)) {
         return error;
     }
     let cause = match (status, cause(&body)) {
@@ -77,11 +77,11 @@ pub fn status_error(status: u16, body: &[u8]) -> Error {
 }
 
 /// Lower case with spaces for underscores, so that one phrase finds both an error's code and its message.
-fn searchable(body: &[u8]) -> String {
+fn normalize_for_search(body: &[u8]) -> String {
     String::from_utf8_lossy(&body[..body.len().min(ERROR_BYTES_MAX)]).to_lowercase().replace('_', " ")
 }
 
-fn about_input(body: &str) -> Option<Error> {
+fn classify_input_error(body: &str) -> Option<Error> {
     let has = |phrases: &[&str]| phrases.iter().any(|phrase| body.contains(phrase));
     if has(&["content filter", "contentfilter", "content policy", "data inspection", "content exists risk"]) {
         Some(Error::Refused)

@@ -94,7 +94,8 @@ fn normalize(c: char) -> char {
     .to_ascii_lowercase()
 }
 
-/// Sorted matches. Overlapping ones are merged, so that no reading of a run of digits leaves part of a value visible.
+/// Sorted matches. Overlapping ones are merged, so that no part of a value stays visible when a run of digits is
+/// ambiguous.
 fn matches(chars: &[char]) -> Vec<(Range<usize>, Kind)> {
     let mut found: Vec<_> = (0..chars.len()).filter_map(|at| email(chars, at).or_else(|| number(chars, at))).collect();
     found.sort_by_key(|(range, _)| range.start);
@@ -113,7 +114,7 @@ fn email(chars: &[char], at: usize) -> Option<(Range<usize>, Kind)> {
     if chars[at] != '@' {
         return None;
     }
-    // Chinese text touches an address without a space, so its characters end the address.
+    // Chinese text has no space before or after an address, so its characters end the address.
     let is_letter = |c: char| c.is_alphanumeric() && c < '\u{2e80}';
     let local_end = at - usize::from(at > 0 && chars[at - 1] == ' ');
     let local = chars[..local_end].iter().rev().take(EMAIL_LOCAL_CHARS_MAX);
@@ -276,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn other_numbers_stay() {
+    fn other_numbers_are_not_masked() {
         for text in [
             "Order 12345678 of 2024-03-15 10:30, or 01.02.2024 09:15, cost $1,299.00 in 2023-2024",
             "SF2234567890, #4155550123, 4111111111111112 and 202403151030001234567",
@@ -293,14 +294,14 @@ mod tests {
     }
 
     #[test]
-    fn value_keeps_its_placeholder_in_any_spelling() {
+    fn value_keeps_its_placeholder_in_any_format() {
         let mut mask = Mask::new(true);
         assert_eq!(mask.apply("13812345678, 13912345678, 138-1234-5678"), "[PHONE_1], [PHONE_2], [PHONE_1]");
         assert_eq!(mask.restore("PHONE_2 [PHONE_12] [x] [PHONE_1]"), "13912345678 [PHONE_12] [x] 13812345678");
     }
 
     #[test]
-    fn card_is_hidden_whatever_numbers_surround_it() {
+    fn card_is_masked_regardless_of_surrounding_numbers() {
         let mut rng = fastrand::Rng::with_seed(1);
         for _ in 0..2000 {
             let (before, after) = (rng.u32(..) >> rng.u32(..32), rng.u32(..) >> rng.u32(..32));

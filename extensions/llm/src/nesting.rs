@@ -1,13 +1,13 @@
 //! Finds the end of a JSON value that arrives in pieces, without parsing it.
 
 #[derive(Default)]
-pub(crate) struct Nesting {
+pub(crate) struct JsonDepthTracker {
     depth: usize,
     in_string: bool,
     escaped: bool,
 }
 
-impl Nesting {
+impl JsonDepthTracker {
     pub fn push(&mut self, c: char) {
         match c {
             _ if self.escaped => self.escaped = false,

@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::mask::Mask;
-use crate::text::{Shape, TEXT_BYTES_MAX};
+use crate::text::{OutputShape, TEXT_BYTES_MAX};
 use crate::{Endpoint, Error, Format};
 
 const TURNS_MAX: usize = 20;
 const TURN_BYTES_MAX: usize = 8 << 10;
-/// The history and the notes each get this much.
+/// Applies separately to the history and to the notes.
 const HISTORY_BYTES_MAX: usize = 16 << 10;
 const SOURCES_MAX: usize = 10;
 const SOURCE_BYTES_MAX: usize = 16 << 10;
@@ -108,11 +108,11 @@ pub(crate) struct Prompt {
     pub tokens_max: u32,
     pub user: String,
     pub conversation_id: Option<String>,
-    pub shape: Shape,
+    pub shape: OutputShape,
     /// The names of the sources, in the order of their IDs.
     pub source_names: Vec<String>,
     /// The reply may contain the links in this text.
-    pub linkable: String,
+    pub link_source_text: String,
     pub mask: Mask,
 }
 
@@ -131,15 +131,15 @@ impl Prompt {
         if prompt.turns.is_empty() {
             return Err(Error::Invalid("the conversation has no question to answer"));
         }
-        let instructions = clip(question.instructions.trim(), INSTRUCTIONS_BYTES_MAX);
-        prompt.linkable = format!("{instructions}\n");
+        let instructions = truncate_text(question.instructions.trim(), INSTRUCTIONS_BYTES_MAX);
+        prompt.link_source_text = format!("{instructions}\n");
         let sources = prompt.add_sources(&question.sources);
         if endpoint.format != Format::Openai {
-            prompt.shape = Shape::Prefixed;
+            prompt.shape = OutputShape::Prefixed;
             prompt.conversation_id.clone_from(&question.conversation_id);
             return Ok(prompt);
         }
-        let name = json!(clip(&question.bot_name, NAME_BYTES_MAX));
+        let name = json!(truncate_text(&question.bot_name, NAME_BYTES_MAX));
         let grounding = if question.allow_unsourced {
             "Prefer the sources. You may use general knowledge, but never invent prices, dates or policies."
         } else {
@@ -147,7 +147,7 @@ impl Prompt {
         };
         let role = format!("You are a customer service bot named {name}. {grounding}");
         prompt.set_system(&[&role, instructions, &sources, ANSWER_RULES]);
-        prompt.shape = Shape::Answer { needs_source: !question.allow_unsourced };
+        prompt.shape = OutputShape::Answer { needs_source: !question.allow_unsourced };
         prompt.schema = Some(object_schema(json!({
             "action": {"type": "string", "enum": ["answer", "clarify", "handoff"]},
             "sources": prompt.sources_schema(),
@@ -165,7 +165,7 @@ impl Prompt {
                 let sources = prompt.add_sources(sources);
                 if endpoint.format == Format::Openai {
                     prompt.set_system(&[DRAFT_RULES, &sources, DATA_RULE, DRAFT_JSON]);
-                    prompt.shape = Shape::Draft;
+                    prompt.shape = OutputShape::Draft;
                     let properties = json!({"sources": prompt.sources_schema(), "text": {"type": "string"}});
                     prompt.schema = Some(object_schema(properties));
                 } else {
@@ -176,7 +176,7 @@ impl Prompt {
                 prompt.set_transcript(history, notes)?;
                 let texts = history.iter().rev().take(TURNS_MAX).map(|turn| &turn.text);
                 for text in texts.chain(notes.iter().rev().take(TURNS_MAX)) {
-                    prompt.linkable.extend([clip(text, TURN_BYTES_MAX), "\n"]);
+                    prompt.link_source_text.extend([truncate_text(text, TURN_BYTES_MAX), "\n"]);
                 }
                 prompt.set_system(&[SUMMARY_RULES, DATA_RULE]);
             }
@@ -205,7 +205,7 @@ impl Prompt {
         Self {
             turns: vec![Turn { from_visitor: true, text: "Reply with the word OK.".into() }],
             tokens_max: PING_TOKENS_MAX,
-            shape: Shape::Ping,
+            shape: OutputShape::Ping,
             ..Self::new(endpoint, "")
         }
     }
@@ -218,7 +218,7 @@ impl Prompt {
 
     fn new(endpoint: &Endpoint, user: &str) -> Self {
         // Dify and Coze require a user.
-        let user = if user.is_empty() { "everdesk" } else { clip(user, NAME_BYTES_MAX) };
+        let user = if user.is_empty() { "everdesk" } else { truncate_text(user, NAME_BYTES_MAX) };
         Self { tokens_max: REPLY_TOKENS_MAX, user: user.into(), mask: Mask::new(endpoint.mask), ..Self::default() }
     }
 
@@ -234,7 +234,7 @@ impl Prompt {
             return Err(Error::Invalid("the text must be 1 to 16,384 bytes"));
         }
         self.turns = vec![Turn { from_visitor: true, text: self.mask.apply(text) }];
-        self.linkable = text.to_owned();
+        self.link_source_text = text.to_owned();
         self.set_system(&[rule, "Keep its meaning, names, numbers and links. Do not answer it.", DATA_RULE]);
         Ok(())
     }
@@ -263,8 +263,11 @@ impl Prompt {
         let mut turns = Vec::new();
         for turn in latest.filter(|turn| !turn.text.trim().is_empty()) {
             // Masks before the final cut, because part of a card number would not be recognized.
-            let masked = self.mask.apply(clip(&turn.text, TEXT_BYTES_MAX));
-            turns.push(Turn { from_visitor: turn.from_visitor, text: clip(&masked, TURN_BYTES_MAX).to_owned() });
+            let masked = self.mask.apply(truncate_text(&turn.text, TEXT_BYTES_MAX));
+            turns.push(Turn {
+                from_visitor: turn.from_visitor,
+                text: truncate_text(&masked, TURN_BYTES_MAX).to_owned(),
+            });
         }
         let mut bytes = 0;
         let too_old = turns.iter().rposition(|turn| {
@@ -279,20 +282,21 @@ impl Prompt {
         let mut list = String::from(if sources.is_empty() { "There are no sources." } else { "Sources:" });
         let mut bytes_left = ALL_SOURCES_BYTES_MAX;
         for source in sources.iter().take(SOURCES_MAX) {
-            let text = clip(&source.text, SOURCE_BYTES_MAX);
+            let text = truncate_text(&source.text, SOURCE_BYTES_MAX);
             // A later, shorter source may still fit.
             let Some(rest) = bytes_left.checked_sub(text.len()) else { continue };
             bytes_left = rest;
             self.source_names.push(source.name.clone());
-            self.linkable.extend([text, "\n"]);
+            self.link_source_text.extend([text, "\n"]);
             let id = format!("S{}", self.source_names.len());
-            list += &format!("\n{}", json!({"id": id, "title": clip(&source.name, NAME_BYTES_MAX), "text": text}));
+            list +=
+                &format!("\n{}", json!({"id": id, "title": truncate_text(&source.name, NAME_BYTES_MAX), "text": text}));
         }
         list
     }
 
     fn sources_schema(&self) -> Value {
-        // An empty `enum` is invalid. Without sources, the reader drops the one ID as invented.
+        // An empty `enum` is invalid. Without sources, the schema lists one dummy ID, which the reader ignores.
         let ids: Vec<_> = (1..=self.source_names.len().max(1)).map(|number| format!("S{number}")).collect();
         json!({"type": "array", "items": {"type": "string", "enum": ids}, "maxItems": ids.len()})
     }
@@ -304,6 +308,6 @@ fn object_schema(properties: Value) -> Value {
     json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
 }
 
-fn clip(text: &str, bytes_max: usize) -> &str {
+fn truncate_text(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }

@@ -3,7 +3,7 @@
 use std::mem::take;
 
 use crate::Error;
-use crate::nesting::Nesting;
+use crate::nesting::JsonDepthTracker;
 
 /// Dify's workflow events contain every retrieved passage, so one event can be much larger than the answer.
 const EVENT_BYTES_MAX: usize = 1 << 20;
@@ -29,7 +29,7 @@ enum Body {
     #[default]
     Unknown,
     Events,
-    Json(Nesting),
+    Json(JsonDepthTracker),
 }
 
 impl Parser {
@@ -43,7 +43,7 @@ impl Parser {
                 self.body = match byte {
                     // White space or a byte order mark.
                     b' ' | b'\t' | b'\r' | b'\n' | 0xEF | 0xBB | 0xBF => return Ok(None),
-                    b'{' => Body::Json(Nesting::default()),
+                    b'{' => Body::Json(JsonDepthTracker::default()),
                     b':' | b'a'..=b'z' => Body::Events,
                     _ => return Err(Error::Protocol),
                 };

@@ -5,7 +5,7 @@
 
 use std::time::Instant;
 
-use matcher::{Class, DEFAULT_THRESHOLD, Embed, Error, Model};
+use matcher::{Class, DEFAULT_THRESHOLD, Embedder, Error, Model};
 
 const ENTRIES: usize = 10_000;
 const QUESTIONS: usize = 2000;
@@ -13,7 +13,7 @@ const OPENINGS: [&str; 6] = ["how do I", "where is the", "can you", "what is my"
 
 struct RandomVectors;
 
-impl Embed for RandomVectors {
+impl Embedder for RandomVectors {
     fn hash(&self) -> &str {
         "random"
     }
@@ -40,7 +40,7 @@ fn main() -> Result<(), Error> {
     let classes: Vec<_> = (0..ENTRIES).map(class).collect();
     let questions: Vec<_> = (0..QUESTIONS).map(phrase).collect();
 
-    for (name, embed) in [("words", None), ("words and vectors", Some(&RandomVectors as &dyn Embed))] {
+    for (name, embed) in [("words", None), ("words and vectors", Some(&RandomVectors as &dyn Embedder))] {
         let start = Instant::now();
         let model = Model::train(&classes, embed)?;
         println!("{name}: trained in {:.1?}, {} MiB", start.elapsed(), model.to_bytes().len() >> 20);

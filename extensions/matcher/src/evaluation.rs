@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Serialize;
 
 use crate::train::distinct_phrasings;
-use crate::{Class, Embed, Error, Model, text};
+use crate::{Class, Embedder, Error, Model, text};
 
 const THRESHOLDS: [f64; 9] = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9];
 const CONFUSIONS_MAX: usize = 10;
@@ -57,7 +57,7 @@ pub struct Confusion {
 }
 
 /// Ranks each question as a bot would. Top 1, top 3 and the confusions use the model's own threshold.
-pub fn evaluate(model: &Model, questions: &[Question], embed: Option<&dyn Embed>) -> Report {
+pub fn evaluate(model: &Model, questions: &[Question], embed: Option<&dyn Embedder>) -> Report {
     let mut tally = Tally::default();
     for question in questions {
         tally.add(model, &question.text, question.label.as_deref(), embed);
@@ -65,12 +65,12 @@ pub fn evaluate(model: &Model, questions: &[Question], embed: Option<&dyn Embed>
     tally.report()
 }
 
-/// Trains without a fifth of the phrasings and tests on those, five times over.
+/// Runs five-fold cross-validation: each fold holds out a fifth of the phrasings and tests on them.
 ///
 /// A class's only phrasing is never held out. A large knowledge base is trained fewer times and tested on a sample.
-pub fn cross_validate(classes: &[Class], embed: Option<&dyn Embed>) -> Result<Report, Error> {
-    let memo = embed.map(|embed| Memo { embed, vectors: RefCell::default() });
-    let embed = memo.as_ref().map(|memo| memo as &dyn Embed);
+pub fn cross_validate(classes: &[Class], embed: Option<&dyn Embedder>) -> Result<Report, Error> {
+    let memo = embed.map(|embed| CachingEmbedder { embed, vectors: RefCell::default() });
+    let embed = memo.as_ref().map(|memo| memo as &dyn Embedder);
     let phrasings: Vec<Vec<&str>> =
         classes.iter().map(|class| distinct_phrasings(class).map(|(text, _)| text).collect()).collect();
     let total: usize = phrasings.iter().map(Vec::len).sum();
@@ -118,7 +118,7 @@ struct Answers {
 }
 
 impl Tally {
-    fn add(&mut self, model: &Model, text: &str, label: Option<&str>, embed: Option<&dyn Embed>) {
+    fn add(&mut self, model: &Model, text: &str, label: Option<&str>, embed: Option<&dyn Embedder>) {
         // The threshold decides whether the encoder runs, so both rankings are needed.
         let (by_words, by_both) = (model.rank(text, 0.0, None), model.rank(text, f32::INFINITY, embed));
         let ranking = |threshold| if by_words.answer(threshold).is_some() { &by_words } else { &by_both };
@@ -171,12 +171,12 @@ fn percent(part: usize, whole: usize) -> Option<f64> {
 }
 
 /// Encodes each text once for all folds.
-struct Memo<'a> {
-    embed: &'a dyn Embed,
+struct CachingEmbedder<'a> {
+    embed: &'a dyn Embedder,
     vectors: RefCell<HashMap<String, Vec<f32>>>,
 }
 
-impl Embed for Memo<'_> {
+impl Embedder for CachingEmbedder<'_> {
     fn hash(&self) -> &str {
         self.embed.hash()
     }

@@ -59,7 +59,7 @@ impl Vocabulary {
         }
     }
 
-    /// Unknown features count toward the length of 1, so a text that is mostly unknown scores low everywhere.
+    /// Unknown features count when the vector is scaled to length 1, so a mostly unknown text gets low scores.
     pub fn vectorize(&self, normalized: &str) -> Sparse {
         let mut units = text::units(normalized);
         let corrections: Vec<_> = units.iter().map(|unit| self.correct_typo(unit)).collect();
@@ -154,7 +154,8 @@ fn extract(units: &[Unit<'_>], function_weight: f32) -> Vec<(u32, f32)> {
             found.push((hash(Kind::Pair, [text, unit.text].join(" ").as_bytes()), (weight * other).sqrt()));
         }
         // The digits of an order number would outweigh the rest of the question.
-        if unit.text.starts_with(text::is_single) || unit.text.bytes().filter(u8::is_ascii_digit).count() > 3 {
+        if unit.text.starts_with(text::is_single_char_unit) || unit.text.bytes().filter(u8::is_ascii_digit).count() > 3
+        {
             continue;
         }
         let padded = format!(" {} ", unit.text);

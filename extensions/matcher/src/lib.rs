@@ -55,7 +55,7 @@ pub struct Class {
 }
 
 /// A source of sentence vectors.
-pub trait Embed {
+pub trait Embedder {
     /// Identifies the encoder. Vectors are comparable only if their encoders have the same hash.
     fn hash(&self) -> &str;
 
@@ -64,7 +64,7 @@ pub trait Embed {
 }
 
 #[cfg(not(target_arch = "wasm32"))]
-impl Embed for encoder::Encoder {
+impl Embedder for encoder::Encoder {
     fn hash(&self) -> &str {
         self.hash()
     }

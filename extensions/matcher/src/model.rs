@@ -2,11 +2,11 @@
 
 use crate::vector_head::VectorHead;
 use crate::word_head::WordHead;
-use crate::{Embed, sort, text};
+use crate::{Embedder, sort, text};
 
 pub const DEFAULT_THRESHOLD: f32 = 0.3;
 
-/// The encoder runs only if the words are unsure, so its score counts a little more.
+/// The encoder runs only if the word classifier is unsure, so its score counts a little more.
 const ENCODER_SHARE: f32 = 0.6;
 const MATCHES_MAX: usize = 10;
 pub(crate) const SUGGESTIONS_MAX: usize = 3;
@@ -43,9 +43,9 @@ pub struct Match {
 impl Model {
     /// Ranks the classes by the first 1,000 characters of `text`.
     ///
-    /// The encoder runs only if the words alone stay below `threshold`.
-    /// If it fails, or is not the one that the model was trained with, the words decide.
-    pub fn rank(&self, text: &str, threshold: f32, embed: Option<&dyn Embed>) -> Ranking {
+    /// The encoder runs only if the confidence of the word classifier is below `threshold`.
+    /// If it fails, or is not the one that the model was trained with, only the word classifier is used.
+    pub fn rank(&self, text: &str, threshold: f32, embed: Option<&dyn Embedder>) -> Ranking {
         let key = text::key(text);
         if key.is_empty() {
             return Ranking::default();
@@ -98,7 +98,7 @@ impl Model {
     fn ranking(&self, scores: &[f32], used_encoder: bool) -> Ranking {
         let mut best: Vec<_> = scores.iter().copied().enumerate().filter(|&(_, score)| score > 0.0).collect();
         let order = |a: &(usize, f32), b: &(usize, f32)| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0));
-        sort::keep_first(&mut best, MATCHES_MAX, order);
+        sort::keep_top_n(&mut best, MATCHES_MAX, order);
         sort::unstable(&mut best, order);
         let score = |place: usize| best.get(place).map_or(0.0, |&(_, score)| score);
         // `best - second / 2` on an SVM's usual scale of -1 to 1.
@@ -116,7 +116,7 @@ impl Ranking {
     }
 
     /// Up to three matches that are worth offering as suggestions.
-    pub fn plausible(&self) -> &[Match] {
+    pub fn plausible_matches(&self) -> &[Match] {
         let best = self.matches.first().map_or(0.0, |best| best.score);
         let floor = SUGGESTION_SCORE_MIN.max(best * SUGGESTION_SHARE_MIN);
         let count = self.matches.iter().take(SUGGESTIONS_MAX).take_while(|found| found.score >= floor).count();

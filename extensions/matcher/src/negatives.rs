@@ -15,14 +15,14 @@ const NEAREST_MIN: usize = 200;
 /// How many index entries the search may read for each phrasing that it returns.
 const POSTINGS_PER_RESULT: usize = 100;
 
-pub(crate) struct Negatives {
+pub(crate) struct NegativeSampler {
     /// For each feature, the rows that have it and its value there. Empty for a small knowledge base.
     postings: Vec<Sparse>,
     /// Scratch space, all zeros between calls.
     scores: Vec<f32>,
 }
 
-impl Negatives {
+impl NegativeSampler {
     pub fn new(rows: &[Sparse], features: usize, classes: usize) -> Self {
         let mut postings = Vec::new();
         if rows.len() * classes > EXHAUSTIVE_MAX {
@@ -50,7 +50,7 @@ impl Negatives {
         chosen
     }
 
-    /// Searches by the rarest features first, because they say the most and cost the least.
+    /// Searches by the rarest features first, because they are the most informative and the cheapest to look up.
     fn nearest(&mut self, rows: &[Sparse], own: &Range<usize>, count: usize) -> Vec<usize> {
         let mut features = rows[own.clone()].concat();
         let rarity = |feature: u32| (self.postings[feature as usize].len(), feature);
@@ -71,7 +71,7 @@ impl Negatives {
         }
         let mut scored: Vec<_> = found.into_iter().map(|row| (std::mem::take(&mut self.scores[row]), row)).collect();
         scored.retain(|(_, row)| !own.contains(row));
-        sort::keep_first(&mut scored, count, |a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
+        sort::keep_top_n(&mut scored, count, |a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
         scored.into_iter().map(|(_, row)| row).collect()
     }
 }

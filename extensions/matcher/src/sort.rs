@@ -14,7 +14,7 @@ pub(crate) fn unstable<T: Copy>(items: &mut [T], order: impl Fn(&T, &T) -> Order
 }
 
 /// Keeps the `count` items that sort first, in any order.
-pub(crate) fn keep_first<T: Copy>(items: &mut Vec<T>, count: usize, order: impl Fn(&T, &T) -> Ordering) {
+pub(crate) fn keep_top_n<T: Copy>(items: &mut Vec<T>, count: usize, order: impl Fn(&T, &T) -> Ordering) {
     if IN_BROWSER {
         stable(items, order);
     } else if items.len() > count {

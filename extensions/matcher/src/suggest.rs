@@ -27,7 +27,8 @@ impl Suggester {
         Self { model, keys: classes.iter().map(keys).collect() }
     }
 
-    /// Returns up to three matches in the model's order: those that are plausible, or have a phrasing with the text.
+    /// Returns up to three matches in the model's order: those that are plausible, or have a phrasing that contains the
+    /// text.
     pub fn suggest(&self, typed: &str) -> Vec<Suggestion> {
         let typed = text::key(typed);
         if typed.len() < TYPED_BYTES_MIN {
@@ -43,7 +44,7 @@ impl Suggester {
                 (text_after(key, &typed).is_some(), features::similarity(&vector, &vocabulary.vectorize(key)))
             });
             let (phrasing, (has_text, _)) = closeness.enumerate().reduce(|a, b| if b.1 > a.1 { b } else { a })?;
-            (has_text || place < ranking.plausible().len()).then_some(Suggestion {
+            (has_text || place < ranking.plausible_matches().len()).then_some(Suggestion {
                 class,
                 phrasing,
                 score: found.score,
@@ -72,11 +73,11 @@ impl Suggester {
 fn text_after<'a>(key: &'a str, start: &str) -> Option<&'a str> {
     let mut follows_boundary = true;
     key.char_indices().find_map(|(at, c)| {
-        let starts_unit = std::mem::replace(&mut follows_boundary, is_boundary(c)) || text::is_single(c);
+        let starts_unit = std::mem::replace(&mut follows_boundary, is_boundary(c)) || text::is_single_char_unit(c);
         if starts_unit { key[at..].strip_prefix(start) } else { None }
     })
 }
 
 fn is_boundary(c: char) -> bool {
-    c == ' ' || text::is_single(c)
+    c == ' ' || text::is_single_char_unit(c)
 }

@@ -1,7 +1,7 @@
 //! Trains one class against the rest: a linear SVM with squared hinge loss, by dual coordinate descent.
 //!
-//! Own phrasings should score at least 1 and all others at most 0. There is no bias, so a question that shares nothing
-//! with a class scores 0, however few classes there are.
+//! The class's own phrasings should score at least 1 and all others at most 0. There is no bias, so a question that
+//! shares nothing with a class scores 0, however few classes there are.
 
 use crate::features::Sparse;
 
@@ -15,7 +15,7 @@ pub(crate) trait Row {
 
 pub(crate) struct Example<'a, R> {
     pub row: &'a R,
-    pub is_own: bool,
+    pub is_positive: bool,
     /// The SVM's C: the weight of an error on this example.
     pub cost: f32,
 }
@@ -31,8 +31,8 @@ pub(crate) fn fit<R: Row>(examples: &[Example<'_, R>], weights: &mut [f32]) {
             order.swap(last, random.u64(..=last as u64) as usize);
         }
         for &index in &order {
-            let Example { row, is_own, cost } = examples[index];
-            let (sign, target) = if is_own { (1.0, 1.0) } else { (-1.0, 0.0) };
+            let Example { row, is_positive, cost } = examples[index];
+            let (sign, target) = if is_positive { (1.0, 1.0) } else { (-1.0, 0.0) };
             let ridge = 0.5 / cost;
             let gradient = sign * row.dot(weights) - target + ridge * alphas[index];
             let alpha = (alphas[index] - gradient / (1.0 + ridge)).max(0.0);

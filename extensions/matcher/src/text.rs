@@ -29,11 +29,14 @@ pub fn normalize(text: &str) -> String {
         if matches!(c, '\'' | '’' | '\u{fe00}'..='\u{fe0f}') || unicode::is_invisible(c) {
             continue;
         }
-        if !unicode::is_in_word(c) && !is_single(c) {
+        if !unicode::is_in_word(c) && !is_single_char_unit(c) {
             gap = true;
             continue;
         }
-        if gap && !is_single(c) && normalized.chars().next_back().is_some_and(|last| !is_single(last)) {
+        if gap
+            && !is_single_char_unit(c)
+            && normalized.chars().next_back().is_some_and(|last| !is_single_char_unit(last))
+        {
             normalized.push(' ');
         }
         gap = false;
@@ -69,7 +72,7 @@ pub(crate) fn units(normalized: &str) -> Vec<Unit<'_>> {
     let mut spans: Vec<(usize, usize)> = Vec::new();
     let mut in_word = false;
     for (at, c) in normalized.char_indices() {
-        let is_letter = c != ' ' && !is_single(c);
+        let is_letter = c != ' ' && !is_single_char_unit(c);
         match spans.last_mut() {
             Some(word) if in_word && is_letter => word.1 = at + c.len_utf8(),
             _ if c != ' ' => spans.push((at, at + c.len_utf8())),
@@ -91,7 +94,7 @@ pub(crate) fn units(normalized: &str) -> Vec<Unit<'_>> {
 }
 
 /// Whether the character is a unit by itself: kana, Han or emoji.
-pub(crate) fn is_single(c: char) -> bool {
+pub(crate) fn is_single_char_unit(c: char) -> bool {
     is_han_or_kana(c) || matches!(c, '\u{2600}'..='\u{27bf}' | '\u{1f300}'..='\u{1faff}')
 }
 

@@ -8,18 +8,18 @@ use std::ops::Range;
 
 use crate::features::{self, Sparse, Vocabulary};
 use crate::model::{DEFAULT_THRESHOLD, Model, exact_hash};
-use crate::negatives::Negatives;
+use crate::negatives::NegativeSampler;
 use crate::svm::{self, Example};
 use crate::vector_head::VectorHead;
 use crate::word_head::{self, WordHead};
-use crate::{Class, Embed, Error, MODEL_BYTES_MAX, sort, text};
+use crate::{Class, Embedder, Error, MODEL_BYTES_MAX, sort, text};
 
 pub(crate) const CLASSES_MAX: usize = 20_000;
 const PHRASINGS_MAX: usize = 500_000;
 /// The most word weights in a model, at 4 bytes each.
 const WEIGHTS_MAX: usize = 5_000_000;
 
-/// A class with fewer phrasings than this counts each of them more, so that larger classes do not outweigh it.
+/// A class with fewer phrasings than this gives each of them more weight, so that larger classes do not outweigh it.
 const CLASS_COST_MIN: f32 = 5.0;
 
 const OFF_TOPIC: &str = include_str!("../data/off-topic.txt");
@@ -29,7 +29,7 @@ const ON_TOPIC_VECTOR_SIMILARITY: f32 = 0.6;
 
 impl Model {
     /// Trains a model. With `embed`, every phrasing is encoded once; pass a [`crate::VectorCache`] to reuse vectors.
-    pub fn train(classes: &[Class], embed: Option<&dyn Embed>) -> Result<Self, Error> {
+    pub fn train(classes: &[Class], embed: Option<&dyn Embedder>) -> Result<Self, Error> {
         let model = Training::new(classes, embed)?.finish();
         if model.to_bytes().len() > MODEL_BYTES_MAX {
             return Err(Error::ModelTooLarge);
@@ -45,19 +45,19 @@ pub(crate) struct Training<'a> {
     vocabulary: Vocabulary,
     rows: Vec<Sparse>,
     vectors: Option<(VectorHead, Vec<Vec<f32>>)>,
-    negatives: Negatives,
+    negatives: NegativeSampler,
     scratch: Vec<f32>,
     /// One item for each class that is trained.
     word_weights: Vec<Vec<(u32, i16)>>,
 }
 
 impl<'a> Training<'a> {
-    pub fn new(classes: &'a [Class], embed: Option<&dyn Embed>) -> Result<Self, Error> {
+    pub fn new(classes: &'a [Class], embed: Option<&dyn Embedder>) -> Result<Self, Error> {
         let texts = Texts::collect(classes)?;
         let vocabulary = Vocabulary::build(texts.keys.iter().map(String::as_str));
         let rows: Vec<Sparse> = texts.keys.iter().map(|key| vocabulary.vectorize(key)).collect();
         let vectors = embed.map(|embed| VectorHead::prepare(embed, &texts.originals, texts.phrasings)).transpose()?;
-        let negatives = Negatives::new(&rows[..texts.phrasings], vocabulary.hashes.len(), classes.len());
+        let negatives = NegativeSampler::new(&rows[..texts.phrasings], vocabulary.hashes.len(), classes.len());
         let scratch = vec![0.0; vocabulary.hashes.len()];
         Ok(Self { classes, texts, vocabulary, rows, vectors, negatives, scratch, word_weights: Vec::new() })
     }
@@ -142,9 +142,9 @@ impl<'a> Texts<'a> {
         let own = &rows[own.clone()];
         let off_topic = rows[self.phrasings..].iter().filter(|row| !own.iter().any(|own| is_similar(own, row)));
         let own_cost = (CLASS_COST_MIN / own.len() as f32).max(1.0);
-        let positives = own.iter().map(|row| Example { row, is_own: true, cost: own_cost });
+        let positives = own.iter().map(|row| Example { row, is_positive: true, cost: own_cost });
         let negatives = others.iter().map(|&row| &rows[row]).chain(off_topic);
-        positives.chain(negatives.map(|row| Example { row, is_own: false, cost: 1.0 })).collect()
+        positives.chain(negatives.map(|row| Example { row, is_positive: false, cost: 1.0 })).collect()
     }
 
     fn exact_matches(&self) -> Vec<(u64, u16)> {

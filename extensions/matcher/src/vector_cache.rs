@@ -11,7 +11,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
 
-use crate::{Embed, Error};
+use crate::{Embedder, Error};
 
 /// A larger file is ignored. This is room for 500,000 vectors of 1,024 dimensions.
 const FILE_BYTES_MAX: u64 = 2 << 30;
@@ -19,7 +19,7 @@ const FILE_BYTES_MAX: u64 = 2 << 30;
 /// Use it for training only: it keeps the vector of every text until it is dropped.
 pub struct VectorCache {
     file: PathBuf,
-    encoder: Arc<dyn Embed + Send + Sync>,
+    encoder: Arc<dyn Embedder + Send + Sync>,
     vectors: Mutex<BTreeMap<u128, Cached>>,
 }
 
@@ -30,7 +30,7 @@ struct Cached {
 
 impl VectorCache {
     /// Starts empty if the file is missing, damaged or from another encoder.
-    pub fn open(file: &Path, encoder: Arc<dyn Embed + Send + Sync>) -> Self {
+    pub fn open(file: &Path, encoder: Arc<dyn Embedder + Send + Sync>) -> Self {
         let vectors = read(file, encoder.hash()).unwrap_or_default();
         Self { file: file.to_owned(), encoder, vectors: Mutex::new(vectors) }
     }
@@ -52,7 +52,7 @@ impl VectorCache {
     }
 }
 
-impl Embed for VectorCache {
+impl Embedder for VectorCache {
     fn hash(&self) -> &str {
         self.encoder.hash()
     }

@@ -1,7 +1,7 @@
 //! The classifier over an encoder's vectors, with 8-bit weights.
 
 use crate::svm::{self, Row};
-use crate::{Embed, Error};
+use crate::{Embedder, Error};
 
 pub(crate) const DIMENSIONS_MAX: usize = 4096;
 /// An encoder is crowded if unrelated texts have this similarity on average, as with the E5 models.
@@ -19,8 +19,8 @@ pub(crate) struct VectorHead {
 }
 
 impl VectorHead {
-    /// Returns a head without classes and the centered vectors of `texts`, of which all after `phrasings` are off topic.
-    pub fn prepare(embed: &dyn Embed, texts: &[&str], phrasings: usize) -> Result<(Self, Vec<Vec<f32>>), Error> {
+    /// Returns an empty head and the centered vectors of `texts`. Texts from index `phrasings` on are off topic.
+    pub fn prepare(embed: &dyn Embedder, texts: &[&str], phrasings: usize) -> Result<(Self, Vec<Vec<f32>>), Error> {
         let vectors = texts.iter().map(|text| embed.encode(text)).collect::<Result<Vec<_>, _>>()?;
         let off_topic = &vectors[phrasings..];
         let mut center = vec![0.0; off_topic[0].len()];
@@ -45,8 +45,8 @@ impl VectorHead {
         self.weights.extend(weights.iter().map(|weight| (weight / scale).round() as i8));
     }
 
-    /// Returns `None` if this is another encoder or if it fails.
-    pub fn scores(&self, text: &str, embed: &dyn Embed) -> Option<Vec<f32>> {
+    /// Returns `None` if `embed` fails or is not the encoder that was used for training.
+    pub fn scores(&self, text: &str, embed: &dyn Embedder) -> Option<Vec<f32>> {
         if embed.hash() != self.encoder_hash {
             return None;
         }

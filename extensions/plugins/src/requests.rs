@@ -1,5 +1,5 @@
 //! Checks the HTTP requests of a plug-in, and inserts its secrets.
-//! Invariant: a request goes only to a listed host, and text from a visitor cannot name a secret.
+//! Invariant: a request goes only to a listed host, and text from a visitor cannot refer to a secret.
 
 use crate::Settings;
 use host::FetchError;
@@ -14,7 +14,7 @@ const METHODS: [&str; 6] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
 /// With these headers, a request could reach another virtual host or hide a second request.
 const RESERVED_HEADERS: [&str; 5] = ["host", "content-length", "transfer-encoding", "connection", "upgrade"];
 /// Shorter secrets are not hidden in responses, because they would match by chance.
-const HIDDEN_BYTES_MIN: usize = 8;
+const REDACTED_BYTES_MIN: usize = 8;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -54,8 +54,8 @@ impl Secrets<'_> {
     }
 
     /// Services often repeat a wrong key in their error message.
-    fn hide(&self, text: String) -> String {
-        let long = self.pairs().filter(|(_, value)| value.len() >= HIDDEN_BYTES_MIN);
+    fn redact(&self, text: String) -> String {
+        let long = self.pairs().filter(|(_, value)| value.len() >= REDACTED_BYTES_MIN);
         long.fold(text, |text, (placeholder, value)| text.replace(value, &placeholder))
     }
 }
@@ -91,10 +91,10 @@ impl Request {
 }
 
 impl Response {
-    pub(crate) fn of(result: Result<host::Response, FetchError>, secrets: &Secrets<'_>) -> Response {
+    pub(crate) fn from_fetch_result(result: Result<host::Response, FetchError>, secrets: &Secrets<'_>) -> Response {
         match result {
             Ok(response) => {
-                let body = secrets.hide(String::from_utf8_lossy(response.body()).into_owned());
+                let body = secrets.redact(String::from_utf8_lossy(response.body()).into_owned());
                 Response { status: response.status().as_u16(), body, error: None }
             }
             Err(error) => Response { status: 0, body: String::new(), error: Some(error.to_string()) },

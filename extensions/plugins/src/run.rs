@@ -9,11 +9,11 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// How often a run can call the module again with responses.
+/// How many times a run can call the module again with responses.
 const ROUNDS_MAX: usize = 8;
-/// Most requests in one output.
+/// The maximum number of requests in one output.
 const REQUESTS_MAX: usize = 4;
-/// Most actions of a run.
+/// The maximum number of actions in one run.
 const ACTIONS_MAX: usize = 16;
 
 /// Where a module runs: in a node, or in `everdesk plugin try`.
@@ -77,7 +77,7 @@ pub async fn run(
         (call.responses, call.state, rounds) = (Vec::new(), output.state, rounds + 1);
         for request in requests {
             let request = request.prepare(settings, secrets)?;
-            call.responses.push(Response::of(runtime.fetch(request).await, secrets));
+            call.responses.push(Response::from_fetch_result(runtime.fetch(request).await, secrets));
         }
     }
 }

@@ -23,7 +23,7 @@ pub struct Budget {
 /// A compiled module. It has an engine of its own, because an engine never frees code.
 pub struct Module(wasmi::Module);
 
-struct Running {
+struct RunningInstance {
     store: Store<StoreLimits>,
     memory: Memory,
     alloc: TypedFunc<u32, u32>,
@@ -60,7 +60,7 @@ impl Module {
     /// The module crashed or exceeded a limit.
     pub fn call(&self, input: &[u8], budget: Budget) -> Result<(Vec<u8>, u64), String> {
         let started = Instant::now();
-        let Running { mut store, memory, alloc, handle } = self.start()?;
+        let RunningInstance { mut store, memory, alloc, handle } = self.start()?;
         let at = alloc.call(&mut store, input.len() as u32).map_err(describe)?;
         memory.write(&mut store, at as usize, input).map_err(|_| "alloc returned a pointer outside the memory")?;
         let (mut call, mut granted) = (handle.call_resumable(&mut store, (at, input.len() as u32)), FUEL_SLICE);
@@ -73,7 +73,7 @@ impl Module {
             if started.elapsed() > budget.time {
                 return Err(format!("the plug-in ran for more than {:?}", budget.time));
             }
-            // Threads with messages would otherwise wait for the end of this one's time slice.
+            // Yield, so that threads that handle messages do not wait for this thread's time slice to end.
             // On a busy machine each yield is slow, so it must not use up the time limit.
             if started.elapsed() < budget.time / 10 {
                 std::thread::yield_now();
@@ -91,7 +91,7 @@ impl Module {
         Ok((output.to_vec(), granted - store.get_fuel().map_err(describe)?))
     }
 
-    fn start(&self) -> Result<Running, String> {
+    fn start(&self) -> Result<RunningInstance, String> {
         let limits = StoreLimitsBuilder::new().memory_size(MEMORY_BYTES_MAX).table_elements(TABLE_ELEMENTS_MAX);
         let mut store = Store::new(self.0.engine(), limits.trap_on_grow_failure(true).build());
         store.limiter(|limits| limits);
@@ -99,7 +99,7 @@ impl Module {
         let instance = Instance::new(&mut store, &self.0, &[])
             .map_err(|error| format!("the module cannot start within its limits on fuel and memory: {error}"))?;
         let missing = |export: &str| format!("the module must export {export}");
-        Ok(Running {
+        Ok(RunningInstance {
             memory: instance.get_memory(&store, "memory").ok_or_else(|| missing("memory"))?,
             alloc: instance.get_typed_func(&store, "alloc").map_err(|_| missing("alloc(i32) -> i32"))?,
             handle: instance.get_typed_func(&store, "handle").map_err(|_| missing("handle(i32, i32) -> i64"))?,

@@ -1,4 +1,4 @@
-//! A plug-in's settings, as the API and the meta group have them.
+//! A plug-in's settings, as the API returns them and the meta group stores them.
 
 use proto::client::EVENT_KINDS;
 use serde::{Deserialize, Serialize};
@@ -55,8 +55,8 @@ impl Default for Settings {
 impl Settings {
     /// Checks the settings, and normalizes the hosts.
     /// # Errors
-    /// What is wrong.
-    pub fn checked(mut self) -> Result<Settings, String> {
+    /// A message that describes the invalid setting.
+    pub fn validated(mut self) -> Result<Settings, String> {
         if let Some(kind) = self.events.iter().find(|kind| !EVENT_KINDS.contains(&kind.as_str())) {
             return Err(format!("events: unknown kind {kind:?}: choose from {}", EVENT_KINDS.join(", ")));
         }

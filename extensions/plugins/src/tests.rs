@@ -1,4 +1,4 @@
-//! Tests the sandbox with small modules, and runs with scripted outputs.
+//! Tests the sandbox with small modules, and `run` with scripted outputs.
 
 use crate::*;
 use futures_util::FutureExt;
@@ -43,7 +43,7 @@ fn unusable_files_are_rejected_with_the_cause() {
 }
 
 #[test]
-fn endless_greedy_and_crashing_calls_fail_with_the_cause() {
+fn infinite_loop_memory_limit_and_crash_report_the_cause() {
     for (handle, cause) in [
         ("(loop br 0) i64.const 0", "fuel"),
         ("(loop (drop (memory.grow (i32.const 16))) br 0) i64.const 0", "16 MiB"),
@@ -67,7 +67,7 @@ fn each_call_gets_a_fresh_instance() {
     assert_eq!(echo.call(b"x", BUDGET).unwrap().0, b"x\0\0\0");
 }
 
-/// A module as a function, and a service that responds with the request's `authorization` header.
+/// A fake runtime: a closure replaces the module, and each HTTP response echoes the request's `authorization` header.
 struct Script<F>(F, Mutex<Vec<host::Request>>);
 
 impl<F: Fn(Value) -> Value + Sync> Runtime for Script<F> {
@@ -85,7 +85,7 @@ impl<F: Fn(Value) -> Value + Sync> Runtime for Script<F> {
 
 fn run_script(script: impl Fn(Value) -> Value + Sync) -> (Result<Vec<Action>, String>, Vec<host::Request>) {
     let settings =
-        Settings { hosts: vec![" https://API.example.com/ ".into()], ..Settings::default() }.checked().unwrap();
+        Settings { hosts: vec![" https://API.example.com/ ".into()], ..Settings::default() }.validated().unwrap();
     let session = Session {
         id: SessionId(1),
         site: "shop".into(),
@@ -101,7 +101,7 @@ fn run_script(script: impl Fn(Value) -> Value + Sync) -> (Result<Vec<Action>, St
 }
 
 #[test]
-fn secrets_are_escaped_for_their_place_and_hidden_from_the_module() {
+fn secrets_are_escaped_by_context_and_hidden_from_module() {
     let (actions, sent) = run_script(|input| {
         if input["state"] == "sent" {
             return json!({ "actions": [{ "note": input["responses"][0]["status"].to_string() }] });
@@ -118,7 +118,7 @@ fn secrets_are_escaped_for_their_place_and_hidden_from_the_module() {
 }
 
 #[test]
-fn disguised_hosts_get_no_request() {
+fn requests_to_disguised_hosts_are_blocked() {
     let urls = [
         "https://api.example.com.evil.example/",
         "https://api.example.com@evil.example/",
@@ -134,7 +134,7 @@ fn disguised_hosts_get_no_request() {
 }
 
 #[test]
-fn run_ends_at_its_limits() {
+fn run_stops_when_a_limit_is_reached() {
     let request = json!({ "url": "https://api.example.com/" });
     for (output, cause, requests) in [
         (json!({ "requests": [request] }), "8 rounds", 8),

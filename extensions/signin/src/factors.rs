@@ -16,8 +16,8 @@ const FAILURES_MAX: u32 = 5;
 const BLOCK_MS: u64 = 15 * 60_000;
 const PASSKEYS_MAX: usize = 10;
 /// Used tickets and challenges are remembered for longer than they are valid, because the clocks of nodes differ.
-const SPENT_KEPT_MS: u64 = 10 * 60_000;
-const SPENT_MAX: usize = 100;
+const USED_TOKEN_RETENTION_MS: u64 = 10 * 60_000;
+const USED_TOKENS_MAX: usize = 100;
 
 /// Stored as JSON. The TOTP secret is stored separately, because backups leave it out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +86,7 @@ impl Factors {
     /// The code is not the app's current one.
     pub fn enable_totp(&mut self, seed: &[u8], code: &str, now_ms: u64) -> Result<Vec<u8>, Rejected> {
         let secret = &seed[..SECRET_BYTES];
-        self.totp_step = Some(step_of(secret, &normalize(code), now_ms).ok_or(Rejected::WrongCode)?);
+        self.totp_step = Some(matching_time_step(secret, &normalize(code), now_ms).ok_or(Rejected::WrongCode)?);
         Ok(secret.to_vec())
     }
 
@@ -97,7 +97,7 @@ impl Factors {
 
     /// Adds a passkey, or replaces the one with the same ID.
     /// # Errors
-    /// The account has too many.
+    /// The account has too many passkeys.
     pub fn add_passkey(&mut self, passkey: Passkey) -> Result<(), Rejected> {
         self.passkeys.retain(|known| known.id != passkey.id);
         if self.passkeys.len() >= PASSKEYS_MAX {
@@ -156,7 +156,7 @@ impl Factors {
         if secret.is_empty() {
             return Err(Rejected::LostSecret);
         }
-        let step = step_of(secret, code, now_ms).ok_or(Rejected::WrongCode)?;
+        let step = matching_time_step(secret, code, now_ms).ok_or(Rejected::WrongCode)?;
         if step <= last {
             return Err(Rejected::UsedCode);
         }
@@ -167,14 +167,14 @@ impl Factors {
     /// Uses up a ticket or a challenge.
     /// # Errors
     /// It was used before, or the account has signed in too often.
-    pub fn spend(&mut self, token: &str, now_ms: u64) -> Result<(), Rejected> {
+    pub fn consume_token(&mut self, token: &str, now_ms: u64) -> Result<(), Rejected> {
         let hash = encode(&sha256(token).as_ref()[..16]);
-        self.spent.retain(|(_, at_ms)| now_ms < at_ms + SPENT_KEPT_MS);
+        self.spent.retain(|(_, at_ms)| now_ms < at_ms + USED_TOKEN_RETENTION_MS);
         if self.spent.iter().any(|(known, _)| *known == hash) {
             return Err(Rejected::Spent);
         }
-        if self.spent.len() >= SPENT_MAX {
-            return Err(Rejected::Blocked { wait_ms: self.spent[0].1 + SPENT_KEPT_MS - now_ms });
+        if self.spent.len() >= USED_TOKENS_MAX {
+            return Err(Rejected::Blocked { wait_ms: self.spent[0].1 + USED_TOKEN_RETENTION_MS - now_ms });
         }
         self.spent.push((hash, now_ms));
         Ok(())
@@ -186,7 +186,7 @@ fn base32(bytes: &[u8]) -> String {
 }
 
 /// The time step of a code: 6 digits, 30 seconds, and one step of drift in each direction.
-fn step_of(secret: &[u8], code: &str, now_ms: u64) -> Option<u64> {
+fn matching_time_step(secret: &[u8], code: &str, now_ms: u64) -> Option<u64> {
     Builder::new().with_secret(Secret::new(secret.into())).build().ok()?.check(code, now_ms / 1_000)
 }
 
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn codes_are_accepted_as_people_type_them() {
+    fn codes_are_normalized_before_checking() {
         for typed in ["081 804", " 081804\n", "０８１８０４"] {
             assert_eq!(enabled().use_code(SECRET, typed, AT_MS), Ok(()), "{typed}");
         }
@@ -252,12 +252,12 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_is_spent_once_and_the_list_is_bounded() {
+    fn ticket_is_single_use_and_used_list_is_bounded() {
         let mut factors = Factors::default();
-        (0..SPENT_MAX).for_each(|n| assert_eq!(factors.spend(&n.to_string(), 0), Ok(())));
-        assert_eq!(factors.spend("0", 1), Err(Rejected::Spent));
-        assert_eq!(factors.spend("more", 1), Err(Rejected::Blocked { wait_ms: SPENT_KEPT_MS - 1 }));
-        assert_eq!((factors.spend("more", SPENT_KEPT_MS), factors.spent.len()), (Ok(()), 1));
+        (0..USED_TOKENS_MAX).for_each(|n| assert_eq!(factors.consume_token(&n.to_string(), 0), Ok(())));
+        assert_eq!(factors.consume_token("0", 1), Err(Rejected::Spent));
+        assert_eq!(factors.consume_token("more", 1), Err(Rejected::Blocked { wait_ms: USED_TOKEN_RETENTION_MS - 1 }));
+        assert_eq!((factors.consume_token("more", USED_TOKEN_RETENTION_MS), factors.spent.len()), (Ok(()), 1));
     }
 
     /// If this test fails, a change would turn off the factors that clusters have stored.

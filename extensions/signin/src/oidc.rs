@@ -1,5 +1,5 @@
 //! The client side of OpenID Connect: the authorization code flow with PKCE. It builds requests and checks responses.
-//! Invariant: an identity counts only if the provider signed it for this client and this attempt.
+//! Invariant: an identity is accepted only if the provider signed it for this client and this attempt.
 
 use crate::signer::Signer;
 use crate::{encode, sha256};
@@ -16,7 +16,7 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 pub type Request = http::Request<Vec<u8>>;
 pub type Response = http::Response<Vec<u8>>;
 
-/// The largest response of a provider.
+/// The maximum size of a provider's response.
 pub const RESPONSE_BYTES_MAX: usize = 256 << 10;
 const CLOCK_SKEW_S: u64 = 60;
 const KEYS_MAX: usize = 100;
@@ -57,7 +57,7 @@ pub struct Provider {
     keys: Vec<Jwk>,
 }
 
-/// Who has signed in at the provider.
+/// The user who signed in at the provider.
 #[derive(Debug, Deserialize)]
 pub struct Identity {
     pub sub: String,
@@ -115,7 +115,7 @@ impl Provider {
 
     /// Keeps the public signing keys, and skips those of unknown types.
     /// # Errors
-    /// There is none.
+    /// The provider has no supported signing key.
     pub fn with_keys(mut self, response: &Response) -> Result<Provider, String> {
         let set: Value = json(response, "key set")?;
         let keys = set["keys"].as_array().into_iter().flatten().filter_map(|key| Jwk::deserialize(key).ok());
@@ -203,7 +203,7 @@ impl Provider {
 
 /// Reads the response to [`Provider::email_request`].
 /// # Errors
-/// The provider refused, or described someone else.
+/// The provider refused, or returned a different user.
 pub fn with_email(identity: &Identity, response: &Response) -> Result<Identity, String> {
     let user: Identity = json(response, "user information")?;
     if user.sub == identity.sub { Ok(user) } else { Err("the provider described another user".into()) }

@@ -64,7 +64,7 @@ fn a_token_for_another_client_is_refused() {
 }
 
 #[test]
-fn a_token_needs_the_issuer_the_nonce_a_valid_time_and_the_providers_key() {
+fn token_with_wrong_issuer_nonce_time_or_key_is_refused() {
     let (case, now) = (Case::new(), jsonwebtoken::get_current_timestamp());
     assert!(case.check(&json!({ "exp": now - 10 })).is_ok(), "clocks may differ");
     for changes in [
@@ -88,7 +88,7 @@ fn a_token_needs_the_issuer_the_nonce_a_valid_time_and_the_providers_key() {
 fn an_unverified_email_address_is_ignored() {
     let case = Case::new();
     for claim in ["email_verified", "xms_edov"] {
-        for (verified, counts) in [
+        for (verified, is_accepted) in [
             (json!(true), true),
             (json!("true"), true),
             (json!(false), false),
@@ -96,7 +96,7 @@ fn an_unverified_email_address_is_ignored() {
             (Value::Null, false),
         ] {
             let identity = case.check(&json!({ "email": "ann@shop.example", claim: verified })).unwrap();
-            assert_eq!(identity.email().is_some(), counts, "{claim}: {verified}");
+            assert_eq!(identity.email().is_some(), is_accepted, "{claim}: {verified}");
             assert_eq!(case.provider.email_request(&identity).is_some(), verified.is_null(), "{claim}: {verified}");
         }
     }

@@ -28,7 +28,8 @@ pub struct Passkey {
     pub used_ms: Option<u64>,
     public_key: String,
     counter: u32,
-    /// It was created without user verification. Whoever finds such a security key can give it a PIN, so its verification proves nothing.
+    /// Whether the passkey was created without user verification. Anyone who finds such a security key can set a PIN on
+    /// it, so later verification proves nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     needs_first_step: bool,
 }

@@ -46,7 +46,7 @@ fn a_passkey_of_another_origin_is_refused() {
 }
 
 #[test]
-fn an_assertion_needs_the_key_a_person_and_a_higher_counter() {
+fn assertion_requires_key_user_presence_and_higher_counter() {
     for (seed, kind, flags, counter, is_alone, expected) in [
         (2, "webauthn.get", VERIFIED, 2, true, Some(Invalid::Response)),
         (1, "webauthn.create", VERIFIED, 2, true, Some(Invalid::Response)),
@@ -71,7 +71,7 @@ fn a_registration_needs_its_challenge_a_name_and_a_secure_origin() {
 }
 
 #[test]
-fn a_key_that_got_its_pin_later_does_not_replace_the_password() {
+fn key_with_pin_added_later_still_requires_password() {
     let authenticator_data = encode(data("webauthn.create", ORIGIN, USER_PRESENT, 1).1);
     let added = PasskeyRegistration { authenticator_data, ..registration(ORIGIN) }.verify(b"challenge", "Key", 0);
     let mut stored = [serde_json::from_value(serde_json::json!(added.unwrap())).unwrap()];

@@ -54,26 +54,26 @@ mod tests {
     use serde::Deserialize;
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    struct Of<const KIND: usize>(u32);
+    struct TestPayload<const KIND: usize>(u32);
 
-    impl<const KIND: usize> Signed for Of<KIND> {
+    impl<const KIND: usize> Signed for TestPayload<KIND> {
         const PURPOSE: &'static str = ["ticket", "flow"][KIND];
         const VALID_MINUTES: u64 = 1;
     }
 
     #[test]
-    fn a_token_is_valid_only_unchanged_in_time_and_for_its_purpose() {
+    fn token_is_rejected_if_modified_expired_or_wrong_purpose() {
         let signer = Signer::new(b"key");
-        let token = signer.sign(&Of::<0>(7), 0);
-        assert_eq!(signer.verify(&token, 59_999), Some(Of::<0>(7)));
-        assert_eq!(signer.verify::<Of<0>>(&token, 60_000), None);
-        assert_eq!(signer.verify::<Of<1>>(&token, 0), None);
-        assert_eq!(Signer::new(b"other").verify::<Of<0>>(&token, 0), None);
+        let token = signer.sign(&TestPayload::<0>(7), 0);
+        assert_eq!(signer.verify(&token, 59_999), Some(TestPayload::<0>(7)));
+        assert_eq!(signer.verify::<TestPayload<0>>(&token, 60_000), None);
+        assert_eq!(signer.verify::<TestPayload<1>>(&token, 0), None);
+        assert_eq!(Signer::new(b"other").verify::<TestPayload<0>>(&token, 0), None);
         for at in 0..token.len() {
             let mut changed = token.clone();
             changed.replace_range(at..=at, if &token[at..=at] == "A" { "B" } else { "A" });
-            assert_eq!(signer.verify::<Of<0>>(&changed, 0), None, "{changed}");
+            assert_eq!(signer.verify::<TestPayload<0>>(&changed, 0), None, "{changed}");
         }
-        assert_ne!(token, signer.sign(&Of::<0>(7), 0));
+        assert_ne!(token, signer.sign(&TestPayload::<0>(7), 0));
     }
 }

@@ -1,6 +1,6 @@
 //! Starts a cluster of one node with actors, for unit tests.
 
-use crate::hooks::{NodeHooks, Parts};
+use crate::hooks::{HookDependencies, NodeHooks};
 use cluster::node::ClusterNode;
 use node_backup::archive::Archive;
 use node_base::bare_node;
@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 /// Starts the node with one shard. Keep the directory for as long as the node runs.
 pub(crate) async fn alone() -> (Arc<ClusterNode>, tempfile::TempDir) {
     let (data, hub) = (tempfile::tempdir().unwrap(), Hub::new(Handle::current()));
-    let parts = Parts {
+    let parts = HookDependencies {
         hub: hub.clone(),
         activity: Arc::default(),
         archive: Archive::open(None).unwrap(),

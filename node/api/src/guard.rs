@@ -78,7 +78,7 @@ impl Guard for SiteGuard {
         let hash = caller.hash;
         request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
         request.extensions_mut().insert(caller);
-        cpu_time::measure_future(owner, Box::pin(audit::pass_on(&app, route, actor, &hash, request, next))).await
+        cpu_time::measure_future(owner, Box::pin(audit::run_middleware(&app, route, actor, &hash, request, next))).await
     }
 }
 

@@ -23,10 +23,10 @@ pub mod routing;
 pub mod settings;
 
 pub(crate) use bots::current_base;
-pub(crate) use bots::reports::of_entries as entry_usage;
-pub use conversations::writes::{Holder, wait_for_assignment};
+pub(crate) use bots::reports::entry_stats as entry_usage;
+pub use conversations::writes::{ExpectedAssignee, wait_for_assignment};
 pub use customers::online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
-pub use customers::visitors::forget_all as forget_visitor;
+pub use customers::visitors::erase_all_sessions as erase_visitor;
 pub use guard::SiteGuard;
 pub use members::accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
 pub(crate) use members::accounts::{
@@ -34,16 +34,16 @@ pub(crate) use members::accounts::{
 };
 pub(crate) use members::password_links::emails as link_emails;
 pub use members::password_links::{
-    LINK_PATH, LinkBody, MadeLink, check as agent_of_link, new_link, revoke as revoke_link,
+    CreatedPasswordLink, LINK_PATH, LinkBody, check as agent_of_link, new_link, revoke as revoke_link,
     revoke_before as revoke_link_before, use_link,
 };
-pub(crate) use members::people::OfAgent;
+pub(crate) use members::people::AgentPath;
 pub use members::profile::number_of as picture_number;
 pub(crate) use members::setup::{SETUP_PATH, SetupBody, set_up};
 pub use reports::median_response_ms;
 pub use routes::table;
 pub use routing::dry_run::{DryRunBody, local_dry_run};
-pub use routing::seat::{SeatOfMine, local_seat};
+pub use routing::seat::{OwnSeat, local_seat};
 pub use settings::logo::LOGO_OWNER;
 
 use crate::gateway::open_routes;
@@ -52,20 +52,21 @@ use actix_web::middleware::from_fn;
 use actix_web::web::{self, ServiceConfig};
 use node_services::auth::access::Access;
 use node_services::http::extractors::limits;
-use node_services::http::openapi::of_table;
+use node_services::http::openapi::build_document;
 use node_services::http::registry::{register, register_public};
 use node_services::http::route::{Open, Route};
 use std::sync::LazyLock;
 use utoipa::openapi::OpenApi;
 
-/// The OpenAPI document of a site's API, with the routes that are open to visitors and everybody.
+/// The OpenAPI document of a site's API, including the visitor routes and the public routes.
 pub fn document() -> OpenApi {
     let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
         credential determines the site. See docs/REST.md.";
-    let mut document = of_table("Everdesk API", about, &table(), |route| route.access.description());
+    let mut document = build_document("Everdesk API", about, &table(), |route| route.access.description());
     let routes = open_routes();
-    let mut open = of_table("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
-    for route in routes.iter().filter(|route| route.access == Open::Everybody) {
+    let mut open =
+        build_document("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
+    for route in routes.iter().filter(|route| route.access == Open::Anyone) {
         let item = open.paths.paths.get_mut(route.path);
         let operations = item.map(|item| [&mut item.get, &mut item.post]).into_iter().flatten().flatten();
         // An empty list means that no token is needed.

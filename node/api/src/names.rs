@@ -27,7 +27,7 @@ const USERNAMES_MAX: usize = 100;
 pub fn agent_of(app: &App, site: Option<SiteId>, text: &str) -> Result<AgentId, Problem> {
     match text.parse() {
         Ok(agent) => Ok(agent),
-        Err(_) => read_meta(app, |state| agent_named(state, site, text))?,
+        Err(_) => read_meta(app, |state| find_agent_by_name(state, site, text))?,
     }
 }
 
@@ -37,7 +37,7 @@ pub fn agent_of(app: &App, site: Option<SiteId>, text: &str) -> Result<AgentId, 
 pub async fn team_of(app: &App, site: SiteId, text: &str) -> Result<TeamId, Problem> {
     match text.parse() {
         Ok(team) => Ok(team),
-        Err(_) => team_named(&desk_of(app, site).await?.teams, text),
+        Err(_) => find_team_by_name(&desk_of(app, site).await?.teams, text),
     }
 }
 
@@ -66,14 +66,14 @@ fn in_body(problem: Problem) -> Problem {
     if problem.status == 404 { Problem::refused(problem.detail) } else { problem }
 }
 
-fn agent_named(state: &MetaState, site: Option<SiteId>, name: &str) -> Result<AgentId, Problem> {
+fn find_agent_by_name(state: &MetaState, site: Option<SiteId>, name: &str) -> Result<AgentId, Problem> {
     let sites = state.sites.keys().filter(|known| site.is_none_or(|site| site == **known));
     let found: Vec<AgentId> =
         sites.filter_map(|site| state.agent_by_name(*site, name)).map(|(agent, _)| agent).collect();
     single_match(&found, "agent", name)
 }
 
-fn team_named(teams: &[TeamView], name: &str) -> Result<TeamId, Problem> {
+fn find_team_by_name(teams: &[TeamView], name: &str) -> Result<TeamId, Problem> {
     let folded = name.trim().to_lowercase();
     let found: Vec<TeamId> =
         teams.iter().filter(|team| team.rules.name.trim().to_lowercase() == folded).map(|team| team.team).collect();
@@ -114,21 +114,21 @@ impl<T: DeserializeOwned + 'static> FromRequest for Named<T> {
 
 /// Replaces the names in a body with IDs.
 async fn to_ids(app: &App, site: SiteId, body: &mut Value) -> Result<(), Problem> {
-    let (mut names_team, mut usernames) = (false, 0);
+    let (mut has_team_name, mut usernames) = (false, 0);
     for_each_name(body, "", &mut |kind: Kind, text: &mut String| {
-        names_team |= kind == Kind::Team && text.parse::<TeamId>().is_err();
+        has_team_name |= kind == Kind::Team && text.parse::<TeamId>().is_err();
         usernames += usize::from(kind == Kind::Agent && text.parse::<AgentId>().is_err());
         Ok(())
     })?;
     if usernames > USERNAMES_MAX {
         return Err(Problem::refused("a request body can contain at most 100 usernames: use agent IDs instead"));
     }
-    let teams = if names_team { desk_of(app, site).await?.teams } else { Vec::new() };
+    let teams = if has_team_name { desk_of(app, site).await?.teams } else { Vec::new() };
     let mut to_id = |kind: Kind, text: &mut String| -> Result<(), Problem> {
         let id = match kind {
             Kind::Agent => agent_of(app, Some(site), text)?.to_string(),
             Kind::Team if text.parse::<TeamId>().is_ok() => return Ok(()),
-            Kind::Team => team_named(&teams, text)?.to_string(),
+            Kind::Team => find_team_by_name(&teams, text)?.to_string(),
         };
         *text = id;
         Ok(())
@@ -182,11 +182,11 @@ mod tests {
     #[test]
     fn team_lookup_ignores_case_and_rejects_ambiguous_names() {
         let teams = [team(1, "Sales"), team(2, "Kundendienst Süd"), team(3, "care"), team(4, "Care")];
-        assert_eq!(team_named(&teams, "sales").unwrap(), TeamId(1));
-        assert_eq!(team_named(&teams, "kundendienst süd").unwrap(), TeamId(2));
-        let several = team_named(&teams, "care").unwrap_err();
+        assert_eq!(find_team_by_name(&teams, "sales").unwrap(), TeamId(1));
+        assert_eq!(find_team_by_name(&teams, "kundendienst süd").unwrap(), TeamId(2));
+        let several = find_team_by_name(&teams, "care").unwrap_err();
         assert!(several.status == 404 && several.detail.ends_with("use an ID, t3 or t4"), "{several}");
-        assert_eq!(team_named(&teams, "nobody").unwrap_err().detail, "no team is named \"nobody\"");
+        assert_eq!(find_team_by_name(&teams, "nobody").unwrap_err().detail, "no team is named \"nobody\"");
     }
 
     #[test]

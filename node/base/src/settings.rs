@@ -6,9 +6,9 @@ use crate::telemetry::FILTER_BYTES_MAX;
 use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
 use cluster::tls::{PEER_CIPHER, PeerCipher};
 
-pub const DRAIN_OVER: &str = "drain_over_s";
+pub const DRAIN_DURATION: &str = "drain_over_s";
 pub const DRAIN_RETRY: &str = "drain_retry_ms";
-pub const JOIN_TOKEN_LIFE: &str = "join_token_life_s";
+pub const JOIN_TOKEN_TTL: &str = "join_token_life_s";
 pub const COPY_RATE: &str = "copy_mib_per_s";
 pub const LOG_FILTER: &str = "log_filter";
 /// How long an actor without calls is kept, in seconds.
@@ -43,7 +43,7 @@ const SETTINGS: &[Setting] = &[
         about: "Seconds until an unreachable node is considered dead. If unset, each node uses its --dead-after-s flag.",
     },
     Setting {
-        name: DRAIN_OVER,
+        name: DRAIN_DURATION,
         kind: Kind::Number { least: 0, most: 600 },
         default: Some("5"),
         about: "Seconds over which a draining node disconnects its clients.",
@@ -61,7 +61,7 @@ const SETTINGS: &[Setting] = &[
         about: "Seconds until a new format version is activated automatically, once every node supports it. 0 means never.",
     },
     Setting {
-        name: JOIN_TOKEN_LIFE,
+        name: JOIN_TOKEN_TTL,
         kind: Kind::Number { least: 60, most: 604_800 },
         default: Some("900"),
         about: "Lifetime of new join tokens, in seconds.",
@@ -98,7 +98,7 @@ const SETTINGS: &[Setting] = &[
     },
 ];
 
-/// Clients may rely on the order of the list, so these follow all others.
+/// These settings are listed last, because clients may rely on the order of the list.
 const LAST_SETTINGS: &[Setting] = &[Setting {
     name: COPY_RATE,
     kind: Kind::Number { least: 1, most: 10_000 },
@@ -147,15 +147,15 @@ pub fn find_setting(name: &str) -> Result<&'static Setting, Problem> {
 
 /// The current value of a numeric setting that has a default.
 pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
-    text(node, name).parse().expect("callers name settings that are numbers")
+    text(node, name).parse().expect("callers pass only numeric settings")
 }
 
 /// The current value of a setting that has a default.
 pub fn text(node: &ClusterNode, name: &'static str) -> String {
-    let setting = find_setting(name).expect("callers name settings of the list");
+    let setting = find_setting(name).expect("callers pass only known settings");
     let set = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
     let set = set.filter(|value| setting.check(value).is_ok());
-    set.unwrap_or_else(|| setting.default.expect("callers name settings with a default").to_owned())
+    set.unwrap_or_else(|| setting.default.expect("callers pass only settings with a default").to_owned())
 }
 
 #[cfg(test)]

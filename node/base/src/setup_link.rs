@@ -1,6 +1,6 @@
 //! The link for creating a cluster's first owner in a browser. The meta group stores its hash, so it is valid on every
 //! node.
-//! Invariant: it expires after its first use or after a day, and permanently once the cluster has an owner.
+//! Invariant: a link expires after its first use or after a day. No link is valid once the cluster has an owner.
 
 use crate::util::secrets::{self, AuthError, Secret};
 use cluster::meta::MetaState;
@@ -10,7 +10,7 @@ use proto::log::command::{AgentRole, MetaCommand, TokenHash};
 /// The prefix of the link's token.
 const KIND: &str = "setup";
 /// How long a link is valid, in milliseconds.
-const LINK_MS: u64 = 86_400_000;
+const LINK_TTL_MS: u64 = 86_400_000;
 /// The hidden setting that stores the link: the token's SHA-256 in hex, a space, and the expiry time in milliseconds
 /// since 1970.
 pub const SETTING: &str = "setup_link";
@@ -28,7 +28,7 @@ impl SetupLink {
     /// # Errors
     /// `NoRandomness`.
     pub fn new() -> Result<SetupLink, AuthError> {
-        Ok(SetupLink { token: secrets::mint_plain_token(KIND)?, until_ms: now_ms() + LINK_MS })
+        Ok(SetupLink { token: secrets::mint_plain_token(KIND)?, until_ms: now_ms() + LINK_TTL_MS })
     }
 
     /// The command that makes the link valid. It replaces an earlier link.

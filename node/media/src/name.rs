@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn clean_removes_paths_and_invisible_characters() {
-        for (given, kept) in [
+        for (given, expected) in [
             ("bill.pdf", "bill.pdf"),
             ("grüße 你好.png", "grüße 你好.png"),
             ("/etc/passwd", "passwd"),
@@ -119,7 +119,7 @@ mod tests {
             ("می\u{200c}خواهم.txt", "می\u{200c}خواهم.txt"),
             ("👩\u{200d}💻.png", "👩\u{200d}💻.png"),
         ] {
-            assert_eq!(clean(given), kept, "{given:?}");
+            assert_eq!(clean(given), expected, "{given:?}");
         }
         let long = clean(&"你".repeat(200));
         assert!(long.len() <= ATTACHMENT_NAME_BYTES_MAX && long.chars().all(|c| c == '你'));
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn extension_changes_only_with_the_format() {
-        for (name, extension, kept) in [
+        for (name, extension, expected) in [
             ("a.b.webp", "png", "a.b.png"),
             ("photo.JPG", "jpg", "photo.JPG"),
             ("photo.jpeg", "jpg", "photo.jpeg"),
@@ -151,7 +151,7 @@ mod tests {
             ("photo", "jpg", "photo.jpg"),
             ("Screenshot 23.12.2026 at 10.14", "png", "Screenshot 23.12.2026 at 10.14.png"),
         ] {
-            assert_eq!(with_extension(name, extension), kept, "{name}");
+            assert_eq!(with_extension(name, extension), expected, "{name}");
         }
     }
 

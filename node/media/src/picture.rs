@@ -35,7 +35,7 @@ const THUMBNAIL_QUALITY: u8 = 80;
 /// How fast the GIF encoder chooses the colours of a frame, from 1 (best colours) to 30 (fastest).
 const GIF_SPEED: i32 = 30;
 /// The media type of a file of unknown type.
-const OCTETS: &str = "application/octet-stream";
+const OCTET_STREAM: &str = "application/octet-stream";
 /// How many bytes are inspected to detect the type of a text file.
 const TEXT_SNIFF_BYTES: usize = 4 << 10;
 
@@ -83,7 +83,7 @@ fn sniff_media_type(bytes: &[u8]) -> &'static str {
         Err(error) => error.valid_up_to() + 4 > start.len() && bytes.len() > start.len(),
     };
     if !is_text || start.contains(&0) {
-        return file_type::detect(bytes).or_else(|| Some(infer::get(bytes)?.mime_type())).unwrap_or(OCTETS);
+        return file_type::detect(bytes).or_else(|| Some(infer::get(bytes)?.mime_type())).unwrap_or(OCTET_STREAM);
     }
     let text = String::from_utf8_lossy(start).to_ascii_lowercase();
     let has = |mark: &str| text.contains(mark);
@@ -107,7 +107,7 @@ pub fn reencode(name: String, bytes: Vec<u8>) -> Prepared {
     let reencoded = std::panic::catch_unwind(|| try_reencode(&name, &bytes)).ok().flatten();
     match reencoded {
         Some(reencoded) if reencoded.bytes.len() <= ATTACHMENT_BYTES_MAX => reencoded,
-        _ => Prepared { media: OCTETS.into(), ..as_file(name, bytes) },
+        _ => Prepared { media: OCTET_STREAM.into(), ..as_file(name, bytes) },
     }
 }
 
@@ -173,8 +173,8 @@ type Encoded = (Vec<u8>, &'static str, &'static str);
 
 /// Encodes a still image. PNG, GIF and images with transparency become PNG, others JPEG.
 fn encode_still(image: &DynamicImage, format: ImageFormat) -> Option<Encoded> {
-    let is_exact = matches!(format, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
-    if is_exact && let Some(bytes) = png(image).filter(|bytes| bytes.len() <= ATTACHMENT_BYTES_MAX) {
+    let needs_lossless = matches!(format, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
+    if needs_lossless && let Some(bytes) = png(image).filter(|bytes| bytes.len() <= ATTACHMENT_BYTES_MAX) {
         return Some((bytes, "png", "image/png"));
     }
     Some((jpeg(image, JPEG_QUALITY)?, "jpg", "image/jpeg"))

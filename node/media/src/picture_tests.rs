@@ -44,11 +44,11 @@ fn has(bytes: &[u8], needle: &[u8]) -> bool {
 fn image_is_rotated_upright_and_loses_its_location() {
     let sent = with_exif(&encoded(&halves(64, 32), ImageFormat::Jpeg));
     assert!(has(&sent, b"GPS-52") && has(&sent, b"Exif"));
-    let kept = reencode("photo.JPG".into(), sent);
-    assert_eq!((kept.media.as_str(), kept.name.as_str()), ("image/jpeg", "photo.JPG"));
-    assert_eq!((kept.width, kept.height), (32, 64), "rotated by 90 degrees");
-    assert!(!has(&kept.bytes, b"GPS-52") && !has(&kept.bytes, b"Exif"));
-    let image = decoded(&kept.bytes).to_rgb8();
+    let stored = reencode("photo.JPG".into(), sent);
+    assert_eq!((stored.media.as_str(), stored.name.as_str()), ("image/jpeg", "photo.JPG"));
+    assert_eq!((stored.width, stored.height), (32, 64), "rotated by 90 degrees");
+    assert!(!has(&stored.bytes, b"GPS-52") && !has(&stored.bytes, b"Exif"));
+    let image = decoded(&stored.bytes).to_rgb8();
     assert_eq!(image.dimensions(), (32, 64));
     assert!(image.get_pixel(16, 5)[0] > 200 && image.get_pixel(16, 60)[2] > 200, "the left half is on top");
 }
@@ -58,34 +58,34 @@ fn data_appended_to_an_image_is_removed() {
     for format in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Gif, ImageFormat::WebP] {
         let mut sent = encoded(&halves(40, 40), format);
         sent.extend(b"<script>alert(1)</script>PK\x03\x04 another file");
-        let kept = reencode("x.bin".into(), sent);
-        assert!(kept.width == 40 && kept.media.starts_with("image/"), "{format:?} {}", kept.media);
-        assert!(!has(&kept.bytes, b"<script>"), "{format:?}");
-        assert!(decoded(&kept.bytes).width() == 40, "{format:?}");
+        let stored = reencode("x.bin".into(), sent);
+        assert!(stored.width == 40 && stored.media.starts_with("image/"), "{format:?} {}", stored.media);
+        assert!(!has(&stored.bytes, b"<script>"), "{format:?}");
+        assert!(decoded(&stored.bytes).width() == 40, "{format:?}");
     }
 }
 
 #[test]
 fn images_become_png_or_jpeg_and_keep_transparency() {
-    let clear = DynamicImage::ImageRgba8(RgbaImage::from_pixel(500, 20, Rgba([1, 2, 3, 90])));
+    let transparent = DynamicImage::ImageRgba8(RgbaImage::from_pixel(500, 20, Rgba([1, 2, 3, 90])));
     for (image, format, media, name) in [
         (halves(50, 20), ImageFormat::Png, "image/png", "a.png"),
         (halves(50, 20), ImageFormat::Jpeg, "image/jpeg", "a.jpg"),
         (halves(50, 20), ImageFormat::WebP, "image/jpeg", "a.jpg"),
-        (clear.clone(), ImageFormat::WebP, "image/png", "a.png"),
-        (clear.clone(), ImageFormat::Png, "image/png", "a.png"),
+        (transparent.clone(), ImageFormat::WebP, "image/png", "a.png"),
+        (transparent.clone(), ImageFormat::Png, "image/png", "a.png"),
         (halves(50, 20), ImageFormat::Gif, "image/png", "a.png"),
     ] {
-        let kept = reencode("a.whatever".into(), encoded(&image, format));
-        assert_eq!((kept.media.as_str(), kept.name.as_str()), (media, name), "{format:?}");
+        let stored = reencode("a.whatever".into(), encoded(&image, format));
+        assert_eq!((stored.media.as_str(), stored.name.as_str()), (media, name), "{format:?}");
         assert_eq!(
-            decoded(&kept.bytes).color().has_alpha(),
-            media == "image/png" && format != ImageFormat::Png || image == clear
+            decoded(&stored.bytes).color().has_alpha(),
+            media == "image/png" && format != ImageFormat::Png || image == transparent
         );
     }
-    let kept = reencode("a".into(), encoded(&clear, ImageFormat::Png));
-    assert_eq!(decoded(&kept.bytes).to_rgba8().get_pixel(7, 7), &Rgba([1, 2, 3, 90]));
-    let small = decoded(&kept.thumbnail);
+    let stored = reencode("a".into(), encoded(&transparent, ImageFormat::Png));
+    assert_eq!(decoded(&stored.bytes).to_rgba8().get_pixel(7, 7), &Rgba([1, 2, 3, 90]));
+    let small = decoded(&stored.thumbnail);
     assert_eq!((small.width(), small.height()), (320, 13));
     assert_eq!(small.to_rgba8().get_pixel(7, 7)[3], 90);
 }
@@ -93,10 +93,10 @@ fn images_become_png_or_jpeg_and_keep_transparency() {
 #[test]
 fn only_large_images_get_a_thumbnail() {
     for format in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::WebP, ImageFormat::Gif] {
-        let kept = reencode("a.png".into(), encoded(&halves(1_600, 800), format));
-        let expected = ImageFormat::from_mime_type(thumbnail_media(&kept.media)).unwrap();
-        assert_eq!(image::guess_format(&kept.thumbnail).unwrap(), expected, "{format:?}");
-        let small = decoded(&kept.thumbnail).to_rgb8();
+        let stored = reencode("a.png".into(), encoded(&halves(1_600, 800), format));
+        let expected = ImageFormat::from_mime_type(thumbnail_media(&stored.media)).unwrap();
+        assert_eq!(image::guess_format(&stored.thumbnail).unwrap(), expected, "{format:?}");
+        let small = decoded(&stored.thumbnail).to_rgb8();
         assert_eq!(small.dimensions(), (320, 160));
         assert!(small.get_pixel(10, 80)[0] > 200 && small.get_pixel(310, 80)[2] > 200);
     }
@@ -105,17 +105,17 @@ fn only_large_images_get_a_thumbnail() {
 
 #[test]
 fn photo_of_48_megapixels_is_shrunk_and_loses_its_location() {
-    let kept = reencode("photo.jpg".into(), with_exif(&encoded(&halves(8_064, 6_048), ImageFormat::Jpeg)));
-    assert_eq!((kept.media.as_str(), has(&kept.bytes, b"GPS-52")), ("image/jpeg", false));
-    assert!((6_000..8_064).contains(&kept.height) && (4_500..6_048).contains(&kept.width), "rotated and shrunk");
-    assert_eq!(decoded(&kept.thumbnail).height(), THUMBNAIL_PIXELS_MAX);
+    let stored = reencode("photo.jpg".into(), with_exif(&encoded(&halves(8_064, 6_048), ImageFormat::Jpeg)));
+    assert_eq!((stored.media.as_str(), has(&stored.bytes, b"GPS-52")), ("image/jpeg", false));
+    assert!((6_000..8_064).contains(&stored.height) && (4_500..6_048).contains(&stored.width), "rotated and shrunk");
+    assert_eq!(decoded(&stored.thumbnail).height(), THUMBNAIL_PIXELS_MAX);
 }
 
 #[test]
-fn a_screenshot_of_a_long_page_is_shown() {
-    let kept = reencode("page.png".into(), encoded(&halves(1_170, 17_000), ImageFormat::Png));
-    assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/png", 1_128, SIDE_PIXELS_MAX));
-    let image = decoded(&kept.bytes).to_rgb8();
+fn tall_screenshot_is_accepted_as_an_image() {
+    let stored = reencode("page.png".into(), encoded(&halves(1_170, 17_000), ImageFormat::Png));
+    assert_eq!((stored.media.as_str(), stored.width, stored.height), ("image/png", 1_128, SIDE_PIXELS_MAX));
+    let image = decoded(&stored.bytes).to_rgb8();
     assert_eq!((image.get_pixel(10, 9_000).0, image.get_pixel(1_100, 9_000).0), ([255, 0, 0], [0, 0, 255]));
 }
 
@@ -132,18 +132,18 @@ fn animated(width: u32, height: u32, frames: usize) -> Vec<u8> {
 
 #[test]
 fn animation_within_the_limits_stays_animated() {
-    let kept = reencode("a.gif".into(), animated(400, 300, 5));
-    assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/gif", 400, 300));
-    let frames = GifDecoder::new(Cursor::new(&kept.bytes)).unwrap().into_frames().count();
-    assert_eq!((frames, decoded(&kept.thumbnail).width()), (5, 320));
+    let stored = reencode("a.gif".into(), animated(400, 300, 5));
+    assert_eq!((stored.media.as_str(), stored.width, stored.height), ("image/gif", 400, 300));
+    let frames = GifDecoder::new(Cursor::new(&stored.bytes)).unwrap().into_frames().count();
+    assert_eq!((frames, decoded(&stored.thumbnail).width()), (5, 320));
 }
 
 #[test]
 fn an_animation_over_the_limits_is_kept_as_a_file() {
     let sent = animated(8, 8, FRAMES_MAX + 1);
-    let kept = reencode("recording.gif".into(), sent.clone());
-    assert_eq!((kept.media.as_str(), kept.name.as_str(), kept.width), ("image/gif", "recording.gif", 0));
-    assert_eq!(kept.bytes, sent);
+    let stored = reencode("recording.gif".into(), sent.clone());
+    assert_eq!((stored.media.as_str(), stored.name.as_str(), stored.width), ("image/gif", "recording.gif", 0));
+    assert_eq!(stored.bytes, sent);
 }
 
 #[test]
@@ -154,8 +154,8 @@ fn a_webp_is_turned_upright_with_or_without_the_exif_prefix() {
         let mut encoder = image::codecs::webp::WebPEncoder::new_lossless(&mut sent);
         encoder.set_exif_metadata([prefix, tiff].concat()).unwrap();
         encoder.write_image(halves(64, 32).as_bytes(), 64, 32, ExtendedColorType::Rgb8).unwrap();
-        let kept = reencode("a.webp".into(), sent);
-        assert_eq!((kept.width, kept.height), (32, 64), "{prefix:?}");
+        let stored = reencode("a.webp".into(), sent);
+        assert_eq!((stored.width, stored.height), (32, 64), "{prefix:?}");
     }
 }
 
@@ -179,9 +179,13 @@ fn crc32(bytes: &[u8]) -> u32 {
 fn decompression_bomb_is_stored_without_decoding() {
     for (width, height) in [(60_000, 60_000), (DECODED_SIDE_PIXELS_MAX + 1, 1), (8_000, 8_000), (u32::MAX, u32::MAX)] {
         let sent = bomb(width, height);
-        let kept = reencode("bomb.png".into(), sent.clone());
-        assert_eq!((kept.media.as_str(), kept.width, kept.thumbnail.len()), (OCTETS, 0, 0), "{width} x {height}");
-        assert_eq!((kept.bytes, kept.name.as_str()), (sent, "bomb.png"));
+        let stored = reencode("bomb.png".into(), sent.clone());
+        assert_eq!(
+            (stored.media.as_str(), stored.width, stored.thumbnail.len()),
+            (OCTET_STREAM, 0, 0),
+            "{width} x {height}"
+        );
+        assert_eq!((stored.bytes, stored.name.as_str()), (sent, "bomb.png"));
     }
 }
 
@@ -198,8 +202,8 @@ fn corrupt_image_is_stored_as_a_file_of_unknown_type() {
         b"RIFF\x04\0\0\0WEBPVP8 ".to_vec(),
     ] {
         assert!(is_picture(&sent));
-        let kept = reencode("x.png".into(), sent.clone());
-        assert_eq!((kept.media.as_str(), kept.width, kept.bytes), (OCTETS, 0, sent));
+        let stored = reencode("x.png".into(), sent.clone());
+        assert_eq!((stored.media.as_str(), stored.width, stored.bytes), (OCTET_STREAM, 0, sent));
     }
 }
 
@@ -218,13 +222,13 @@ fn media_type_is_detected_from_the_content() {
         (b"<?xml version=\"1.0\"?><svg xmlns=\"http://www.w3.org/2000/svg\"/>", "image/svg+xml"),
         (b"<svg onload=\"alert(1)\">", "image/svg+xml"),
         (b"<?xml version=\"1.0\"?><note/>", "text/xml"),
-        (b"\x00\x01\x02\x03", OCTETS),
-        (b"\xff\xfe\xfd", OCTETS),
+        (b"\x00\x01\x02\x03", OCTET_STREAM),
+        (b"\xff\xfe\xfd", OCTET_STREAM),
     ] {
         assert!(!is_picture(bytes));
-        let kept = as_file("a.png".into(), bytes.to_vec());
-        assert_eq!((kept.media.as_str(), kept.name.as_str(), kept.width), (media, "a.png", 0), "{bytes:?}");
-        assert_eq!(kept.bytes, bytes);
+        let stored = as_file("a.png".into(), bytes.to_vec());
+        assert_eq!((stored.media.as_str(), stored.name.as_str(), stored.width), (media, "a.png", 0), "{bytes:?}");
+        assert_eq!(stored.bytes, bytes);
     }
     // The last character that is checked is incomplete.
     let long = "ü".repeat(TEXT_SNIFF_BYTES);
@@ -232,22 +236,22 @@ fn media_type_is_detected_from_the_content() {
 }
 
 #[test]
-fn phone_colours_look_the_same_without_their_profile() {
-    let kept = |profile: moxcms::ColorProfile| {
+fn colors_are_preserved_when_the_profile_is_removed() {
+    let stored = |profile: moxcms::ColorProfile| {
         let (pixels, mut sent) = (RgbImage::from_pixel(8, 8, Rgb([200, 100, 100])), Vec::new());
         let mut encoder = image::codecs::png::PngEncoder::new(&mut sent);
         encoder.set_icc_profile(profile.encode().unwrap()).unwrap();
         encoder.write_image(&pixels, 8, 8, ExtendedColorType::Rgb8).unwrap();
-        let kept = reencode("photo.png".into(), sent);
-        assert!(!has(&kept.bytes, b"iCCP"), "the profile is removed");
-        decoded(&kept.bytes).to_rgb8().get_pixel(4, 4).0
+        let stored = reencode("photo.png".into(), sent);
+        assert!(!has(&stored.bytes, b"iCCP"), "the profile is removed");
+        decoded(&stored.bytes).to_rgb8().get_pixel(4, 4).0
     };
     let near = |[r, g, b]: [u8; 3], [red, green, blue]: [u8; 3]| {
         r.abs_diff(red) <= 2 && g.abs_diff(green) <= 2 && b.abs_diff(blue) <= 3
     };
-    let plain = kept(moxcms::ColorProfile::new_srgb());
+    let plain = stored(moxcms::ColorProfile::new_srgb());
     assert!(near(plain, [200, 100, 100]), "{plain:?}");
     // Computed with the matrices of both colour spaces: the same numbers mean a stronger red in Display P3.
-    let phone = kept(moxcms::ColorProfile::new_display_p3());
+    let phone = stored(moxcms::ColorProfile::new_display_p3());
     assert!(near(phone, [215, 93, 97]), "{phone:?}");
 }

@@ -5,8 +5,8 @@
 
 use std::ops::Range;
 
-/// The TIFF header, with which Exif data begins. Containers put different things before it, or nothing, so it is
-/// searched for.
+/// The TIFF header, with which Exif data begins. Its offset depends on the container format, so the file is searched
+/// for it.
 const TIFF_HEADERS: [&[u8]; 2] = [b"II*\0", b"MM\0*"];
 /// Brands of HEIF and AVIF. Type detection does not know all of them as images.
 const IMAGE_BRANDS: [&[u8]; 9] = [b"heic", b"heix", b"heim", b"heis", b"hevc", b"mif1", b"msf1", b"avif", b"avis"];
@@ -180,7 +180,7 @@ mod tests {
                 assert_eq!(after[start + 80..], before[start + 80..]);
                 let mut document = before.clone();
                 erase("application/zip", &mut document);
-                assert_eq!(document, before, "only images");
+                assert_eq!(document, before, "only images are changed");
             }
         }
     }

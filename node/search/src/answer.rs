@@ -6,7 +6,7 @@ use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::ParsedQuery;
 use super::snippet::snippet;
-use crate::searchable::Searchable;
+use crate::searchable::SearchableIndex;
 use chat::text::is_same;
 use chat::{ApplyError, Rows, SessionView};
 use cluster::shard::Shard;
@@ -25,7 +25,7 @@ pub const HITS_MAX: u32 = 100;
 /// How many candidates are checked when a search also filters by conversation properties.
 const CANDIDATES_MAX: usize = 1_000;
 /// Extra candidates to check, because some may have been removed since they were indexed.
-const SPARE: usize = 16;
+const EXTRA_CANDIDATES: usize = 16;
 /// Candidates that are read at a time while the state is locked.
 const SLICE: usize = 32;
 /// How long a search waits for other searches to end.
@@ -38,7 +38,7 @@ const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: RETRY_AFTER_MS
 /// A page of the shard's results for a search.
 pub async fn answer(
     shard: &Arc<Shard>,
-    searchable: Option<Arc<Searchable>>,
+    searchable: Option<Arc<SearchableIndex>>,
     permits: &Semaphore,
     request: &SearchRequest,
 ) -> ShardReply {
@@ -48,7 +48,7 @@ pub async fn answer(
     let Some(searchable) = searchable else { return BUSY };
     let Some((index, known)) = searchable.index() else { return BUSY };
     let limit = request.limit.clamp(1, HITS_MAX) as usize;
-    let candidates_max = if has_conversation_filters(request) { CANDIDATES_MAX } else { limit + SPARE };
+    let candidates_max = if has_conversation_filters(request) { CANDIDATES_MAX } else { limit + EXTRA_CANDIDATES };
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
     let for_index = request.clone();
     let found = cluster::blocking(move || {
@@ -76,12 +76,12 @@ pub async fn answer(
     drop(permit);
     let has_more = found.len() > candidates_max;
     let mut page = CandidateFilter { request, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
-    // This read confirms leadership. The following reads come so soon that they need no confirmation of their own.
+    // This read confirms leadership. The reads below follow immediately, so they need no confirmation of their own.
     if let Err(reply) = shard.read(|_, _| ()).await {
         return reply;
     }
     for slice in found[..found.len().min(candidates_max)].chunks(SLICE) {
-        let read = shard.peek_without_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
+        let read = shard.peek_skipping_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
         match read {
             Err(reply) => return reply,
             Ok(()) if page.is_full() => break,
@@ -89,15 +89,15 @@ pub async fn answer(
         }
     }
     let head = shard.feed_head();
-    let is_cut = page.at.is_some_and(|at| found.last().is_some_and(|last| last.place != at));
-    let next = page.at.filter(|_| has_more || is_cut);
+    let stopped_early = page.at.is_some_and(|at| found.last().is_some_and(|last| last.place != at));
+    let next = page.at.filter(|_| has_more || stopped_early);
     let hits = page.hits;
     let shown = cluster::blocking(move || {
         let show = |(hit, text): (SearchHit, String)| SearchHit { snippet: snippet(&text, wanted.as_ref()), ..hit };
         hits.into_iter().map(show).collect()
     });
     match shown.await {
-        Ok(hits) => ShardReply::Found(SearchPage { hits, next, behind: head.saturating_sub(known) }),
+        Ok(hits) => ShardReply::SearchResults(SearchPage { hits, next, behind: head.saturating_sub(known) }),
         Err(error) => failed(shard, &error),
     }
 }

@@ -2,7 +2,7 @@
 //! Invariant: it and the threads that it starts have a lower priority, and it never locks the shard's state. So
 //! messages never wait for an index.
 
-use crate::throttle::Pace;
+use crate::throttle::Throttle;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -20,7 +20,7 @@ pub struct JobFailed;
 pub struct BackgroundThread {
     jobs: SyncSender<Job>,
     /// Limits how much of the node's time the indexes take.
-    pub pace: Pace,
+    pub pace: Throttle,
 }
 
 impl BackgroundThread {
@@ -33,7 +33,7 @@ impl BackgroundThread {
         if let Err(error) = std::thread::Builder::new().name("search".into()).spawn(run) {
             tracing::error!(%error, "failed to start the search indexing thread");
         }
-        Arc::new(BackgroundThread { jobs, pace: Pace::default() })
+        Arc::new(BackgroundThread { jobs, pace: Throttle::default() })
     }
 
     /// Runs `work` on the thread and blocks until it is done. Do not call this from an async task.

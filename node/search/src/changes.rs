@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub enum Change {
     Put { message: IndexedMessage<'static>, again: bool },
     Remove { session: SessionId, seq: u64 },
-    Forget { session: SessionId },
+    RemoveSession { session: SessionId },
 }
 
 impl Change {
@@ -22,7 +22,7 @@ impl Change {
         match self {
             Change::Put { message, again } => return writer.put(message, *again),
             Change::Remove { session, seq } => writer.remove(*session, *seq),
-            Change::Forget { session } => writer.remove_session(*session),
+            Change::RemoveSession { session } => writer.remove_session(*session),
         }
         Ok(())
     }
@@ -44,8 +44,8 @@ pub fn push_changes(
     let change = match &event.body {
         // The message was recalled later.
         EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
-        EventBody::Message { from, text, .. } => put(place, by_of(*from), text, false),
-        EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, by_of(*from), text, false),
+        EventBody::Message { from, text, .. } => put(place, author_of(*from), text, false),
+        EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, author_of(*from), text, false),
         // The note was deleted later.
         EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
         EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, false),
@@ -70,14 +70,14 @@ pub fn push_changes(
             match edited.filter(is_kept).filter(|_| !text.is_empty()) {
                 Some(edited) => {
                     let place = SearchPosition { ts_ms: edited.ts_ms, session, seq: *seq };
-                    put(place, by_of(*from), text, true)
+                    put(place, author_of(*from), text, true)
                 }
                 None => Change::Remove { session, seq: *seq },
             }
         }
         EventBody::Gone => Change::Remove { session, seq: event.seq },
         // All events before this one were erased.
-        EventBody::Erased { upto } if upto + 1 == event.seq => Change::Forget { session },
+        EventBody::Erased { upto } if upto + 1 == event.seq => Change::RemoveSession { session },
         EventBody::Erased { upto } => {
             for seq in upto.saturating_sub(ERASE_EVENTS_MAX as u64) + 1..=*upto {
                 changes.push(Change::Remove { session, seq });
@@ -105,7 +105,7 @@ pub fn unreadable(error: chat::ApplyError) -> IndexError {
     }
 }
 
-fn by_of(from: Party) -> SaidBy {
+fn author_of(from: Party) -> SaidBy {
     match from {
         Party::Visitor => SaidBy::Visitor,
         Party::Agent(_) => SaidBy::Agent,

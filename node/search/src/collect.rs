@@ -1,7 +1,7 @@
 //! Collects the newest documents that match a search.
 //! Invariant: the newest matches are returned, newest first, and each once.
 
-use super::schema::{BY, ORDER, SEQ, SESSION_HIGH, SESSION_LOW, TEXT_SEQ, by_of, order, time_of};
+use super::schema::{BY, ORDER, SEQ, SESSION_HIGH, SESSION_LOW, TEXT_SEQ, decode_author, order, time_of};
 use proto::ids::SessionId;
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tantivy::{DocId, Score, SegmentOrdinal, SegmentReader};
 type Numbers = Arc<dyn ColumnValues<u64>>;
 
 /// A collector for the newest matches within these limits.
-pub struct Newest {
+pub struct NewestCollector {
     /// The number of matches to return.
     pub limit: usize,
     /// The lowest and the highest order that may match, both included.
@@ -65,7 +65,7 @@ impl Columns {
 /// Up to this many matches are kept in any case: sorting them costs less than selecting.
 const CAPACITY_MIN: usize = 256;
 
-impl Collector for Newest {
+impl Collector for NewestCollector {
     type Fruit = Vec<Candidate>;
     type Child = SegmentMatches;
 
@@ -149,7 +149,7 @@ impl SegmentCollector for SegmentMatches {
         let candidate = |(_, doc): &(u64, DocId)| Candidate {
             place: self.columns.place(*doc),
             text_seq: self.columns.text_seq.get_val(*doc),
-            by: by_of(self.columns.by.get_val(*doc)),
+            by: decode_author(self.columns.by.get_val(*doc)),
         };
         self.kept.iter().map(candidate).collect()
     }

@@ -4,7 +4,7 @@
 mod encrypted;
 
 use at_rest::{Keyring, Layout};
-use encrypted::{Decrypted, Encrypting};
+use encrypted::{DecryptedFile, EncryptingWriter};
 use std::collections::HashSet;
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -18,16 +18,16 @@ use tantivy::directory::{
 
 /// A directory whose files are mapped into memory for reading unless they are encrypted, and written without a sync.
 #[derive(Debug, Clone)]
-pub struct Unsynced {
+pub struct UnsyncedDirectory {
     mapped: MmapDirectory,
     path: PathBuf,
 }
 
-impl Unsynced {
+impl UnsyncedDirectory {
     /// # Errors
     /// There is no such directory.
-    pub fn open(path: &Path) -> Result<Unsynced, OpenDirectoryError> {
-        Ok(Unsynced { mapped: MmapDirectory::open(path)?, path: path.to_owned() })
+    pub fn open(path: &Path) -> Result<UnsyncedDirectory, OpenDirectoryError> {
+        Ok(UnsyncedDirectory { mapped: MmapDirectory::open(path)?, path: path.to_owned() })
     }
 }
 
@@ -58,9 +58,9 @@ fn read_error(error: io::Error, path: &Path) -> OpenReadError {
     }
 }
 
-struct Plain(File);
+struct PlainWriter(File);
 
-impl Write for Plain {
+impl Write for PlainWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.write(bytes)
     }
@@ -70,17 +70,17 @@ impl Write for Plain {
     }
 }
 
-impl TerminatingWrite for Plain {
+impl TerminatingWrite for PlainWriter {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
         self.0.flush()
     }
 }
 
-impl Directory for Unsynced {
+impl Directory for UnsyncedDirectory {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
         let Some(keyring) = Keyring::of(&self.path) else { return self.mapped.get_file_handle(path) };
         let file = keyring.open_pages(&self.path.join(path)).map_err(|error| read_error(error, path))?;
-        Ok(Arc::new(Decrypted::new(file)))
+        Ok(Arc::new(DecryptedFile::new(file)))
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
@@ -94,8 +94,8 @@ impl Directory for Unsynced {
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
         match OpenOptions::new().write(true).create_new(true).open(self.path.join(path)) {
             Ok(file) => Ok(BufWriter::new(match Keyring::of(&self.path) {
-                Some(keyring) => Box::new(Encrypting::new(file, keyring.encryptor(path, Layout::Pages))),
-                None => Box::new(Plain(file)),
+                Some(keyring) => Box::new(EncryptingWriter::new(file, keyring.encryptor(path, Layout::Pages))),
+                None => Box::new(PlainWriter(file)),
             })),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 Err(OpenWriteError::FileAlreadyExists(path.to_owned()))

@@ -2,10 +2,10 @@
 //! Invariant: the documents and the progress come from the same commit, so they always match, whenever the process
 //! ends.
 
-use super::collect::{Candidate, Newest};
-use super::disk::Unsynced;
+use super::collect::{Candidate, NewestCollector};
+use super::disk::UnsyncedDirectory;
 use super::query::{ParsedQuery, query};
-use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, first_of};
+use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, lowest_order_key};
 use super::word_list::{TOKENIZER, WordList};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
@@ -109,7 +109,7 @@ impl Index {
     pub fn open(dir: &Path, of: &str) -> Result<(Index, Option<Progress>), IndexError> {
         let failed = |error: &dyn std::fmt::Display| IndexError::Failed(error.to_string());
         std::fs::create_dir_all(dir).map_err(|error| failed(&error))?;
-        let files = Unsynced::open(dir).map_err(|error| failed(&error))?;
+        let files = UnsyncedDirectory::open(dir).map_err(|error| failed(&error))?;
         let fields = Fields::new();
         let inner = if Tantivy::exists(&files).map_err(|error| failed(&error))? {
             Tantivy::open(files)?
@@ -171,11 +171,11 @@ impl Index {
     /// `IndexError`.
     pub fn search(&self, search: &Search<'_>) -> Result<Vec<Candidate>, IndexError> {
         let query = query(&self.fields, search.site, search.wanted);
-        let last = search.to_ms.map_or(Some(u64::MAX), |to_ms| first_of(to_ms).checked_sub(1));
+        let last = search.to_ms.map_or(Some(u64::MAX), |to_ms| lowest_order_key(to_ms).checked_sub(1));
         let Some(last) = last else { return Ok(Vec::new()) };
-        let newest = Newest {
+        let newest = NewestCollector {
             limit: search.limit.max(1),
-            orders: (search.from_ms.map_or(0, first_of), last),
+            orders: (search.from_ms.map_or(0, lowest_order_key), last),
             by: search.by,
             after: search.after,
         };

@@ -4,10 +4,10 @@
 
 use super::changes::{Change, push_changes, unreadable};
 use super::index::{Index, IndexError, Progress, Writer};
-use super::searchable::Searchable;
+use super::searchable::SearchableIndex;
 use crate::background_thread::{BackgroundThread, JobFailed};
-use chat::limits::FEED_KEPT;
-use chat::{HistoryRange, SessionBrief, SessionsPage};
+use chat::limits::FEED_ENTRIES_RETAINED;
+use chat::{HistoryRange, SessionSummary, SessionsPage};
 use cluster::shard::Shard;
 use proto::ids::{ReplicaId, SessionId};
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// The number of sessions that are looked up at a time when an index is built from histories.
-const SESSIONS_AT_ONCE: usize = 16;
+const SESSION_BATCH_SIZE: usize = 16;
 /// The maximum number of sessions whose position in the index is cached.
 const POSITIONS_MAX: usize = 4_096;
 /// The number and approximate size of the events of a session that are read while the state is locked.
@@ -25,8 +25,8 @@ const HISTORY_EVENTS: usize = 64;
 const HISTORY_BYTES: usize = 64 << 10;
 /// The interval between commits while there are changes, and thus the delay until a message is searchable. It is longer
 /// on a loaded node.
-const COMMIT_EVERY: Duration = Duration::from_secs(1);
-/// After this many events an index is committed without waiting for that time.
+const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
+/// After this many events an index is committed without waiting for `COMMIT_INTERVAL`.
 const COMMIT_EVENTS_MAX: u64 = 20_000;
 /// The number of changes that are passed to the writer at a time.
 const CHANGES_MAX: usize = 512;
@@ -49,27 +49,27 @@ pub enum Turn {
 }
 
 /// Updates the index of one replica.
-pub struct Follower {
+pub struct ReplicaIndexer {
     shard: Arc<Shard>,
     dir: PathBuf,
     /// The replica that the index must belong to; see `Payload::of`.
     of: String,
     worker: Arc<BackgroundThread>,
-    searchable: Arc<Searchable>,
-    open: Option<Open>,
+    searchable: Arc<SearchableIndex>,
+    open: Option<OpenIndex>,
     /// The index must be deleted before it is opened again.
     needs_rebuild: bool,
     failures: u32,
     retry_at: Option<Instant>,
     /// An index that is more events behind than this catches up from the histories.
-    pub(super) feed_kept: u64,
+    pub(super) feed_lag_max: u64,
 }
 
-impl Follower {
+impl ReplicaIndexer {
     /// `worker` is the thread that writes the index.
-    pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> Follower {
+    pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> ReplicaIndexer {
         let searchable = Arc::default();
-        Follower {
+        ReplicaIndexer {
             shard,
             dir,
             of,
@@ -79,22 +79,22 @@ impl Follower {
             needs_rebuild: false,
             failures: 0,
             retry_at: None,
-            feed_kept: FEED_KEPT,
+            feed_lag_max: FEED_ENTRIES_RETAINED,
         }
     }
 
-    /// Replaces a follower that panicked, and deletes its index.
-    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> Follower {
-        let mut follower = Follower::new(shard, dir, of, worker);
-        follower.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
-        follower
+    /// Replaces an indexer that panicked, and deletes its index.
+    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> ReplicaIndexer {
+        let mut indexer = ReplicaIndexer::new(shard, dir, of, worker);
+        indexer.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
+        indexer
     }
 
     pub fn replica(&self) -> ReplicaId {
         self.shard.group.replica
     }
 
-    pub fn searchable(&self) -> Arc<Searchable> {
+    pub fn searchable(&self) -> Arc<SearchableIndex> {
         self.searchable.clone()
     }
 
@@ -102,7 +102,7 @@ impl Follower {
         self.open.is_some()
     }
 
-    /// Whether [`Follower::turn`] would do nothing. It reads no file, so async tasks may call it.
+    /// Whether [`ReplicaIndexer::turn`] would do nothing. It reads no file, so async tasks may call it.
     pub fn is_idle(&self) -> bool {
         !self.searchable.is_damaged.load(Ordering::Acquire)
             && self.open.as_ref().is_some_and(|open| open.is_idle(self.shard.feed_head()))
@@ -165,7 +165,7 @@ impl Follower {
             Some(open) => open,
             None => {
                 let (index, progress) = Index::open(&self.dir, &self.of)?;
-                let open = Open::new((index, progress), self.worker.clone(), &self.shard, self.feed_kept, now)?;
+                let open = OpenIndex::new((index, progress), self.worker.clone(), &self.shard, self.feed_lag_max, now)?;
                 *self.searchable.index.write() = Some(open.index.clone());
                 self.open.insert(open)
             }
@@ -178,7 +178,7 @@ impl Follower {
 }
 
 /// An open index and its progress.
-struct Open {
+struct OpenIndex {
     index: Arc<Index>,
     worker: Arc<BackgroundThread>,
     writer: Option<Writer>,
@@ -196,11 +196,11 @@ struct Open {
     changed_at: Instant,
     /// Since when segments contain deleted documents.
     has_deletions_since: Option<Instant>,
-    /// Searches can find what the shard had when the index was opened.
+    /// True once searches can find everything that the shard had when the index was opened.
     has_caught_up: bool,
-    /// See `Follower::feed_kept`.
-    feed_kept: u64,
-    /// The log has reported that the index is far behind, but not yet that it has caught up.
+    /// See `ReplicaIndexer::feed_lag_max`.
+    feed_lag_max: u64,
+    /// True after logging that the index is far behind, until it has caught up.
     is_far_behind: bool,
     /// The sessions of the walk's current page that are not completely read.
     unread: Option<SessionsPage>,
@@ -208,22 +208,22 @@ struct Open {
     positions: BTreeMap<SessionId, u64>,
 }
 
-impl Open {
+impl OpenIndex {
     fn new(
         (index, progress): (Index, Option<Progress>),
         worker: Arc<BackgroundThread>,
         shard: &Shard,
-        feed_kept: u64,
+        feed_lag_max: u64,
         now: Instant,
-    ) -> Result<Open, IndexError> {
-        let ends = shard.peek(|state, rows| state.feed_of_all(rows, 0, 0)).map_err(unreadable)?;
+    ) -> Result<OpenIndex, IndexError> {
+        let ends = shard.peek(|state, rows| state.feed_for_all_sites(rows, 0, 0)).map_err(unreadable)?;
         let progress = match progress {
             Some(progress) => progress,
             None if ends.first == 1 => Progress::Feed { after: 0, again: 0 },
             None => Progress::Walk { after: None, from: ends.head, seen: ends.head, known: 0 },
         };
         let has_deletions_since = (!index.segments_to_purge()?.is_empty()).then_some(now);
-        Ok(Open {
+        Ok(OpenIndex {
             index: Arc::new(index),
             worker,
             writer: None,
@@ -237,7 +237,7 @@ impl Open {
             changed_at: now,
             has_deletions_since,
             has_caught_up: false,
-            feed_kept,
+            feed_lag_max,
             is_far_behind: false,
             unread: None,
             positions: BTreeMap::new(),
@@ -273,14 +273,14 @@ impl Open {
         if !self.is_changed {
             self.found = self.progress;
         }
-        let is_due = now.duration_since(self.committed_at) >= COMMIT_EVERY && self.worker.pace.may_commit(now);
+        let is_due = now.duration_since(self.committed_at) >= COMMIT_INTERVAL && self.worker.pace.may_commit(now);
         // People may search as soon as the node is up, so an index that has just caught up skips the commit back-off.
-        let is_new = !is_behind && !self.has_caught_up;
-        self.has_caught_up |= is_new;
-        if self.is_changed && (is_due || is_new) || self.events >= COMMIT_EVENTS_MAX {
+        let just_caught_up = !is_behind && !self.has_caught_up;
+        self.has_caught_up |= just_caught_up;
+        if self.is_changed && (is_due || just_caught_up) || self.events >= COMMIT_EVENTS_MAX {
             self.commit(now)?;
         }
-        if is_new && std::mem::take(&mut self.is_far_behind) {
+        if just_caught_up && std::mem::take(&mut self.is_far_behind) {
             tracing::info!(shard = %shard.id, "the search index has caught up");
         }
         self.purge(now)?;
@@ -362,17 +362,18 @@ impl Open {
     }
 
     fn read_feed(&mut self, shard: &Shard, after: u64, again: u64, slice: usize) -> Result<bool, IndexError> {
-        let serves = shard.serving().is_some();
-        let page = shard.peek_in_place(|state, rows| state.feed_of_all(rows, after, slice)).map_err(unreadable)?;
+        let is_serving = shard.serving().is_some();
+        let page =
+            shard.peek_in_place(|state, rows| state.feed_for_all_sites(rows, after, slice)).map_err(unreadable)?;
         self.head = page.head;
         if after > page.head {
             // After a crash the replica may still have to apply its log. A serving leader has applied it, so in that
             // case the index is wrong.
-            let is_ahead = serves && after > shard.feed_head();
+            let is_ahead = is_serving && after > shard.feed_head();
             return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
         }
         let behind = page.head - after;
-        if behind > self.feed_kept {
+        if behind > self.feed_lag_max {
             if !std::mem::replace(&mut self.is_far_behind, true) {
                 tracing::info!(shard = %shard.id, behind, "the search index is behind and catches up from the stored conversations");
             }
@@ -390,7 +391,7 @@ impl Open {
             }
             match &found.event {
                 Some(event) => push_changes(&mut self.changes, shard, found.site, found.session, event)?,
-                None => self.changes.push(Change::Forget { session: found.session }),
+                None => self.changes.push(Change::RemoveSession { session: found.session }),
             }
         }
         self.events += page.events.len() as u64;
@@ -398,7 +399,7 @@ impl Open {
         Ok(page.next < page.head)
     }
 
-    /// Reads one slice of the histories, and skips what the index has.
+    /// Reads one slice of the histories, and skips events that are already indexed.
     fn walk(
         &mut self,
         shard: &Shard,
@@ -411,18 +412,18 @@ impl Open {
             Some(page) => page,
             None => {
                 let found = shard
-                    .peek(|state, rows| state.find_sessions(rows, after.map(SessionId), SESSIONS_AT_ONCE, |_| true));
+                    .peek(|state, rows| state.find_sessions(rows, after.map(SessionId), SESSION_BATCH_SIZE, |_| true));
                 self.unread.insert(found.map_err(unreadable)?)
             }
         };
-        let (next, brief) = (page.next, page.sessions.last().copied());
-        if let Some(brief) = &brief {
-            known += self.walk_session(shard, brief)?;
+        let (next, summary) = (page.next, page.sessions.last().copied());
+        if let Some(summary) = &summary {
+            known += self.walk_session(shard, summary)?;
         }
         self.head = shard.feed_head();
         // After a crash the shard may be at an earlier event than when the walk began.
         let seen = seen.max(self.head);
-        if brief.is_none() {
+        if summary.is_none() {
             self.unread = None;
             let Some(next) = next else {
                 return self.switch_to(Progress::Feed { after: from.min(self.head), again: seen });
@@ -434,18 +435,18 @@ impl Open {
     }
 
     /// Reads the next events of the last unread session, and returns their number.
-    fn walk_session(&mut self, shard: &Shard, brief: &SessionBrief) -> Result<u64, IndexError> {
-        let (session, seq) = (brief.session, self.position(brief.session)?);
+    fn walk_session(&mut self, shard: &Shard, summary: &SessionSummary) -> Result<u64, IndexError> {
+        let (session, seq) = (summary.session, self.position(summary.session)?);
         let mut events = Vec::new();
         // Later events are left to the feed, so that a busy session cannot hold up the walk.
-        if seq < brief.head {
+        if seq < summary.head {
             let range = HistoryRange::After(seq);
             let page =
                 shard.peek_in_place(|state, rows| state.history(rows, session, range, HISTORY_EVENTS, HISTORY_BYTES));
             events = page.map_err(unreadable)?.map(|page| page.events).unwrap_or_default();
         }
         for event in &events {
-            push_changes(&mut self.changes, shard, brief.site, session, event)?;
+            push_changes(&mut self.changes, shard, summary.site, session, event)?;
         }
         if let Some(last) = events.last() {
             self.positions.insert(session, last.seq);

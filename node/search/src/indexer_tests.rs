@@ -3,7 +3,7 @@
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};
 use crate::background_thread::BackgroundThread;
-use crate::indexer::{Follower, Turn};
+use crate::indexer::{ReplicaIndexer, Turn};
 use chat::{Archived, HistoryRange, archived_range};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
@@ -80,21 +80,21 @@ impl Node {
         self.data.path().join("search").join("test")
     }
 
-    fn follower(&self) -> Follower {
-        Follower::new(self.shard(), self.dir(), "test".into(), BackgroundThread::start())
+    fn indexer(&self) -> ReplicaIndexer {
+        ReplicaIndexer::new(self.shard(), self.dir(), "test".into(), BackgroundThread::start())
     }
 }
 
-/// Runs the follower until all events are searchable.
-fn catch_up(follower: &mut Follower) -> Arc<Index> {
+/// Runs the indexer until all events are searchable.
+fn catch_up(indexer: &mut ReplicaIndexer) -> Arc<Index> {
     let mut now = Instant::now();
     for _ in 0..100 {
         // Simulates time passing, for the next commit and for the next attempt after a failure.
         now += Duration::from_secs(5);
-        follower.turn(now);
-        if let Some((index, known)) = follower.searchable().index()
+        indexer.turn(now);
+        if let Some((index, known)) = indexer.searchable().index()
             && known > 0
-            && follower.searchable().behind() == 0
+            && indexer.searchable().behind() == 0
         {
             return index;
         }
@@ -113,60 +113,60 @@ async fn index_follows_messages_edits_and_recalls() {
     let node = Node::start().await;
     node.send_message(1, 1, "我想申请退款").await;
     node.send_message(2, 1, "foreign parcel").await;
-    let mut follower = node.follower();
-    let index = catch_up(&mut follower);
+    let mut indexer = node.indexer();
+    let index = catch_up(&mut indexer);
     assert_eq!((found(&index, SITE, "退款"), found(&index, SITE, "parcel")), (vec![1], vec![]));
     assert_eq!(found(&index, OTHER, "parcel"), [1]);
-    assert_eq!(follower.turn(Instant::now()), Turn::Idle, "nothing more to do");
+    assert_eq!(indexer.turn(Instant::now()), Turn::Idle, "nothing more to do");
 
     node.send_message(1, 2, "wrong words").await;
     node.send_message(1, 3, "never mind").await;
     node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
-    let index = catch_up(&mut follower);
+    let index = catch_up(&mut indexer);
     assert_eq!((found(&index, SITE, "wrong"), found(&index, SITE, "right")), (vec![], vec![2]));
     node.act(5, Act::Edit { seq: 2, text: "last words".into() }).await;
     node.act(6, Act::Recall { seq: 3 }).await;
     // Simulates a process that ends between two commits.
-    follower.turn(Instant::now());
-    drop((follower, index));
-    let mut follower = node.follower();
-    let index = catch_up(&mut follower);
+    indexer.turn(Instant::now());
+    drop((indexer, index));
+    let mut indexer = node.indexer();
+    let index = catch_up(&mut indexer);
     assert_eq!(found(&index, SITE, "words"), [2]);
-    for gone in ["wrong", "right", "never"] {
-        assert_eq!(found(&index, SITE, gone), [0; 0], "{gone}");
+    for removed in ["wrong", "right", "never"] {
+        assert_eq!(found(&index, SITE, removed), [0; 0], "{removed}");
     }
     assert_eq!(index.documents(), 3, "the message, the edited one, and that of the other site");
-    drop((follower, index));
+    drop((indexer, index));
     node.cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn follower_is_idle_only_when_nothing_is_left_to_do() {
+async fn indexer_is_idle_only_when_nothing_is_left_to_do() {
     let node = Node::start().await;
-    let mut follower = node.follower();
-    assert!(!follower.is_idle(), "the index is not open");
+    let mut indexer = node.indexer();
+    assert!(!indexer.is_idle(), "the index is not open");
     let mut now = Instant::now();
-    // Runs the follower as the node does, and returns the number of searchable documents.
-    let mut settle = |follower: &mut Follower| {
+    // Runs the indexer as the node does, and returns the number of searchable documents.
+    let mut settle = |indexer: &mut ReplicaIndexer| {
         for _ in 0..100 {
-            if follower.is_idle() {
-                return follower.searchable().index().unwrap().0.documents();
+            if indexer.is_idle() {
+                return indexer.searchable().index().unwrap().0.documents();
             }
             now += Duration::from_secs(20);
-            follower.turn(now);
+            indexer.turn(now);
         }
-        panic!("the follower does not become idle");
+        panic!("the indexer did not become idle");
     };
     node.send_message(1, 1, "a parcel").await;
-    assert_eq!(settle(&mut follower), 1);
+    assert_eq!(settle(&mut indexer), 1);
     node.send_message(1, 2, "another parcel").await;
-    assert_eq!(settle(&mut follower), 2);
+    assert_eq!(settle(&mut indexer), 2);
     node.act(3, Act::Recall { seq: 1 }).await;
-    assert_eq!(settle(&mut follower), 1);
-    assert!(follower.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
-    follower.searchable().mark_damaged();
-    assert!(!follower.is_idle(), "the index is damaged");
-    drop(follower);
+    assert_eq!(settle(&mut indexer), 1);
+    assert!(indexer.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
+    indexer.searchable().mark_damaged();
+    assert!(!indexer.is_idle(), "the index is damaged");
+    drop(indexer);
     node.cluster.stop().await;
 }
 
@@ -179,11 +179,11 @@ async fn a_small_index_is_ready_as_soon_as_it_was_read() {
     let (worker, now) = (BackgroundThread::start(), Instant::now());
     // Another index has just finished a slow commit.
     worker.pace.committed(now, DEADLINE);
-    let mut follower = Follower::new(node.shard(), node.dir(), "test".into(), worker);
-    while follower.turn(now) == Turn::Busy {}
-    let (index, _) = follower.searchable().index().unwrap();
-    assert_eq!((index.documents(), follower.searchable().behind()), (70, 0));
-    drop((follower, index));
+    let mut indexer = ReplicaIndexer::new(node.shard(), node.dir(), "test".into(), worker);
+    while indexer.turn(now) == Turn::Busy {}
+    let (index, _) = indexer.searchable().index().unwrap();
+    assert_eq!((index.documents(), indexer.searchable().behind()), (70, 0));
+    drop((indexer, index));
     node.cluster.stop().await;
 }
 
@@ -195,17 +195,17 @@ async fn erased_messages_leave_the_index_and_later_ones_stay() {
     node.propose(Command::Close { session, by }).await;
     node.send_message(1, 2, "new parcel").await;
     node.propose(Command::Close { session, by }).await;
-    let mut follower = node.follower();
-    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 2);
+    let mut indexer = node.indexer();
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "parcel").len(), 2);
     node.propose(Command::Erase { session, upto: 2, forget: false }).await;
-    let index = catch_up(&mut follower);
+    let index = catch_up(&mut indexer);
     assert_eq!((found(&index, SITE, "old"), found(&index, SITE, "new")), (vec![], vec![3]));
     node.propose(Command::Erase { session, upto: u64::MAX, forget: true }).await;
-    let index = catch_up(&mut follower);
+    let index = catch_up(&mut indexer);
     assert_eq!((found(&index, SITE, "parcel"), index.documents()), (vec![], 0));
     node.send_message(1, 3, "another parcel").await;
-    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 1);
-    drop((follower, index));
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "parcel").len(), 1);
+    drop((indexer, index));
     node.cluster.stop().await;
 }
 
@@ -220,13 +220,13 @@ async fn index_switches_from_histories_to_feed_without_duplicates() {
     node.act(152, Act::Recall { seq: 149 }).await;
     // The build began when the feed was at 100. Later events are in the histories and in the feed.
     create_index_with(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100, known: 0 });
-    let mut follower = node.follower();
-    let index = catch_up(&mut follower);
+    let mut indexer = node.indexer();
+    let index = catch_up(&mut indexer);
     assert_eq!(index.documents(), 149 + 150);
     assert_eq!(found(&index, SITE, "parcel").len(), 100, "the search limit");
     assert_eq!((found(&index, SITE, "letter"), found(&index, SITE, "149")), (vec![150], vec![]));
     assert_eq!((found(&index, SITE, "\"parcel 7\""), found(&index, SITE, "foreign")), (vec![7], vec![]));
-    drop((follower, index));
+    drop((indexer, index));
     node.cluster.stop().await;
 }
 
@@ -238,12 +238,12 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     }
     node.send_message(2, 1, "erased parcel").await;
     let start = || {
-        let mut follower = node.follower();
-        follower.feed_kept = 10;
-        follower
+        let mut indexer = node.indexer();
+        indexer.feed_lag_max = 10;
+        indexer
     };
-    let mut follower = start();
-    let index = catch_up(&mut follower);
+    let mut indexer = start();
+    let index = catch_up(&mut indexer);
     node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
     node.act(5, Act::Recall { seq: 3 }).await;
     node.propose(Command::Close { session: SessionId(2), by: Party::Visitor }).await;
@@ -254,17 +254,17 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
 
     // A turn that began a second ago reads only one slice.
     for _ in 0..3 {
-        assert_eq!(follower.turn(Instant::now() - Duration::from_secs(1)), Turn::Busy);
-        assert!(Arc::ptr_eq(&index, &follower.searchable().index().unwrap().0), "the index is kept");
+        assert_eq!(indexer.turn(Instant::now() - Duration::from_secs(1)), Turn::Busy);
+        assert!(Arc::ptr_eq(&index, &indexer.searchable().index().unwrap().0), "the index is kept");
         assert_eq!(found(&index, SITE, "early"), [1]);
-        assert!(follower.searchable().behind() > 0);
+        assert!(indexer.searchable().behind() > 0);
     }
     // The process ends after a commit in the middle of a session.
     let commit_due = Instant::now() + Duration::from_secs(1);
     tokio::time::sleep_until((commit_due + Duration::from_millis(100)).into()).await;
-    follower.turn(commit_due);
+    indexer.turn(commit_due);
     assert!((50..150).contains(&index.documents()), "{}", index.documents());
-    drop((follower, index));
+    drop((indexer, index));
     assert!(matches!(Index::open(&node.dir(), "test").unwrap().1, Some(Progress::Walk { known: 50.., .. })));
 
     // This message is in the history and in the feed.
@@ -272,14 +272,14 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     let index = catch_up(&mut start());
     assert_eq!(index.documents(), 2 + 150 + 1);
     assert_eq!((found(&index, SITE, "right"), found(&index, SITE, "last")), (vec![2], vec![156]));
-    for (site, gone) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
-        assert_eq!(found(&index, site, gone), [0; 0], "{gone}");
+    for (site, removed) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
+        assert_eq!(found(&index, site, removed), [0; 0], "{removed}");
     }
     node.cluster.stop().await;
 }
 
 #[test]
-fn walk_of_a_released_build_is_continued() {
+fn history_scan_from_a_released_build_is_resumed() {
     let progress: Progress = serde_json::from_str(r#"{"walk":{"after":7,"from":8,"seen":9}}"#).unwrap();
     assert_eq!(progress, Progress::Walk { after: Some(7), from: 8, seen: 9, known: 0 });
 }
@@ -302,12 +302,12 @@ async fn events_read_before_an_archive_failure_are_indexed_once() {
     let head = node.shard().feed_head();
     create_index_with(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
 
-    let (mut follower, now) = (node.follower(), Instant::now());
-    assert_eq!(follower.turn(now), Turn::Idle);
-    assert!(follower.searchable().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
+    let (mut indexer, now) = (node.indexer(), Instant::now());
+    assert_eq!(indexer.turn(now), Turn::Idle);
+    assert!(indexer.searchable().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
     is_available.store(true, Ordering::Relaxed);
-    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel"), [1]);
-    drop(follower);
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "parcel"), [1]);
+    drop(indexer);
     node.cluster.stop().await;
 }
 
@@ -316,29 +316,29 @@ async fn index_that_is_ahead_or_damaged_is_rebuilt() {
     let node = Node::start().await;
     node.send_message(1, 1, "我想申请退款").await;
     create_index_with(&node.dir(), Progress::Feed { after: 10_000, again: 0 });
-    let mut follower = node.follower();
-    follower.turn(Instant::now());
-    assert!(follower.searchable().index().is_none(), "the index is closed until it is rebuilt");
-    assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
-    follower.searchable().mark_damaged();
-    assert_eq!(follower.turn(Instant::now()), Turn::Idle);
-    assert!(follower.searchable().index().is_none(), "a search marked the index as damaged");
-    assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
-    drop(follower);
+    let mut indexer = node.indexer();
+    indexer.turn(Instant::now());
+    assert!(indexer.searchable().index().is_none(), "the index is closed until it is rebuilt");
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "退款"), [1]);
+    indexer.searchable().mark_damaged();
+    assert_eq!(indexer.turn(Instant::now()), Turn::Idle);
+    assert!(indexer.searchable().index().is_none(), "a search marked the index as damaged");
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "退款"), [1]);
+    drop(indexer);
     for file in std::fs::read_dir(node.dir()).unwrap().flatten() {
         if file.path().extension().is_some_and(|end| end == "term") {
             std::fs::write(file.path(), "x").unwrap();
         }
     }
-    assert_eq!(found(&catch_up(&mut node.follower()), SITE, "退款"), [1]);
+    assert_eq!(found(&catch_up(&mut node.indexer()), SITE, "退款"), [1]);
     // If the directory is not writable, the shard continues without an index.
     std::fs::remove_dir_all(node.dir()).unwrap();
     std::fs::write(node.dir(), "a file").unwrap();
-    let mut follower = node.follower();
-    assert_eq!(follower.turn(Instant::now()), Turn::Idle);
+    let mut indexer = node.indexer();
+    assert_eq!(indexer.turn(Instant::now()), Turn::Idle);
     node.send_message(1, 2, "still here").await;
     std::fs::remove_file(node.dir()).unwrap();
-    assert_eq!(found(&catch_up(&mut follower), SITE, "here"), [2]);
-    drop(follower);
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "here"), [2]);
+    drop(indexer);
     node.cluster.stop().await;
 }

@@ -27,20 +27,20 @@ pub use schema::IndexedMessage;
 
 use background_thread::BackgroundThread;
 use cluster::shard::Shard;
-use indexer::{Follower, Turn};
+use indexer::{ReplicaIndexer, Turn};
 use node_base::node_handle::NodeHandle;
 use node_base::shedding::{Work, is_shed};
 use parking_lot::RwLock;
 use proto::ids::{ReplicaId, ShardId};
 use proto::peer::ShardReply;
 use proto::peer::search::SearchRequest;
-use searchable::Searchable;
+use searchable::SearchableIndex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Pace};
+use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Throttle};
 use tokio::sync::Semaphore;
 
 /// Searches that run on one node at the same time. Each takes a thread.
@@ -48,7 +48,7 @@ const SEARCHES_MAX: usize = 4;
 /// An index is removed when its replica has been gone for this long.
 const ORPHAN_GRACE: Duration = Duration::from_secs(600);
 /// The interval between checks for such indexes.
-const SWEEP_EVERY: Duration = Duration::from_secs(10);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// An index that lacks at most this many events is complete within seconds.
 const REBUILT_LAG_MAX: u64 = 1_000;
@@ -59,7 +59,7 @@ static LAG: AtomicU64 = AtomicU64::new(0);
 pub struct Indexes {
     /// `None` on a simulated node, which has no indexes.
     dir: Option<PathBuf>,
-    open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<Searchable>)>>,
+    open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<SearchableIndex>)>>,
     permits: Semaphore,
 }
 
@@ -79,7 +79,7 @@ impl Indexes {
         self.dir.is_some() && !searchable.is_built.load(Ordering::Acquire) && lag() > REBUILT_LAG_MAX
     }
 
-    fn of(&self, shard: &Shard) -> Option<Arc<Searchable>> {
+    fn of(&self, shard: &Shard) -> Option<Arc<SearchableIndex>> {
         let open = self.open.read();
         open.get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).map(|(_, index)| index.clone())
     }
@@ -97,7 +97,7 @@ impl Indexes {
 pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
     let Some(dir) = indexes.dir.clone() else { return };
     let worker = BackgroundThread::start();
-    let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
+    let mut indexers: BTreeMap<ShardId, ReplicaIndexer> = BTreeMap::new();
     let mut orphans: BTreeMap<PathBuf, Instant> = BTreeMap::new();
     let mut swept_at = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -110,12 +110,12 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
         let Some(handle) = handle.upgrade() else { return };
         let Some(node) = handle.node() else {
             // The node is stopping, and its replicas with it.
-            followers.clear();
+            indexers.clear();
             continue;
         };
         let locals = node.router.locals();
         let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
-        followers.retain(|_, follower| replicas.contains(&follower.replica()));
+        indexers.retain(|_, indexer| replicas.contains(&indexer.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
         load.update(&worker.pace, || heads_of(&locals), Instant::now());
         report_lag(&indexes, &locals);
@@ -126,36 +126,36 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
             let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
             let index_dir = dir.join(shard.group.replica.to_string());
             let (id, replica) = (shard.id, shard.group.replica);
-            let follower = followers
+            let indexer = indexers
                 .remove(&id)
-                .unwrap_or_else(|| Follower::new(shard.clone(), index_dir.clone(), of.clone(), worker.clone()));
-            indexes.open.write().insert(id, (replica, follower.searchable()));
+                .unwrap_or_else(|| ReplicaIndexer::new(shard.clone(), index_dir.clone(), of.clone(), worker.clone()));
+            indexes.open.write().insert(id, (replica, indexer.searchable()));
             // Blocking threads take jobs in rotation. If idle indexes submitted jobs, the threads from the last peak
             // would never exit.
             // While indexing is shed, an index is still opened, so that it can be searched.
-            if follower.is_idle() || follower.is_open() && is_shed(Work::Indexing) {
-                followers.insert(id, follower);
+            if indexer.is_idle() || indexer.is_open() && is_shed(Work::Indexing) {
+                indexers.insert(id, indexer);
                 continue;
             }
             let task = cluster::blocking(move || {
-                let mut follower = follower;
+                let mut indexer = indexer;
                 let began = Instant::now();
-                let turn = follower.turn(began);
-                (follower, turn, began.elapsed())
+                let turn = indexer.turn(began);
+                (indexer, turn, began.elapsed())
             });
             match task.await {
-                Ok((follower, turn, took)) => {
+                Ok((indexer, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
-                    followers.insert(id, follower);
+                    indexers.insert(id, indexer);
                     back_off(&indexes, &worker.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
-                Err(_) => {
-                    followers.insert(id, Follower::after_panic(shard, index_dir, of, worker.clone())).map_or((), drop)
-                }
+                Err(_) => indexers
+                    .insert(id, ReplicaIndexer::after_panic(shard, index_dir, of, worker.clone()))
+                    .map_or((), drop),
             }
         }
-        if !is_busy && swept_at.elapsed() >= SWEEP_EVERY {
+        if !is_busy && swept_at.elapsed() >= SWEEP_INTERVAL {
             swept_at = Instant::now();
             let (dir, known) = (dir.clone(), std::mem::take(&mut orphans));
             orphans = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
@@ -166,7 +166,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
 /// Waits after a turn that `took` this long. The wait ends early if the load drops.
 async fn back_off(
     indexes: &Indexes,
-    pace: &Pace,
+    pace: &Throttle,
     load: &mut LoadMeter,
     shards: &[Arc<Shard>],
     took: Duration,

@@ -89,16 +89,16 @@ pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box
     let mut parts: Vec<Box<dyn Query>> = Vec::new();
     for Part { phrases, whole } in &wanted.parts {
         if let Some(whole) = whole {
-            let grouped = phrases.iter().map(|phrase| of_phrase(fields, site, phrase)).collect();
+            let grouped = phrases.iter().map(|phrase| phrase_query(fields, site, phrase)).collect();
             parts.push(Box::new(BooleanQuery::union(vec![
                 all_of(grouped),
-                of_phrase(fields, site, std::slice::from_ref(whole)),
+                phrase_query(fields, site, std::slice::from_ref(whole)),
             ])));
             continue;
         }
         for phrase in phrases {
             if phrase.len() > 1 || seen.insert(&phrase[0].text) {
-                parts.push(of_phrase(fields, site, phrase));
+                parts.push(phrase_query(fields, site, phrase));
             }
         }
     }
@@ -112,7 +112,7 @@ fn all_of(mut parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {
     }
 }
 
-fn of_phrase(fields: &Fields, site: SiteId, phrase: &[Word]) -> Box<dyn Query> {
+fn phrase_query(fields: &Fields, site: SiteId, phrase: &[Word]) -> Box<dyn Query> {
     let (first, rest) = phrase.split_first().expect("a phrase has words");
     if rest.is_empty() {
         return Box::new(TermQuery::new(fields.word(site, &first.text), IndexRecordOption::Basic));

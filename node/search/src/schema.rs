@@ -71,7 +71,10 @@ impl Fields {
     pub fn document(&self, message: &IndexedMessage<'_>) -> TantivyDocument {
         let SearchPosition { session, seq, .. } = message.place;
         let mut document = TantivyDocument::new();
-        document.add_text(self.words, word_list::encode(&of_site(message.site, ""), &words_of_text(&message.text)));
+        document.add_text(
+            self.words,
+            word_list::encode(&with_site_prefix(message.site, ""), &words_of_text(&message.text)),
+        );
         document.add_u64(self.site, message.site.0.into());
         document.add_bytes(self.place, &place_key(session, seq));
         document.add_bytes(self.session, &session.0.to_be_bytes());
@@ -85,7 +88,7 @@ impl Fields {
     }
 
     pub fn word(&self, site: SiteId, word: &str) -> Term {
-        Term::from_field_text(self.words, &of_site(site, word))
+        Term::from_field_text(self.words, &with_site_prefix(site, word))
     }
 
     pub fn site(&self, site: SiteId) -> Term {
@@ -102,7 +105,7 @@ impl Fields {
 }
 
 /// A word with its site in front. The colon separates them safely: neither words nor site numbers contain one.
-fn of_site(site: SiteId, word: &str) -> String {
+fn with_site_prefix(site: SiteId, word: &str) -> String {
     format!("{:x}:{word}", site.0)
 }
 
@@ -116,11 +119,11 @@ fn place_key(session: SessionId, seq: u64) -> [u8; 24] {
 /// The order key, which sorts positions by time. It never contradicts the order of positions, but those of one session
 /// and millisecond share a key.
 pub fn order(place: SearchPosition) -> u64 {
-    first_of(place.ts_ms) | (place.session.0 >> (128 - ORDER_SESSION_BITS)) as u64
+    lowest_order_key(place.ts_ms) | (place.session.0 >> (128 - ORDER_SESSION_BITS)) as u64
 }
 
 /// The lowest order key of a timestamp.
-pub fn first_of(ts_ms: u64) -> u64 {
+pub fn lowest_order_key(ts_ms: u64) -> u64 {
     ts_ms.min(u64::MAX >> ORDER_SESSION_BITS) << ORDER_SESSION_BITS
 }
 
@@ -129,7 +132,7 @@ pub fn time_of(order: u64) -> u64 {
     order >> ORDER_SESSION_BITS
 }
 
-pub fn by_of(number: u64) -> SaidBy {
+pub fn decode_author(number: u64) -> SaidBy {
     match number {
         0 => SaidBy::Visitor,
         1 => SaidBy::Agent,
@@ -149,7 +152,7 @@ mod tests {
         assert!(places.is_sorted() && places.map(order).is_sorted());
         assert_eq!(time_of(order(places[4])), 3);
         for by in [SaidBy::Visitor, SaidBy::Agent, SaidBy::System, SaidBy::Note] {
-            assert_eq!(by_of(by as u64), by);
+            assert_eq!(decode_author(by as u64), by);
         }
     }
 }

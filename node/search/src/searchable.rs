@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The part of an index that searches use.
 #[derive(Default)]
-pub struct Searchable {
+pub struct SearchableIndex {
     pub(super) index: RwLock<Option<Arc<Index>>>,
     /// The shard's newest event that the indexer has seen.
     pub(super) head: AtomicU64,
@@ -19,7 +19,7 @@ pub struct Searchable {
     pub(super) is_damaged: AtomicBool,
 }
 
-impl Searchable {
+impl SearchableIndex {
     /// The index, if it can be searched, and the newest event in it.
     pub fn index(&self) -> Option<(Arc<Index>, u64)> {
         Some((self.index.read().clone()?, self.known.load(Ordering::Acquire)))

@@ -76,7 +76,7 @@ fn snippet_range(text: &str, first: usize) -> (usize, usize) {
 mod tests {
     use super::*;
 
-    fn of(text: &str, query: &str) -> Vec<(String, bool)> {
+    fn snippet_for(text: &str, query: &str) -> Vec<(String, bool)> {
         snippet(text, ParsedQuery::read(query).unwrap().as_ref())
     }
 
@@ -87,23 +87,23 @@ mod tests {
     #[test]
     fn snippet_highlights_the_matches() {
         assert_eq!(
-            of("我想申请退款, my Refunds", "退款 refund"),
+            snippet_for("我想申请退款, my Refunds", "退款 refund"),
             [part("我想申请", false), part("退款", true), part(", my ", false), part("Refunds", true)]
         );
-        assert_eq!(of("申请退款", "\"申请退款\""), [part("申请退款", true)], "adjacent matches merge");
-        assert_eq!(of("<b>退款</b>", "退款"), [part("<b>", false), part("退款", true), part("</b>", false)]);
-        assert_eq!(of("whatever", ""), [part("whatever", false)]);
-        assert_eq!(of("", "x"), []);
+        assert_eq!(snippet_for("申请退款", "\"申请退款\""), [part("申请退款", true)], "adjacent matches merge");
+        assert_eq!(snippet_for("<b>退款</b>", "退款"), [part("<b>", false), part("退款", true), part("</b>", false)]);
+        assert_eq!(snippet_for("whatever", ""), [part("whatever", false)]);
+        assert_eq!(snippet_for("", "x"), []);
     }
 
     #[test]
     fn long_text_is_cut_around_the_match_at_character_boundaries() {
         let text = format!("{}退款{}", "好".repeat(300), "的".repeat(300));
-        let parts = of(&text, "退款");
+        let parts = snippet_for(&text, "退款");
         assert_eq!(parts[0], part(&format!("…{}", "好".repeat(CHARS_BEFORE_MAX)), false));
         assert_eq!(parts[1], part("退款", true));
         let rest = SNIPPET_CHARS_MAX - CHARS_BEFORE_MAX - 2;
         assert_eq!(parts[2], part(&format!("{}…", "的".repeat(rest)), false));
-        assert_eq!(of(&"好".repeat(300), ""), [part(&format!("{}…", "好".repeat(SNIPPET_CHARS_MAX)), false)]);
+        assert_eq!(snippet_for(&"好".repeat(300), ""), [part(&format!("{}…", "好".repeat(SNIPPET_CHARS_MAX)), false)]);
     }
 }

@@ -156,7 +156,7 @@ fn pages_return_each_match_once_newest_first() {
 }
 
 #[test]
-fn what_was_edited_recalled_or_erased_is_not_found_and_leaves_the_files() {
+fn edited_recalled_and_erased_text_is_purged_from_the_index() {
     let dir = tempfile::tempdir().unwrap();
     let all = [
         message(SITE, 1, 1, "firstdraft"),

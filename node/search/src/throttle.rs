@@ -43,7 +43,7 @@ pub type Heads = BTreeMap<ReplicaId, u64>;
 pub struct LoadMeter {
     heads: Heads,
     read_at: Instant,
-    /// This many events count as one.
+    /// Event counts are divided by this, which raises the thresholds on a node with spare cores.
     divisor: u64,
 }
 
@@ -55,7 +55,7 @@ impl LoadMeter {
 
     /// Reports the load since the last update to `pace`. It measures over at least `CHECK_INTERVAL`, because a single
     /// event in a short time would look like a peak.
-    pub fn update(&mut self, pace: &Pace, read_heads: impl FnOnce() -> Heads, now: Instant) {
+    pub fn update(&mut self, pace: &Throttle, read_heads: impl FnOnce() -> Heads, now: Instant) {
         let during = now - self.read_at;
         if during >= CHECK_INTERVAL {
             let heads = read_heads();
@@ -73,7 +73,7 @@ fn events_between(before: &Heads, now: &Heads) -> u64 {
 
 /// The throttling state that all indexes of a node share.
 #[derive(Default)]
-pub struct Pace {
+pub struct Throttle {
     state: Mutex<State>,
 }
 
@@ -86,7 +86,7 @@ struct State {
     last_commit: Option<(Instant, Duration)>,
 }
 
-impl Pace {
+impl Throttle {
     /// Records that the shards received `events` within `during`.
     fn record_load(&self, events: u64, during: Duration) {
         let is_above = |per_s: f64| events as f64 > per_s * during.as_secs_f64();
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn loaded_node_indexes_a_fiftieth_of_the_time() {
-        let pace = Pace::default();
+        let pace = Throttle::default();
         assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK / 2, Duration::ZERO));
         assert_eq!(pace.turn(), TURN);
         pace.record_load(101, SECOND);
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn indexes_get_a_turn_every_five_seconds_during_a_peak() {
-        let pace = Pace::default();
+        let pace = Throttle::default();
         let paused = [401, 401, 401, 401, 401, 401, 400].map(|events| {
             pace.record_load(events, SECOND);
             pace.is_paused()
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn commit_interval_scales_with_the_last_commit_duration() {
-        let (pace, now) = (Pace::default(), Instant::now());
+        let (pace, now) = (Throttle::default(), Instant::now());
         assert!(pace.may_commit(now));
         pace.committed(now, WORK);
         assert!(!pace.may_commit(now + WORK * 9));
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn slow_work_under_load_delays_no_index_for_minutes() {
-        let (pace, now, slow) = (Pace::default(), Instant::now(), 3 * SECOND);
+        let (pace, now, slow) = (Throttle::default(), Instant::now(), 3 * SECOND);
         pace.record_load(200, SECOND);
         pace.committed(now, slow);
         assert_eq!(pace.backoff(slow, false), BACKOFF_MAX);
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn a_node_with_spare_cores_keeps_indexing_under_more_load() {
         let turn = |cores, per_s: u64| {
-            let (pace, start) = (Pace::default(), Instant::now());
+            let (pace, start) = (Throttle::default(), Instant::now());
             let mut meter = LoadMeter::new(start, cores);
             meter.update(&pace, || Heads::from([(ReplicaId(1), per_s)]), start + SECOND);
             meter.update(&pace, || Heads::from([(ReplicaId(1), 2 * per_s)]), start + 2 * SECOND);
@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn short_burst_does_not_count_as_load() {
-        let (pace, start) = (Pace::default(), Instant::now());
+        let (pace, start) = (Throttle::default(), Instant::now());
         let mut meter = LoadMeter::new(start, 2);
         let mut turn_at = |head: u64, after: Duration| {
             meter.update(&pace, || Heads::from([(ReplicaId(1), head)]), start + after);

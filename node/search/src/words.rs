@@ -1,6 +1,6 @@
 //! Splits messages and search texts into words.
-//! Invariant: if a search text is a part of a message, its words are among the words of the message, wherever those
-//! begin.
+//! Invariant: if a search text is a part of a message, all of its words are among the message's words, at whatever
+//! character it starts.
 
 use chat::text::{folded, is_inside_number, is_part_of_letter};
 use jieba_rs::Jieba;
@@ -39,13 +39,13 @@ struct Run {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// Characters of a script without spaces between words.
-    Dense,
+    Unspaced,
     Letters,
-    Between,
+    Separator,
 }
 
 /// Converts full-width characters to their ASCII forms.
-fn narrow(c: char) -> char {
+fn to_half_width(c: char) -> char {
     match c {
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(c as u32 - 0xfee0).unwrap_or(c),
         '\u{3000}' => ' ',
@@ -56,20 +56,22 @@ fn narrow(c: char) -> char {
 fn kind_of(c: char) -> Kind {
     match c {
         // Thai, Lao, Myanmar, Khmer; kana; Han; Hangul.
-        '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' if c.is_alphanumeric() => Kind::Dense,
-        '\u{3005}'..='\u{3007}' | '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' => {
-            Kind::Dense
+        '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' if c.is_alphanumeric() => {
+            Kind::Unspaced
         }
-        '\u{ac00}'..='\u{d7a3}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}' => Kind::Dense,
+        '\u{3005}'..='\u{3007}' | '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' => {
+            Kind::Unspaced
+        }
+        '\u{ac00}'..='\u{d7a3}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}' => Kind::Unspaced,
         _ if c.is_alphanumeric() => Kind::Letters,
-        _ => Kind::Between,
+        _ => Kind::Separator,
     }
 }
 
 fn runs(text: &str) -> Vec<Run> {
     let mut runs: Vec<Run> = Vec::new();
     for (from, c) in text.char_indices() {
-        let (kind, to) = (kind_of(narrow(c)), from + c.len_utf8());
+        let (kind, to) = (kind_of(to_half_width(c)), from + c.len_utf8());
         match runs.last_mut() {
             Some(run) if run.kind == kind => run.to = to,
             Some(run) if run.kind == Kind::Letters && is_part_of_letter(c) => run.to = to,
@@ -195,32 +197,33 @@ fn is_han(c: char) -> bool {
     matches!(c, '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')
 }
 
-/// `dense` adds the words of a run, given its first byte and position, and returns how many positions the run takes.
-fn words(text: &str, dense: impl Fn(&str, usize, usize, &mut Vec<Word>) -> usize) -> Vec<Word> {
+/// `split_unspaced` adds the words of a run without spaces, given its first byte and position, and returns how many
+/// positions the run takes.
+fn words(text: &str, split_unspaced: impl Fn(&str, usize, usize, &mut Vec<Word>) -> usize) -> Vec<Word> {
     let (mut out, mut at) = (Vec::new(), 0);
     let mut before = "";
     for Run { kind, from, to } in runs(text) {
         let run = &text[from..to];
         match kind {
-            Kind::Dense => at += dense(run, from, at, &mut out),
+            Kind::Unspaced => at += split_unspaced(run, from, at, &mut out),
             // The "s" of "customer's" is left out.
             Kind::Letters if matches!(before, "'" | "’") && matches!(run, "s" | "S") => {}
             Kind::Letters => {
-                let text = of_letters(run);
+                let text = normalize_letters(run);
                 // A run of only combining characters folds to an empty string.
                 if !text.is_empty() {
                     out.push(Word { text, at, from, to });
                     at += 1;
                 }
             }
-            Kind::Between => {}
+            Kind::Separator => {}
         }
         before = run;
     }
     out
 }
 
-fn of_letters(run: &str) -> String {
+fn normalize_letters(run: &str) -> String {
     stem(folded(run).chars().take(WORD_CHARS_MAX).collect())
 }
 
@@ -270,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn chinese_is_cut_into_words_and_english_into_stems() {
+    fn chinese_is_segmented_and_english_is_stemmed() {
         assert_eq!(texts(words_of_query("我想申请退款")), ["我", "想", "申请", "退款"]);
         assert_eq!(
             texts(words_of_query("Refunds for two parcels, please")),
@@ -304,11 +307,11 @@ mod tests {
             &["box", "boxes"],
             &["try", "tried", "tries"],
         ] {
-            let stems: BTreeSet<String> = forms.iter().map(|form| of_letters(form)).collect();
+            let stems: BTreeSet<String> = forms.iter().map(|form| normalize_letters(form)).collect();
             assert_eq!(stems.len(), 1, "{stems:?}");
         }
         for word in ["this", "bus", "glass", "sing", "red", "a1s", "日本"] {
-            assert_eq!(of_letters(word), word);
+            assert_eq!(normalize_letters(word), word);
         }
     }
 
@@ -352,13 +355,13 @@ mod tests {
             for (nth, from) in ends.iter().enumerate() {
                 for to in &ends[nth + 1..] {
                     let part = &text[*from..*to];
-                    // A part of a word in letters is a different word.
-                    let is_cut = |at: usize| {
-                        let is_letter = |c: char| kind_of(narrow(c)) == Kind::Letters;
+                    // In scripts with spaces, a part of a word does not match the word.
+                    let splits_word = |at: usize| {
+                        let is_letter = |c: char| kind_of(to_half_width(c)) == Kind::Letters;
                         text[..at].chars().next_back().is_some_and(is_letter)
                             && text[at..].chars().next().is_some_and(is_letter)
                     };
-                    if is_cut(*from) || is_cut(*to) {
+                    if splits_word(*from) || splits_word(*to) {
                         continue;
                     }
                     for word in words_of_query(part) {

@@ -8,7 +8,7 @@ use crate::email::downloads::Downloads;
 use crate::http::body_budget::BodyBudget;
 use crate::http::stream_limits::StreamLimits;
 use node_backup::archive::Archive;
-use node_base::util::geo::Geo;
+use node_base::util::geo::GeoIp;
 use node_sockets::calls::client::ClusterClient;
 use node_sockets::push::Hub;
 use parking_lot::Mutex;
@@ -28,7 +28,7 @@ pub struct App {
     pub trusted_proxies: Vec<ipnet::IpNet>,
     pub logins: LoginLimit,
     /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
-    pub password_seen: Mutex<Option<TokenHash>>,
+    pub verified_password_hash: Mutex<Option<TokenHash>>,
     pub metrics: Arc<node_base::telemetry::metric_recorder::Recorder>,
     /// Networks that may read the metrics on the client listener. If empty, anyone may.
     pub metrics_allow: Vec<ipnet::IpNet>,
@@ -42,7 +42,7 @@ pub struct App {
     pub bodies: BodyBudget,
     pub streams: StreamLimits,
     pub uploads: crate::attachments::Uploads,
-    pub geo: Arc<Geo>,
+    pub geo: Arc<GeoIp>,
     /// `None` when this node sends no email.
     pub mailer: Option<Arc<Mailer>>,
     pub downloads: Downloads,

@@ -42,7 +42,7 @@ pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>,
 }
 
 /// The user-chosen name, without its agent or team prefix.
-pub fn own_name(stored: &str) -> String {
+pub fn unprefixed_name(stored: &str) -> String {
     stored.rsplit('/').next().unwrap_or_default().to_owned()
 }
 
@@ -82,7 +82,7 @@ async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Opti
 /// Deletes the picture and the personal entries of an agent who was removed.
 /// # Errors
 /// The shard of the site's desk has no leader.
-pub async fn remove_of_agent(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+pub async fn remove_agent_resources(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
     write(app, site, ItemKind::Picture, agent.to_string(), None).await?;
     remove_orphans(app, site, ItemKind::Canned).await?;
     remove_orphans(app, site, ItemKind::View).await.map(drop)

@@ -13,7 +13,7 @@ const HOUR_S: u64 = 3_600;
 /// How many days a link in an email stays valid after the day on which it was sent.
 const EMAIL_DAYS: u64 = 14;
 /// Bytes of a signature: half of an HMAC-SHA256.
-const SIGN_BYTES: usize = 16;
+const SIGNATURE_BYTES: usize = 16;
 
 /// The path of an attachment: images can be shown by a browser, other files can only be downloaded.
 pub fn path(session: SessionId, id: AttachmentId, is_image: bool, variant: Variant) -> String {
@@ -24,7 +24,7 @@ pub fn path(session: SessionId, id: AttachmentId, is_image: bool, variant: Varia
     }
 }
 
-fn sign(secret: UrlSecret, path: &str, until_s: u64) -> [u8; SIGN_BYTES] {
+fn sign(secret: UrlSecret, path: &str, until_s: u64) -> [u8; SIGNATURE_BYTES] {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.0);
     let tag = hmac::sign(&key, format!("{path}\n{until_s}").as_bytes());
     tag.as_ref().first_chunk().copied().unwrap_or_default()

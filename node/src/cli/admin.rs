@@ -43,13 +43,13 @@ pub fn commands() -> Vec<Command> {
     let document = document();
     let mut nouns: Vec<Command> = Vec::new();
     for route in table() {
-        let (noun, verb) = route.words.split_once(' ').expect("a test says that each route has two words");
+        let (noun, verb) = route.words.split_once(' ').expect("a test checks that each command has two words");
         let command = route_command(&route, verb, &document);
         match nouns.iter().position(|known| known.get_name() == noun) {
             Some(at) => nouns[at] = nouns[at].clone().subcommand(command),
             None => {
-                let below = Command::new(noun).subcommand_required(true).arg_required_else_help(true);
-                nouns.push(below.subcommand(command));
+                let group = Command::new(noun).subcommand_required(true).arg_required_else_help(true);
+                nouns.push(group.subcommand(command));
             }
         }
     }
@@ -162,8 +162,8 @@ fn operation<'a>(route: &Route, document: &'a Value) -> &'a Value {
 
 fn fields(route: &Route, document: &Value) -> Vec<Field> {
     let operation = operation(route, document);
-    let of_query = operation["parameters"].as_array().into_iter().flatten().filter(|one| one["in"] == "query");
-    let mut fields: Vec<Field> = of_query
+    let query_params = operation["parameters"].as_array().into_iter().flatten().filter(|one| one["in"] == "query");
+    let mut fields: Vec<Field> = query_params
         .map(|one| {
             let name = one["name"].as_str().unwrap_or_default();
             field(name, &one["schema"], document, one["description"].as_str(), false)
@@ -186,10 +186,10 @@ fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_r
         .chain(parts.iter().copied())
         .flat_map(|part| part["enum"].as_array().into_iter().flatten());
     let choices: Vec<String> = values.filter_map(Value::as_str).map(str::to_owned).collect();
-    let is_of = |schema: &Value, kind: &str| {
+    let has_type = |schema: &Value, kind: &str| {
         schema["type"] == kind || schema["type"].as_array().is_some_and(|kinds| kinds.contains(&kind.into()))
     };
-    let is = |kind: &str| is_of(own, kind) || parts.iter().any(|part| is_of(part, kind));
+    let is = |kind: &str| has_type(own, kind) || parts.iter().any(|part| has_type(part, kind));
     let kind = match () {
         () if is("integer") => Kind::Number,
         () if is("boolean") => Kind::Bool,
@@ -205,15 +205,15 @@ fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_r
 /// # Errors
 /// The node refuses or does not answer, or a value is malformed.
 pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
-    let Some((noun, below)) = matches.subcommand() else { return Ok(false) };
-    let Some((verb, given)) = below.subcommand() else { return Ok(false) };
+    let Some((noun, group)) = matches.subcommand() else { return Ok(false) };
+    let Some((verb, given)) = group.subcommand() else { return Ok(false) };
     let words = format!("{noun} {verb}");
     let Some(route) = table().into_iter().find(|route| route.words == words) else { return Ok(false) };
     let target = Target::from_arg_matches(given)?;
     let document = document();
     let mut path = route.path.to_owned();
     for name in route.path_parameters() {
-        let value = given.get_one::<String>(name).context("clap asked for it")?;
+        let value = given.get_one::<String>(name).context("clap requires this argument")?;
         path = path.replace(&format!("{{{name}}}"), &escaped(value));
     }
     let values = values(&fields(&route, &document), given)?;

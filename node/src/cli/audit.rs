@@ -8,7 +8,7 @@ use super::{Target, call, time_text};
 use anyhow::{Context, anyhow, bail};
 use node_api::settings::audit::AuditView;
 use node_base::util::saved_text::Lines;
-use node_services::audit::verify::{Broken, EntryView, PointView, Verifier};
+use node_services::audit::verify::{ChainBreak, EntryView, PointView, Verifier};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
@@ -126,7 +126,7 @@ fn read(
         }
         // A node that keeps sending the same entries would otherwise keep this loop running forever.
         if last <= after {
-            return Err(Broken { seq: after + 1, why: format!("found entry {last} instead") }.into());
+            return Err(ChainBreak { seq: after + 1, why: format!("found entry {last} instead") }.into());
         }
         after = last;
         if after >= page.head.seq {
@@ -187,16 +187,17 @@ fn verify_file(path: &Path, saved_head: Option<PointView>) -> anyhow::Result<()>
         let seq = verifier.at().seq + 1;
         if let Ok(ExportFooter { head }) = serde_json::from_str(&text) {
             if next()?.is_some() {
-                return Err(Broken { seq, why: "unexpected data after the end of the log".into() }.into());
+                return Err(ChainBreak { seq, why: "unexpected data after the end of the log".into() }.into());
             }
             return print_result(entries, verifier.end(&head)?, has_saved_head);
         }
-        let unreadable = |error: serde_json::Error| Broken { seq, why: format!("the entry cannot be parsed: {error}") };
+        let unreadable =
+            |error: serde_json::Error| ChainBreak { seq, why: format!("the entry cannot be parsed: {error}") };
         let entry: EntryView = serde_json::from_str(&text).map_err(unreadable)?;
         verifier.next(&entry)?;
         entries += 1;
     }
-    Err(Broken { seq: verifier.at().seq + 1, why: "the file is truncated".into() }.into())
+    Err(ChainBreak { seq: verifier.at().seq + 1, why: "the file is truncated".into() }.into())
 }
 
 fn export(which: &LogSelector, out: &mut impl Write) -> anyhow::Result<()> {
@@ -262,7 +263,7 @@ fn list(which: &LogSelector, after: u64, last: Option<u64>) -> anyhow::Result<()
 mod tests {
     use super::*;
 
-    fn written(lines: &[String]) -> tempfile::NamedTempFile {
+    fn temp_file(lines: &[String]) -> tempfile::NamedTempFile {
         let mut file = tempfile::NamedTempFile::new().unwrap();
         file.write_all(lines.concat().as_bytes()).unwrap();
         file
@@ -301,9 +302,9 @@ mod tests {
     }
 
     fn broken_at(lines: &[String], saved_head: Option<&PointView>) -> Option<u64> {
-        let file = written(lines);
+        let file = temp_file(lines);
         let checked = verify_file(file.path(), saved_head.cloned());
-        checked.err().map(|error| error.downcast::<Broken>().expect("the only expected error is `Broken`").seq)
+        checked.err().map(|error| error.downcast::<ChainBreak>().expect("the only expected error is `ChainBreak`").seq)
     }
 
     #[test]
@@ -346,12 +347,12 @@ mod tests {
         let mut garbled = lines.clone();
         garbled[3] = "what?\n".into();
         assert_eq!(broken_at(&garbled, None), Some(3));
-        let mut of_power_shell = tempfile::NamedTempFile::new().unwrap();
+        let mut utf16_file = tempfile::NamedTempFile::new().unwrap();
         let text = format!("\u{feff}{}\r\n  \r\n", lines.concat().replace('\n', "\r\n"));
-        of_power_shell.write_all(&text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
-        assert!(verify_file(of_power_shell.path(), Some(head.clone())).is_ok());
+        utf16_file.write_all(&text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
+        assert!(verify_file(utf16_file.path(), Some(head.clone())).is_ok());
         let (short, _) = exported(7);
         assert_eq!((broken_at(&short, None), broken_at(&short, Some(&head))), (None, Some(8)));
-        assert!(verify_file(written(&["{}\n".into()]).path(), None).is_err_and(|error| !error.is::<Broken>()));
+        assert!(verify_file(temp_file(&["{}\n".into()]).path(), None).is_err_and(|error| !error.is::<ChainBreak>()));
     }
 }

@@ -177,7 +177,7 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
 }
 
 async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
-    // Pruning writes a mark to the location, so it must be opened for writing.
+    // Pruning writes a marker file to the location, so it must be opened for writing.
     let place = BackupLocation::open(place, true)?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
@@ -209,15 +209,15 @@ async fn restore(
         println!("This backup is not encrypted, so the master key cannot confirm that it is authentic.");
     }
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
-    super::print_new_cluster(&restored.drafted, &dir);
+    super::print_new_cluster(&restored.restore_summary, &dir);
     print_reapplied(&restored);
-    for site in &restored.drafted.without_identity_keys {
+    for site in &restored.restore_summary.without_identity_keys {
         println!("{}", new_identity_key(site));
     }
     println!("A new admin token was saved in {}.", dir.join(crate::startup::CREDENTIAL).display());
     match password {
         Some(password) => {
-            print_revoked(&restored.drafted.revoked);
+            print_revoked(&restored.restore_summary.revoked);
             println!("{}", password_line(&dir, &password, std::io::stdout().is_terminal())?);
         }
         None => println!(
@@ -238,7 +238,7 @@ fn print_reapplied(restored: &Restored) {
             "check these sessions, which have messages newer than their erasure (an older build recorded no erasure time, so they may have been erased again)",
             &maybe_erased,
         ),
-        ("agents removed or suspended again, as they were after this backup", &restored.agents_out),
+        ("agents removed or suspended again, as they were after this backup", &restored.agents_deactivated),
         ("agents demoted again, as they were after this backup", &restored.agents_demoted),
         ("agents whose password link was revoked", &restored.links_revoked),
     ] {

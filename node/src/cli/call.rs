@@ -66,7 +66,8 @@ fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
     Ok((url.trim_end_matches('/').to_owned(), token))
 }
 
-/// Returns error statuses as responses. The TLS settings are required: without them, an `https` URL or proxy panics.
+/// Creates an HTTP client that treats error statuses as ordinary responses. The TLS settings are required: without
+/// them, an `https` URL or proxy panics.
 pub(super) fn http_agent(timeout: Option<Duration>) -> ureq::Agent {
     let tls = ureq::tls::TlsConfig::builder()
         .root_certs(ureq::tls::RootCerts::PlatformVerifier)

@@ -47,7 +47,7 @@ fn every_command_in_the_guides_parses() {
             }
             // The guides shorten hashes.
             let line = line.replace("...", &"0".repeat(60));
-            // In the tables of Postfix, `everdesk` is a service.
+            // In Postfix configuration, `everdesk` is a service name, not a command.
             let is_command = |words: &Vec<&str>| in_block && words.get(1) != Some(&"unix");
             let Some(words) = command_of(&line).filter(is_command) else { continue };
             checked += 1;

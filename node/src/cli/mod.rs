@@ -27,7 +27,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use cluster::offline::RestoreSummary;
 use config::{ConfigCommand, ConfigFile, FileError};
 use node_base::telemetry::copy_progress::CopyView;
-use node_services::audit::verify::Broken;
+use node_services::audit::verify::ChainBreak;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -235,7 +235,7 @@ fn mark_disk_full(error: anyhow::Error) -> anyhow::Error {
 fn exit_code(error: &anyhow::Error) -> ExitCode {
     match () {
         () if error.is::<DiskFull>() => ExitCode::from(storage::EXIT_DISK),
-        () if error.is::<Broken>() => ExitCode::from(audit::BROKEN),
+        () if error.is::<ChainBreak>() => ExitCode::from(audit::BROKEN),
         () if error.is::<FileError>() || error.is::<at_rest::KeyError>() => ExitCode::from(EXIT_USAGE),
         () => ExitCode::FAILURE,
     }

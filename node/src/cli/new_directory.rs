@@ -56,7 +56,7 @@ impl NewDirectory {
         Ok(entries.filter(|entry| entry.file_name() != CLAIM).map(|entry| entry.path()))
     }
 
-    /// Removes everything but the lock file and the mark.
+    /// Removes everything but the lock file and the marker for an unfinished directory.
     fn clear(&self) -> anyhow::Result<()> {
         for path in self.other_files()?.filter(|path| !path.ends_with(cluster::node::UNFINISHED)) {
             let removed = if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };

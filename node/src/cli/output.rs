@@ -23,7 +23,7 @@ fn exit_on_broken_pipe<T>(written: io::Result<T>) -> io::Result<T> {
     written
 }
 
-/// Does the same for `println!`, which panics when it cannot write.
+/// Exits quietly on a broken pipe in `println!` too, which would otherwise panic.
 pub fn install_broken_pipe_hook() {
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -114,7 +114,7 @@ fn try_module(args: TryArgs) -> anyhow::Result<()> {
     let session = Session { id, site: "test".into(), visitor: Default::default(), labels: Vec::new(), attributes };
     let input = Input { id: seq.map(|seq| proto::peer::feed::event_id(id, seq)).unwrap_or_default(), hook, session };
     let settings = Settings { hosts: args.host, config: args.config.into_iter().collect(), ..Settings::default() };
-    let (settings, values) = (settings.checked().map_err(Error::msg)?, args.secret.into_iter().collect());
+    let (settings, values) = (settings.validated().map_err(Error::msg)?, args.secret.into_iter().collect());
     let responses = args.response.iter().map(|file| read_text(file)).collect::<Result<VecDeque<_>, _>>()?;
     // The developer chose the hosts, so private addresses are allowed.
     let everywhere = || Allowed::new(["0.0.0.0/0", "::/0"].iter().filter_map(|net| net.parse().ok()).collect());

@@ -6,7 +6,7 @@ use super::{print_new_cluster, time_text};
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::meta::NewClusterParams;
-use cluster::offline::{Accepted, Choice, Survivors};
+use cluster::offline::{AcceptedLosses, ChosenReplica, Survivors};
 use cluster::shard::now_ms;
 use node_backup::encryption::{self, EncryptionSettings};
 use proto::ids::{META_SHARD, ShardId};
@@ -44,8 +44,10 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         encryption::unlock(dir, &masters)?;
     }
     let survivors = Survivors::read(&args.data_dirs)?;
-    let accepted =
-        Accepted { empty: args.accept_empty.into_iter().collect(), damaged: args.accept_damaged.into_iter().collect() };
+    let accepted = AcceptedLosses {
+        empty: args.accept_empty.into_iter().collect(),
+        damaged: args.accept_damaged.into_iter().collect(),
+    };
     print_survivors(&survivors);
     survivors.check(&accepted)?;
     confirm(&survivors.name.to_string(), args.confirm.as_deref())?;
@@ -108,7 +110,7 @@ fn print_survivors(survivors: &Survivors) {
     );
 }
 
-fn row(name: &str, choice: &Choice) -> String {
+fn row(name: &str, choice: &ChosenReplica) -> String {
     let from = format!("{} {}", choice.node, choice.replica);
     let point = |at: LogPoint| format!("{}/{}", at.term, at.index);
     let (last, at) = (point(choice.last), time_text(choice.last_ms));

@@ -116,7 +116,7 @@ async fn chat_loop(
             bail!("the token is no longer valid: start the chat again");
         }
     }
-    // Shows what arrived with the last ack before it ends.
+    // Before exiting, show the events that arrived with the last ack.
     while let Ok(item) = items.try_recv() {
         screen.show(item)?;
     }

@@ -109,7 +109,7 @@ async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
         tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = node.upgrade() else { return };
         let status = node.upgrade_status();
-        // Each shard logs when it gets the newest version, and that would follow the text.
+        // Each shard logs a line when it activates the newest version. Wait for those, so that the text comes last.
         let is_quiet = status.shards.iter().all(|(_, version)| *version == status.version);
         if node.is_ready() && is_quiet || Instant::now() >= until {
             println!("{text}");
@@ -192,7 +192,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn a_first_start_ends_with_addresses_and_a_command_to_copy() {
+    fn first_start_prints_addresses_and_a_command() {
         let text = |port: u16| format!("127.0.0.1:{port}");
         let address = NodeAddress { peer: text(7080), client: text(8080), admin: text(9080) };
         let steps = next_steps(&address, "./everdesk", Path::new("/srv/it's data"));

@@ -11,15 +11,15 @@ use actix_web::middleware::from_fn;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
 use anyhow::Context;
-use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
+use cluster::node::{ClusterNode, HandoverSummary, Join, NodeConfig};
 use config::Config;
 use data_dir::DataDir;
-use node_backup::archive::retention::Aging;
-use node_base::settings::{DRAIN_OVER, DRAIN_RETRY, number};
+use node_backup::archive::retention::RetentionConfig;
+use node_base::settings::{DRAIN_DURATION, DRAIN_RETRY, number};
 use node_base::telemetry::metric_recorder::Recorder;
-use node_base::util::background::half_the_cores;
+use node_base::util::background::half_core_count;
 use node_base::util::egress::Allowed;
-use node_base::util::geo::Geo;
+use node_base::util::geo::GeoIp;
 use node_base::util::secrets::{self, Secret};
 use node_listeners::clients;
 use node_listeners::https::Https;
@@ -31,7 +31,7 @@ use node_services::bots::{self, Bots};
 use node_services::email::Mailer;
 use node_services::extensions::Outbound;
 use node_services::http::body_budget::{BodyBudget, limit_body};
-use node_services::http::listener::{Capacity, KEEP_ALIVE, bind, protect};
+use node_services::http::listener::{Capacity, KEEP_ALIVE, bind, security_headers};
 use node_sockets::calls::client::ClusterClient;
 use node_sockets::push::{Hub, SocketLimits};
 use node_sockets::rate_limits;
@@ -46,7 +46,7 @@ use tasks::Services;
 use tokio::runtime::{Builder, Handle};
 
 /// The assumed limit on open files if it cannot be queried.
-const FILES_DEFAULT: u64 = 1_024;
+const OPEN_FILES_LIMIT_DEFAULT: u64 = 1_024;
 /// The maximum time from the signal until the replicas have stopped. The process has 10 s in total.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 /// The period over which clients are disconnected when the node stops.
@@ -82,25 +82,25 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         admin: config.advertised(admin.local_addr()?),
     };
     let runtime = Builder::new_multi_thread()
-        .worker_threads(config.raft_threads.unwrap_or_else(half_the_cores))
+        .worker_threads(config.raft_threads.unwrap_or_else(half_core_count))
         .thread_name("raft")
         .thread_keep_alive(IDLE_THREAD_TIMEOUT)
         .enable_all()
         .build()?;
     let (handle, hub) = (runtime.handle().clone(), Hub::new(runtime.handle().clone()));
-    hub.limit_sockets(SocketLimits { all: capacity.sockets, of_address: config.sockets_per_address });
+    hub.limit_sockets(SocketLimits { all: capacity.sockets, per_address: config.sockets_per_address });
     let token = match (saved_credential(&config), &config.admin_token_file) {
         (Some(kept), _) => kept,
         (None, Some(file)) => secrets::read_admin_token(file)?,
         (None, None) => secrets::mint_plain_token("admin")?,
     };
-    // The token is saved before the cluster is founded, or it could be lost while only the cluster knows it.
+    // Save the token before founding the cluster. Otherwise a crash could leave a cluster whose token is lost.
     save_credential(&config.data_dir, &address.admin, &token)?;
     let allowed = Allowed::new(config.webhook_allow.clone());
     let outbound = Outbound::new(allowed.clone()).with_proxy(config.channel_proxy.as_ref().map(Secret::expose));
     let outbound = outbound.map_err(|error| anyhow::anyhow!("--channel-proxy {error}"))?;
     let mailer = Mailer::new(&config.smtp, &handle).map_err(anyhow::Error::msg)?;
-    let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
+    let aging = RetentionConfig::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
     let archive = aging.archive.clone();
     let bots = Bots::new(Some(config.data_dir.clone()), allowed.clone());
     let activity = Arc::<RecentActivity>::default();
@@ -113,7 +113,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         public_sites: Default::default(),
         draining: AtomicBool::new(false),
         logins: LoginLimit::default(),
-        password_seen: Mutex::default(),
+        verified_password_hash: Mutex::default(),
         trusted_proxies: config.trusted_proxy.clone(),
         metrics,
         metrics_allow: config.metrics_allow.clone(),
@@ -152,14 +152,14 @@ fn open_data_dir(config: &Config) -> anyhow::Result<DataDir> {
     Ok(claim)
 }
 
-pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
-    Geo::open(file).map_err(|error| anyhow::anyhow!("--geo-file {} {error}", file.unwrap_or(Path::new("")).display()))
+pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<GeoIp> {
+    GeoIp::open(file).map_err(|error| anyhow::anyhow!("--geo-file {} {error}", file.unwrap_or(Path::new("")).display()))
 }
 
 /// Raises the limit of open files as far as the system allows, and computes how many clients that allows.
 fn capacity() -> Capacity {
     // Every Linux allows at least the default.
-    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap_or(FILES_DEFAULT);
+    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap_or(OPEN_FILES_LIMIT_DEFAULT);
     let capacity = Capacity::of(files);
     tracing::info!(files, sockets = capacity.sockets, "limits for open files and client connections");
     capacity
@@ -227,7 +227,7 @@ fn start_cluster(
     Ok(node)
 }
 
-/// The token of an earlier start. It must not change, because the founder's is valid at every node.
+/// The token of an earlier start. It must not change, because the first node's token is valid on every node.
 fn saved_credential(config: &Config) -> Option<Secret> {
     let text = std::fs::read_to_string(config.data_dir.join(CREDENTIAL)).ok()?;
     let body: serde_json::Value = serde_json::from_str(&text).ok()?;
@@ -248,7 +248,7 @@ fn admin_server(app: Data<App>, listener: TcpListener, allow_drills: bool) -> st
             .app_data(shared.clone())
             .wrap(from_fn(limit_body))
             .wrap(from_fn(node_services::http::cors::allow_operators_pages))
-            .wrap(from_fn(protect))
+            .wrap(from_fn(security_headers))
             .configure(node_admin::api::configure)
     });
     let server = server.workers(1).keep_alive(KEEP_ALIVE).disable_signals().shutdown_timeout(1);
@@ -264,7 +264,7 @@ fn serve(
     admin: TcpListener,
     capacity: Capacity,
 ) -> anyhow::Result<()> {
-    let workers = config.http_workers.unwrap_or_else(half_the_cores);
+    let workers = config.http_workers.unwrap_or_else(half_core_count);
     let data_dir = config.data_dir.clone();
     let system = actix_web::rt::System::new();
     system.block_on(async move {
@@ -279,7 +279,7 @@ fn serve(
         let server = clients::start(&app, &bots, clients, threads)?;
         let admin = admin_server(app.clone(), admin, config.allow_drills)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
-        let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
+        let state_watcher = actix_web::rt::spawn(watch_desired_state(app.clone()));
         tasks::start_on_main_thread(&app, data_dir, config.load_shedding.clone());
         let stopping = async {
             tokio::select! {
@@ -289,24 +289,26 @@ fn serve(
             }
             let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
             // A node that is stopping must not be returned to service.
-            follower.abort();
+            state_watcher.abort();
             app.draining.store(true, Ordering::Release);
             let cluster = app.cluster.clone();
-            let handed = app.on_raft(async move { cluster.hand_over(LEADER_TRANSFER_TIMEOUT, true).await }).await;
-            if let Some(HandedOver { moved, kept }) = handed {
+            let handover =
+                app.on_cluster_runtime(async move { cluster.hand_over(LEADER_TRANSFER_TIMEOUT, true).await }).await;
+            if let Some(HandoverSummary { moved, kept }) = handover {
                 tracing::info!(moved, kept, "transferred shard leadership");
             }
             app.hub.drain(drain_retry(&app), SHUTDOWN_DRAIN_PERIOD).await;
             stop_clients.stop(true).await;
             stop_admin.stop(true).await;
             let cluster = app.cluster.clone();
-            app.on_raft(async move {
+            app.on_cluster_runtime(async move {
                 tokio::time::timeout(ERASURE_LIST_TIMEOUT, node_backup::backup::flush(&cluster)).await
             })
             .await;
             let cluster = app.cluster.clone();
-            let stopped =
-                app.on_raft(async move { tokio::time::timeout_at(deadline, cluster.stop()).await.is_ok() }).await;
+            let stopped = app
+                .on_cluster_runtime(async move { tokio::time::timeout_at(deadline, cluster.stop()).await.is_ok() })
+                .await;
             if stopped != Some(true) {
                 tracing::warn!("the replicas did not stop in time; the next start replays their logs");
             }
@@ -340,13 +342,13 @@ async fn removed(app: &App) {
 /// Disconnects the clients while this node is being drained, and accepts them again afterwards.
 async fn watch_desired_state(app: Data<App>) {
     let mut desired = app.cluster.watch_desired_state();
-    // A node that was drained and restarted already has its state, and would see no change.
+    // Handle the current state too: a drained node that restarts sees no change.
     desired.mark_changed();
     while desired.changed().await.is_ok() {
         let should_drain = *desired.borrow_and_update() != NodeState::Active;
         let was_draining = app.draining.swap(should_drain, Ordering::AcqRel);
         if should_drain && !was_draining {
-            let over = Duration::from_secs(number(&app.cluster, DRAIN_OVER));
+            let over = Duration::from_secs(number(&app.cluster, DRAIN_DURATION));
             app.hub.drain(drain_retry(&app), over).await;
         }
     }

@@ -24,15 +24,15 @@ pub async fn revoke_after_first_owner(app: Data<App>, dir: PathBuf) {
                 let is_stored = state.setting(SETTING).is_some();
                 ((is_stored || file.is_some()) && has_owner(state), is_stored)
             });
-            let (is_over, is_stored) = seen.unwrap_or_default();
-            if is_over && let Some(file) = file.take() {
+            let (is_obsolete, is_stored) = seen.unwrap_or_default();
+            if is_obsolete && let Some(file) = file.take() {
                 // Most nodes have no such file.
                 let _ = web::block(move || std::fs::remove_file(file)).await;
             }
-            if is_over && is_stored {
+            if is_obsolete && is_stored {
                 let node = app.cluster.clone();
                 // If this fails, the next change of the meta state retries it.
-                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_TIMEOUT).await }).await;
+                let _ = app.on_cluster_runtime(async move { node.meta_propose(revoke(), META_TIMEOUT).await }).await;
             }
             if changes.changed().await.is_err() {
                 break;

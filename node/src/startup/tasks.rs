@@ -9,10 +9,10 @@ use actix_web::web::Data;
 use cluster::hooks::Hooks;
 use cluster::node::ClusterNode;
 use node_actors::agent;
-use node_actors::hooks::{NodeHooks, Parts};
+use node_actors::hooks::{HookDependencies, NodeHooks};
 use node_admin::api;
 use node_backup::archive;
-use node_backup::archive::retention::{self, Aging};
+use node_backup::archive::retention::{self, RetentionConfig};
 use node_backup::backup;
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
@@ -34,7 +34,7 @@ pub struct Services {
     pub allowed: Arc<Allowed>,
     /// `None` if this node sends no emails.
     pub mailer: Option<Arc<Mailer>>,
-    pub aging: Aging,
+    pub aging: RetentionConfig,
     pub bots: Arc<Bots>,
     pub activity: Arc<RecentActivity>,
 }
@@ -44,7 +44,7 @@ impl Services {
     #[cfg(feature = "sim")]
     pub fn offline() -> Services {
         let bots = Bots::new(None, Arc::default());
-        let aging = Aging::new(retention::DAY, None).expect("there is no archive location to validate");
+        let aging = RetentionConfig::new(retention::DAY, None).expect("there is no archive location to validate");
         Services { allowed: Default::default(), mailer: None, aging, bots, activity: Arc::default() }
     }
 }
@@ -58,10 +58,11 @@ pub fn start_with_hooks(
     indexes: Arc<Indexes>,
 ) -> impl FnOnce(Weak<ClusterNode>) -> Arc<dyn Hooks> {
     move |node| {
-        let Services { allowed, mailer, aging: Aging { day, archive }, bots, activity } = services;
+        let Services { allowed, mailer, aging: RetentionConfig { day, archive }, bots, activity } = services;
         let plugins = bots.plugins.clone();
         let deliveries = activity.deliveries.clone();
-        let parts = Parts { hub: hub.clone(), activity, archive: archive.clone(), indexes: indexes.clone(), bots };
+        let parts =
+            HookDependencies { hub: hub.clone(), activity, archive: archive.clone(), indexes: indexes.clone(), bots };
         let hooks = NodeHooks::new(node, parts, move |local, request| {
             Box::pin(async move { peer_requests::answer(&local, allow_drills, &request).await })
         });
@@ -78,7 +79,7 @@ pub fn start_with_hooks(
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
         hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));
-        hub.spawn(notices::learn(weak_hub()));
+        hub.spawn(notices::poll_recipients(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));
         hub.spawn(node_search::watch(handle(), indexes));

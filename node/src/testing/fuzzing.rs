@@ -21,15 +21,15 @@ use std::net::SocketAddr;
 pub fn heads(bytes: &[u8], piece: usize) {
     let whole = HeaderScanner::default().take(bytes);
     let (mut heads, mut before) = (HeaderScanner::default(), 0);
-    let cut = bytes.chunks(piece.max(1)).find_map(|piece| {
+    let piecewise = bytes.chunks(piece.max(1)).find_map(|piece| {
         let found = heads.take(piece).map(|at| before + at);
         before += piece.len();
         found
     });
-    assert_eq!(whole, cut, "in pieces of {piece}");
+    assert_eq!(whole, piecewise, "in pieces of {piece}");
 }
 
-/// Reads a stored manifest, and bytes that are a manifest without a checksum.
+/// Parses the bytes as a stored manifest, and as a manifest without a checksum.
 /// # Panics
 /// The manifest changes when it is written and read again.
 pub fn manifest(bytes: &[u8]) {
@@ -38,13 +38,13 @@ pub fn manifest(bytes: &[u8]) {
     let _ = Manifest::parse(&id, bytes);
     let Ok(unsealed) = serde_json::from_slice::<Manifest>(bytes) else { return };
     if let Ok(manifest) = Manifest::parse(&unsealed.id, &unsealed.sealed()) {
-        assert!(manifest == unsealed, "a manifest is read as it was written");
+        assert!(manifest == unsealed, "a manifest must survive a round trip");
         // `everdesk backup list` shows these.
         let _ = (manifest.rows(), manifest.bytes(), manifest.chunks().count());
     }
 }
 
-/// Reads a stored chunk, and bytes that are the rows of one.
+/// Parses the bytes as a stored chunk, and as the rows of a chunk.
 /// # Panics
 /// The chunk changes when it is written and read again.
 pub fn chunk(bytes: &[u8]) {
@@ -55,7 +55,7 @@ pub fn chunk(bytes: &[u8]) {
     assert_eq!(counted.is_ok(), read.is_ok(), "{counted:?}");
     if let Ok(read) = read {
         chunk.rows = read.rows;
-        assert!(read == chunk, "a chunk is read as it was written");
+        assert!(read == chunk, "a chunk must survive a round trip");
     }
 }
 
@@ -112,7 +112,7 @@ pub fn packed(rows: &[(&[u8], &[u8])]) -> (Vec<u8>, Vec<u8>) {
 
 /// Feeds frames to the Rust client, one per line.
 pub fn client(frames: &str) {
-    everdesk_client::fuzzing::hear(frames);
+    everdesk_client::fuzzing::feed_frames(frames);
 }
 
 /// Reads bytes as the body of every admin route, and as requests and responses between nodes.

@@ -89,7 +89,7 @@ pub enum Call {
 
 /// Whether `everdesk status` on this node would report `HEALTHY`.
 pub async fn is_healthy(cluster: &ClusterNode) -> bool {
-    let (nodes, shards, links) = node_admin::api::nodes::survey(cluster).await;
+    let (nodes, shards, links) = node_admin::api::nodes::collect_status(cluster).await;
     assess(&nodes, &shards, links, Vec::new()).state == Health::Healthy
 }
 
@@ -233,13 +233,13 @@ impl SimNode {
     async fn move_session(&self, session: SessionId, agent: AgentId) -> anyhow::Result<Value> {
         let router = &self.cluster.router;
         let shard = router.shard_of(Target::Session(session));
-        // Like the admin API: reads the session first, then moves what it has seen.
+        // Like the admin API: reads the session's head first, then reassigns only if nothing has changed since.
         let read_head = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
         let seen = match router.call(shard, read_head).await {
             ShardReply::History { head, .. } => head,
             other => return Ok(json!({ "unknown": format!("{other:?}") })),
         };
-        let command = Command::ReassignSeen { session, agent, seen };
+        let command = Command::ReassignIfUnchanged { session, agent, seen };
         Ok(match router.call(shard, ShardCall::Propose(command)).await {
             ShardReply::Done => json!({ "ok": null }),
             ShardReply::Refused(refused) => json!({ "refused": format!("{refused:?}") }),

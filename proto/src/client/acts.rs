@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use super::code::ErrorCode;
 use super::parse::{need, once};
-use super::reader::{Fault, Reader};
+use super::reader::{ParseError, Reader};
 use crate::ids::{AgentId, AttachmentId};
 use crate::model::action::{Act, Whose};
 use crate::model::end_to_end::Envelope;
@@ -35,8 +35,8 @@ pub enum Content<'a> {
     },
 }
 
-/// The names of the acts that a client can send. Attributes and invitations come over HTTP, which knows the attributes'
-/// types. Sessions are merged when a visitor's identity is verified.
+/// The names of the acts that a client can send. Attributes and invitations use the HTTP API, which checks the
+/// attributes' types. Sessions are merged when a visitor's identity is verified.
 pub(super) const ACTS: [&str; 9] = ["note", "edit", "recall", "react", "label", "snooze", "reopen", "rate", "decline"];
 
 /// The field of a send that holds this act.
@@ -219,19 +219,19 @@ pub(super) struct AnyAct<'a> {
 }
 
 /// Reads the act that a send holds in the field `name`.
-pub(super) fn parse(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, Fault> {
-    read(reader, name).map_err(|fault| fault_in(name, fault))
+pub(super) fn parse(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, ParseError> {
+    read(reader, name).map_err(|fault| field_error(name, fault))
 }
 
-/// Adds the act's name to a fault in one of its fields.
-pub(super) fn fault_in(name: &str, fault: Fault) -> Fault {
+/// Adds the act's name to an error in one of its fields.
+pub(super) fn field_error(name: &str, fault: ParseError) -> ParseError {
     match fault.code {
         ErrorCode::Malformed => fault,
-        code => Fault { code, message: Cow::Owned(format!("send.{name}: {}", fault.message)) },
+        code => ParseError { code, message: Cow::Owned(format!("send.{name}: {}", fault.message)) },
     }
 }
 
-fn read(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, Fault> {
+fn read(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, ParseError> {
     let mut any = AnyAct::default();
     reader.object(name, |reader, key| match key {
         "of" => once(&mut any.of, "of", reader.u64("of")?),
@@ -254,7 +254,7 @@ fn read(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, Fault> {
 
 impl AnyAct<'_> {
     /// Builds the act that a send holds in the field `name`.
-    fn act(self, name: &str) -> Result<Act, Fault> {
+    fn act(self, name: &str) -> Result<Act, ParseError> {
         let AnyAct { of, text, mentions, emoji, label, on, conversation, until, score, comment, .. } = self;
         let text = || need(text, "text").map(Cow::into_owned);
         Ok(match name {
@@ -311,7 +311,7 @@ impl AnyAct<'_> {
 }
 
 /// Reads the field `encrypted` of a send.
-pub(super) fn envelope(reader: &mut Reader<'_>) -> Result<Box<Envelope>, Fault> {
+pub(super) fn envelope(reader: &mut Reader<'_>) -> Result<Box<Envelope>, ParseError> {
     let (mut key, mut wrapped, mut data, mut note, mut agents) = (None, None, None, None, None);
     reader.object("send.encrypted", |reader, name| match name {
         "key" => once(&mut key, "encrypted.key", reader.u64("encrypted.key")?),
@@ -330,7 +330,7 @@ pub(super) fn envelope(reader: &mut Reader<'_>) -> Result<Box<Envelope>, Fault> 
     }))
 }
 
-fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {
+fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, ParseError> {
     let mut agents = Vec::new();
     reader.array("mentions", |reader| {
         agents.push(reader.parsed("mentions", "an agent id, e.g. a17")?);
@@ -340,7 +340,7 @@ fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {
 }
 
 /// Reads the ids of the uploads that are attached to a message.
-pub(super) fn attachments(reader: &mut Reader<'_>) -> Result<Vec<AttachmentId>, Fault> {
+pub(super) fn attachments(reader: &mut Reader<'_>) -> Result<Vec<AttachmentId>, ParseError> {
     let mut ids = Vec::new();
     reader.array("send.attachments", |reader| {
         ids.push(reader.parsed("send.attachments", "an attachment id of 32 lower-case hex digits")?);

@@ -2,7 +2,7 @@
 //! Invariant: both parsers return only frames that passed these checks.
 
 use super::limits::*;
-use super::reader::Fault;
+use super::reader::ParseError;
 use super::{About, Act, Content, ErrorCode, FrameError, SeatState, Send, Verb, Visit, acts};
 
 pub(super) const BAD_SEAT_STATE: &str = "seat.state: must be online, busy or away";
@@ -10,10 +10,10 @@ pub(super) const BAD_SEAT_STATE: &str = "seat.state: must be online, busy or awa
 /// Runs before a frame is parsed.
 pub(super) fn frame_size(bytes: &[u8]) -> Result<(), FrameError> {
     ensure(bytes.len() <= FRAME_BYTES_MAX, "the frame is larger than 65536 bytes")
-        .map_err(|fault| Fault { code: ErrorCode::FrameTooLarge, ..fault }.with_id(None))
+        .map_err(|fault| ParseError { code: ErrorCode::FrameTooLarge, ..fault }.with_id(None))
 }
 
-pub(super) fn verb(verb: &Verb<'_>) -> Result<(), Fault> {
+pub(super) fn verb(verb: &Verb<'_>) -> Result<(), ParseError> {
     let within = |limit: Option<u64>, max| limit.is_none_or(|limit| (1..=max).contains(&limit));
     match verb {
         Verb::Hello(hello) => {
@@ -41,8 +41,8 @@ pub(super) fn verb(verb: &Verb<'_>) -> Result<(), Fault> {
     }
 }
 
-fn send(send: &Send<'_>) -> Result<(), Fault> {
-    name(&send.cid, "send.cid:", CID_BYTES_MAX).map_err(|fault| Fault { code: ErrorCode::BadCid, ..fault })?;
+fn send(send: &Send<'_>) -> Result<(), ParseError> {
+    name(&send.cid, "send.cid:", CID_BYTES_MAX).map_err(|fault| ParseError { code: ErrorCode::BadCid, ..fault })?;
     match &send.content {
         Content::Text { text, attachments, .. } => {
             entries(attachments.len(), "send.attachments", ATTACHMENTS_PER_MESSAGE_MAX)?;
@@ -52,14 +52,14 @@ fn send(send: &Send<'_>) -> Result<(), Fault> {
         }
         Content::Encrypted { envelope, attachments } => {
             entries(attachments.len(), "send.attachments", ATTACHMENTS_PER_MESSAGE_MAX)?;
-            envelope.fault().map_or(Ok(()), |fault| Err(Fault::bad(fault)))?;
+            envelope.fault().map_or(Ok(()), |fault| Err(ParseError::bad(fault)))?;
         }
-        Content::Act(body) => act(body).map_err(|fault| acts::fault_in(acts::name(body), fault))?,
+        Content::Act(body) => act(body).map_err(|fault| acts::field_error(acts::name(body), fault))?,
     }
     ensure(send.n != Some(0), "send.n: must be at least 1")
 }
 
-fn act(act: &Act) -> Result<(), Fault> {
+fn act(act: &Act) -> Result<(), ParseError> {
     match act {
         Act::Note { text, mentions } => {
             message_text(text, "text")?;
@@ -74,12 +74,12 @@ fn act(act: &Act) -> Result<(), Fault> {
         }
         Act::Recall { .. } | Act::Snooze { .. } | Act::Reopen { .. } | Act::Decline { .. } => Ok(()),
         Act::Attribute { .. } | Act::Merge { .. } | Act::Prompt { .. } | Act::Invite { .. } | Act::Ask { .. } => {
-            Err(Fault::bad("clients cannot send this action"))
+            Err(ParseError::bad("clients cannot send this action"))
         }
     }
 }
 
-fn about(about: &About<'_>) -> Result<(), Fault> {
+fn about(about: &About<'_>) -> Result<(), ParseError> {
     entries(about.facts.len(), "about.facts", FACTS_MAX)?;
     for (key, value) in &about.facts {
         name(key, "about.facts: a name", FACT_NAME_BYTES_MAX)?;
@@ -88,7 +88,7 @@ fn about(about: &About<'_>) -> Result<(), Fault> {
     ensure(about.channel.is_visitor_selectable(), "about.channel: expected web or app")
 }
 
-fn visit(visit: &Visit<'_>) -> Result<(), Fault> {
+fn visit(visit: &Visit<'_>) -> Result<(), ParseError> {
     ensure(!visit.trail.is_empty(), "visit.trail: must not be empty")?;
     entries(visit.trail.len(), "visit.trail", TRAIL_MAX)?;
     for page in &visit.trail {
@@ -99,32 +99,32 @@ fn visit(visit: &Visit<'_>) -> Result<(), Fault> {
 }
 
 /// Agents see these URLs as links, so schemes that run a script must not get through.
-fn page_url(url: &str, subject: &str) -> Result<(), Fault> {
+fn page_url(url: &str, subject: &str) -> Result<(), ParseError> {
     line(url, subject, PAGE_URL_BYTES_MAX)?;
     let starts = |scheme: &str| url.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme));
     ensure_with(starts("https://") || starts("http://"), || format!("{subject} must be an http or https URL"))
 }
 
-fn message_text(text: &str, field: &str) -> Result<(), Fault> {
+fn message_text(text: &str, field: &str) -> Result<(), ParseError> {
     ensure_with(!text.is_empty(), || format!("{field}: must not be empty"))?;
-    size(text, field, TEXT_BYTES_MAX).map_err(|fault| Fault { code: ErrorCode::TooLarge, ..fault })
+    size(text, field, TEXT_BYTES_MAX).map_err(|fault| ParseError { code: ErrorCode::TooLarge, ..fault })
 }
 
-fn name(text: &str, subject: &str, bytes_max: usize) -> Result<(), Fault> {
+fn name(text: &str, subject: &str, bytes_max: usize) -> Result<(), ParseError> {
     let is_valid = (1..=bytes_max).contains(&text.len()) && !has_control(text);
     ensure_with(is_valid, || format!("{subject} must have 1 to {bytes_max} bytes and no control characters"))
 }
 
-fn line(text: &str, subject: &str, bytes_max: usize) -> Result<(), Fault> {
+fn line(text: &str, subject: &str, bytes_max: usize) -> Result<(), ParseError> {
     let is_valid = text.len() <= bytes_max && !has_control(text);
     ensure_with(is_valid, || format!("{subject} must have at most {bytes_max} bytes and no control characters"))
 }
 
-fn size(text: &str, field: &str, bytes_max: usize) -> Result<(), Fault> {
+fn size(text: &str, field: &str, bytes_max: usize) -> Result<(), ParseError> {
     ensure_with(text.len() <= bytes_max, || format!("{field}: is larger than {bytes_max} bytes"))
 }
 
-pub(super) fn entries(len: usize, field: &str, len_max: usize) -> Result<(), Fault> {
+pub(super) fn entries(len: usize, field: &str, len_max: usize) -> Result<(), ParseError> {
     ensure_with(len <= len_max, || format!("{field}: has more than {len_max} entries"))
 }
 
@@ -132,10 +132,10 @@ fn has_control(text: &str) -> bool {
     text.bytes().any(|byte| byte < 0x20 || byte == 0x7f)
 }
 
-fn ensure(holds: bool, message: &'static str) -> Result<(), Fault> {
-    if holds { Ok(()) } else { Err(Fault::bad(message)) }
+fn ensure(holds: bool, message: &'static str) -> Result<(), ParseError> {
+    if holds { Ok(()) } else { Err(ParseError::bad(message)) }
 }
 
-fn ensure_with(holds: bool, message: impl FnOnce() -> String) -> Result<(), Fault> {
-    if holds { Ok(()) } else { Err(Fault::bad(message())) }
+fn ensure_with(holds: bool, message: impl FnOnce() -> String) -> Result<(), ParseError> {
+    if holds { Ok(()) } else { Err(ParseError::bad(message())) }
 }

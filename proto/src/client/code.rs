@@ -1,4 +1,4 @@
-//! The closed lists of error codes and WebSocket close codes.
+//! The fixed lists of error codes and WebSocket close codes.
 //! Invariant: a published code keeps its text and its meaning.
 
 use std::fmt;
@@ -8,7 +8,7 @@ use super::party::Text;
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $text:literal, $http:literal, $disposition:ident;)*) => {
         /// Why a frame or an HTTP request was refused.
-        /// The list is closed: a later protocol version may add to it, v1 does not.
+        /// The list is fixed for v1; only a later protocol version may add to it.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum ErrorCode { $($(#[$doc])* $name,)* }
 

@@ -31,7 +31,7 @@ fn assert_round_trip<'a, T: serde::Serialize + Deserialize<'a>>(name: &str, text
 }
 
 #[test]
-fn every_golden_reads_and_writes_the_same_bytes() {
+fn every_golden_frame_round_trips() {
     for (name, text) in goldens() {
         if name.starts_with("client-") {
             let frame = parse(text.as_bytes()).unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -91,7 +91,7 @@ fn every_invalid_golden_frame_gets_its_error() {
 }
 
 #[test]
-fn the_documents_hold_every_golden_verb_and_code() {
+fn docs_cover_every_golden_frame_verb_and_code() {
     let protocol = document("PROTOCOL.md");
     let asyncapi = document("asyncapi.yaml");
     for (name, text) in goldens() {
@@ -114,7 +114,7 @@ fn the_documents_hold_every_golden_verb_and_code() {
 
 /// Source: YAML 1.1, "Boolean Language-Independent Type". Many readers still follow it.
 #[test]
-fn asyncapi_quotes_the_words_that_yaml_takes_for_true_and_false() {
+fn asyncapi_quotes_yaml_boolean_keywords() {
     for line in document("asyncapi.yaml").lines() {
         let text = line.trim().trim_start_matches("- ");
         let (name, value) = text.split_once(':').unwrap_or(("", text));

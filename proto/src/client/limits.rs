@@ -81,19 +81,25 @@ pub const TRIGGERS_WAITING_MAX: usize = 32;
 /// Levels of nesting in a client's frame.
 pub const DEPTH_MAX: usize = 16;
 /// Consecutive invalid frames before the socket is closed.
-pub const FAULTS_IN_A_ROW_MAX: u32 = 10;
+pub const CONSECUTIVE_ERRORS_MAX: u32 = 10;
 /// The body of an HTTP request, in bytes.
 pub const HTTP_BODY_BYTES_MAX: usize = 16 * 1024;
 
 /// A socket that has not sent `hello` within this time is closed.
-pub const HELLO_WITHIN: Duration = Duration::from_secs(5);
+pub const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Clients send a ping this often. The node announces the interval in `welcome.ping_s`.
-pub const PING_EVERY: Duration = Duration::from_secs(15);
+pub const PING_INTERVAL: Duration = Duration::from_secs(15);
 /// A socket is closed after it was silent for this many ping intervals.
-pub const SILENT_PINGS_MAX: u32 = 3;
+pub const MISSED_PINGS_MAX: u32 = 3;
 /// A connection is closed when its client has read nothing for this long although data waits for it.
-pub const UNTAKEN_MAX: Duration = Duration::from_secs(45);
+pub const WRITE_STALL_TIMEOUT: Duration = Duration::from_secs(45);
 /// A client that waits for an answer and receives nothing for this long treats its socket as dead.
-pub const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// An agent stays online for this long after their last socket was closed.
 pub const PRESENCE_GRACE: Duration = Duration::from_secs(30);
+
+// The names of release 0.3.0, which programs that use the Rust client may import.
+pub use {
+    CONSECUTIVE_ERRORS_MAX as FAULTS_IN_A_ROW_MAX, HELLO_TIMEOUT as HELLO_WITHIN, MISSED_PINGS_MAX as SILENT_PINGS_MAX,
+    PING_INTERVAL as PING_EVERY, RESPONSE_TIMEOUT as ANSWER_WITHIN, WRITE_STALL_TIMEOUT as UNTAKEN_MAX,
+};

@@ -37,7 +37,7 @@ pub use reply::{
 };
 pub use request::{
     About, ClientFrame, Close, Cursor, Dismiss, Handoff, Hello, History, HistoryFrom, Offer, PageSeen, Ping, QueueAsk,
-    SeatSaid, Send, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
+    QueueQuery, SeatSaid, Send, SetSeatState, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
 };
 pub use sla::{SlaClock, SlaCounts, SlaState, SlaTarget};
 

@@ -10,7 +10,7 @@ use super::code::ErrorCode;
 use super::inbox::InboxWatch;
 use super::limits::FACTS_MAX;
 use super::party::SessionSeq;
-use super::reader::{Fault, Reader};
+use super::reader::{ParseError, Reader};
 use super::reply::{ErrorInfo, Reply, ServerFrame};
 use super::request::*;
 use super::visit;
@@ -48,7 +48,7 @@ pub fn parse(bytes: &[u8]) -> Result<ClientFrame<'_>, FrameError> {
     frame(text).map_err(|fault| fault.with_id(find_id(text)))
 }
 
-fn frame(text: &str) -> Result<ClientFrame<'_>, Fault> {
+fn frame(text: &str) -> Result<ClientFrame<'_>, ParseError> {
     let mut reader = Reader::new(text);
     let mut id = None;
     let mut verb: Option<(&'static str, Verb<'_>)> = None;
@@ -58,8 +58,8 @@ fn frame(text: &str) -> Result<ClientFrame<'_>, Fault> {
         }
         let name = VERBS.iter().copied().find(|name| *name == key).ok_or_else(|| unknown_verb(key))?;
         match &verb {
-            Some((first, _)) if *first == name => return Err(Fault::bad(format!("{name}: given twice"))),
-            Some((first, _)) => return Err(Fault::bad(format!("more than one verb: {first} and {name}"))),
+            Some((first, _)) if *first == name => return Err(ParseError::bad(format!("{name}: given twice"))),
+            Some((first, _)) => return Err(ParseError::bad(format!("more than one verb: {first} and {name}"))),
             None => {}
         }
         let (_, body) = verb.insert((name, body(reader, name)?));
@@ -67,12 +67,12 @@ fn frame(text: &str) -> Result<ClientFrame<'_>, Fault> {
         Ok(true)
     })?;
     reader.end()?;
-    let (_, verb) = verb.ok_or(Fault::bad("the frame has no verb"))?;
-    let id = id.ok_or(Fault::bad("id: missing"))?;
+    let (_, verb) = verb.ok_or(ParseError::bad("the frame has no verb"))?;
+    let id = id.ok_or(ParseError::bad("id: missing"))?;
     Ok(ClientFrame { id, verb })
 }
 
-fn body<'a>(reader: &mut Reader<'a>, name: &str) -> Result<Verb<'a>, Fault> {
+fn body<'a>(reader: &mut Reader<'a>, name: &str) -> Result<Verb<'a>, ParseError> {
     match name {
         "hello" => hello(reader),
         "send" => send(reader),
@@ -97,7 +97,7 @@ fn body<'a>(reader: &mut Reader<'a>, name: &str) -> Result<Verb<'a>, Fault> {
     }
 }
 
-fn hello<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn hello<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut token, mut device, mut resume) = (None, None, None);
     reader.object("hello", |reader, key| match key {
         "token" => once(&mut token, "hello.token", reader.string("hello.token")?),
@@ -113,7 +113,7 @@ fn hello<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Hello(Hello { token, device, resume: resume.unwrap_or_default() }))
 }
 
-fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut cid, mut text, mut n, mut reply_to) = (None, None, None, None, None);
     let (mut act, mut files, mut encrypted) = (None, None, None);
     reader.object("send", |reader, key| match key {
@@ -129,7 +129,7 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
                 act = Some(acts::parse(reader, name)?);
                 Ok(true)
             }
-            Some(_) => Err(Fault::bad("send: must contain only one message or action")),
+            Some(_) => Err(ParseError::bad("send: must contain only one message or action")),
             None => Ok(false),
         },
     })?;
@@ -140,7 +140,7 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         (None, None) => message(text, reply_to, files.unwrap_or_default())?,
         (Some(act), None) if !has_text && files.is_none() => Content::Act(act),
         (None, Some(envelope)) if !has_text => Content::Encrypted { envelope, attachments: files.unwrap_or_default() },
-        _ => return Err(Fault::bad("send: must contain only one message or action")),
+        _ => return Err(ParseError::bad("send: must contain only one message or action")),
     };
     Ok(Verb::Send(Send { session, cid, content, n }))
 }
@@ -149,12 +149,12 @@ fn message<'a>(
     text: Option<Cow<'a, str>>,
     reply_to: Option<u64>,
     attachments: Vec<AttachmentId>,
-) -> Result<Content<'a>, Fault> {
+) -> Result<Content<'a>, ParseError> {
     let text = if attachments.is_empty() { need(text, "send.text")? } else { text.unwrap_or_default() };
     Ok(Content::Text { text, reply_to, attachments })
 }
 
-fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut after, mut before, mut limit) = (None, None, None, None);
     reader.object("history", |reader, key| match key {
         "session" => once(&mut session, "history.session", session_id(reader, "history.session")?),
@@ -165,7 +165,7 @@ fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let session = need(session, "history.session")?;
     let from = match (after, before) {
-        (Some(_), Some(_)) => return Err(Fault::bad("history: after and before are mutually exclusive")),
+        (Some(_), Some(_)) => return Err(ParseError::bad("history: after and before are mutually exclusive")),
         (Some(seq), None) => HistoryFrom::After(seq),
         (None, Some(seq)) => HistoryFrom::Before(seq),
         (None, None) => HistoryFrom::Latest,
@@ -173,7 +173,7 @@ fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::History(History { session, from, limit }))
 }
 
-fn cursor<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn cursor<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut received, mut read) = (None, None, None);
     reader.object("cursor", |reader, key| match key {
         "session" => once(&mut session, "cursor.session", session_id(reader, "cursor.session")?),
@@ -185,7 +185,7 @@ fn cursor<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Cursor(Cursor { session, received, read }))
 }
 
-fn typing<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn typing<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut on, mut draft) = (None, None, None);
     reader.object("typing", |reader, key| match key {
         "session" => once(&mut session, "typing.session", session_id(reader, "typing.session")?),
@@ -196,7 +196,7 @@ fn typing<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Typing(Typing { session: need(session, "typing.session")?, on: on.unwrap_or(true), draft }))
 }
 
-fn close<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn close<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut seen, mut reason) = (None, None, None);
     reader.object("close", |reader, key| match key {
         "session" => once(&mut session, "close.session", session_id(reader, "close.session")?),
@@ -207,7 +207,7 @@ fn close<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Close(Close { session: need(session, "close.session")?, seen, reason }))
 }
 
-fn ping<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn ping<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let mut heads = None;
     reader.object("ping", |reader, key| match key {
         "heads" => once(&mut heads, "ping.heads", session_seqs(reader, "ping.heads")?),
@@ -216,17 +216,17 @@ fn ping<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Ping(Ping { heads: heads.unwrap_or_default() }))
 }
 
-fn offer(reader: &mut Reader<'_>, [verb, of_session, of_offer]: [&'static str; 3]) -> Result<Offer, Fault> {
+fn offer(reader: &mut Reader<'_>, [verb, session_field, offer_field]: [&'static str; 3]) -> Result<Offer, ParseError> {
     let (mut session, mut offer) = (None, None);
     reader.object(verb, |reader, key| match key {
-        "session" => once(&mut session, of_session, session_id(reader, of_session)?),
-        "offer" => once(&mut offer, of_offer, reader.u64(of_offer)?),
+        "session" => once(&mut session, session_field, session_id(reader, session_field)?),
+        "offer" => once(&mut offer, offer_field, reader.u64(offer_field)?),
         _ => Ok(false),
     })?;
-    Ok(Offer { session: need(session, of_session)?, offer: need(offer, of_offer)? })
+    Ok(Offer { session: need(session, session_field)?, offer: need(offer, offer_field)? })
 }
 
-fn take<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn take<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut conversation) = (None, None);
     reader.object("take", |reader, key| match key {
         "session" => once(&mut session, "take.session", session_id(reader, "take.session")?),
@@ -237,7 +237,7 @@ fn take<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Take(Take { session, conversation: need(conversation, "take.conversation")? }))
 }
 
-fn seat<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn seat<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let mut state = None;
     reader.object("seat", |reader, key| match key {
         "state" => once(&mut state, "seat.state", reader.string("seat.state")?),
@@ -247,21 +247,21 @@ fn seat<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "online" => SeatState::Online,
         "busy" => SeatState::Busy,
         "away" => SeatState::Away,
-        _ => return Err(Fault::bad(check::BAD_SEAT_STATE)),
+        _ => return Err(ParseError::bad(check::BAD_SEAT_STATE)),
     };
-    Ok(Verb::Seat(SeatSaid { state }))
+    Ok(Verb::Seat(SetSeatState { state }))
 }
 
-fn queue<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn queue<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let mut limit = None;
     reader.object("queue", |reader, key| match key {
         "limit" => once(&mut limit, "queue.limit", reader.u64("queue.limit")?),
         _ => Ok(false),
     })?;
-    Ok(Verb::Queue(QueueAsk { limit }))
+    Ok(Verb::Queue(QueueQuery { limit }))
 }
 
-fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut agent, mut team, mut seen) = (None, None, None, None);
     reader.object("transfer", |reader, key| match key {
         "session" => once(&mut session, "transfer.session", session_id(reader, "transfer.session")?),
@@ -271,7 +271,7 @@ fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         _ => Ok(false),
     })?;
     let to = match (agent, team) {
-        (Some(_), Some(_)) => return Err(Fault::bad("transfer: agent and team are mutually exclusive")),
+        (Some(_), Some(_)) => return Err(ParseError::bad("transfer: agent and team are mutually exclusive")),
         (Some(agent), None) => TransferTo::Agent(agent),
         (None, Some(team)) => TransferTo::Team(team),
         (None, None) => TransferTo::Queue,
@@ -279,7 +279,7 @@ fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Transfer(Transfer { session: need(session, "transfer.session")?, to, seen }))
 }
 
-fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut team, mut facts, mut channel) = (None, None, None, None);
     reader.object("about", |reader, key| match key {
         "session" => once(&mut session, "about.session", session_id(reader, "about.session")?),
@@ -295,7 +295,7 @@ fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::About(About { session, team, facts: facts.unwrap_or_default(), channel: channel.unwrap_or_default() }))
 }
 
-fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut seq) = (None, None);
     reader.object("dismiss", |reader, key| match key {
         "session" => once(&mut session, "dismiss.session", session_id(reader, "dismiss.session")?),
@@ -305,7 +305,7 @@ fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Dismiss(Dismiss { session: need(session, "dismiss.session")?, seq: need(seq, "dismiss.seq")? }))
 }
 
-fn handoff<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn handoff<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let mut session = None;
     reader.object("handoff", |reader, key| match key {
         "session" => once(&mut session, "handoff.session", session_id(reader, "handoff.session")?),
@@ -314,7 +314,7 @@ fn handoff<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Handoff(super::Handoff { session: need(session, "handoff.session")? }))
 }
 
-fn watch<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn watch<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut on, mut seq) = (None, None, None);
     reader.object("watch", |reader, key| match key {
         "session" => once(&mut session, "watch.session", session_id(reader, "watch.session")?),
@@ -325,7 +325,7 @@ fn watch<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Watch(Watch { session: need(session, "watch.session")?, on: on.unwrap_or(true), seq }))
 }
 
-fn inbox<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+fn inbox<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let mut on = None;
     reader.object("inbox", |reader, key| match key {
         "on" => once(&mut on, "inbox.on", reader.bool("inbox.on")?),
@@ -334,21 +334,21 @@ fn inbox<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Inbox(InboxWatch { on: on.unwrap_or(true) }))
 }
 
-fn facts<'a>(reader: &mut Reader<'a>) -> Result<BTreeMap<Cow<'a, str>, Cow<'a, str>>, Fault> {
+fn facts<'a>(reader: &mut Reader<'a>) -> Result<BTreeMap<Cow<'a, str>, Cow<'a, str>>, ParseError> {
     let mut facts = BTreeMap::new();
     reader.object("about.facts", |reader, key| {
         // Stops early, because each entry costs an allocation.
         check::entries(facts.len() + 1, "about.facts", FACTS_MAX)?;
         let value = reader.string("about.facts")?;
         if facts.insert(Cow::Owned(key.to_owned()), value).is_some() {
-            return Err(Fault::bad("about.facts: a name is given twice"));
+            return Err(ParseError::bad("about.facts: a name is given twice"));
         }
         Ok(true)
     })?;
     Ok(facts)
 }
 
-fn session_seqs(reader: &mut Reader<'_>, field: &'static str) -> Result<Vec<SessionSeq>, Fault> {
+fn session_seqs(reader: &mut Reader<'_>, field: &'static str) -> Result<Vec<SessionSeq>, ParseError> {
     let mut list = Vec::new();
     reader.array(field, |reader| {
         let (mut session, mut seq, mut watch) = (None, None, None);
@@ -365,21 +365,21 @@ fn session_seqs(reader: &mut Reader<'_>, field: &'static str) -> Result<Vec<Sess
     Ok(list)
 }
 
-pub(super) fn session_id(reader: &mut Reader<'_>, field: &'static str) -> Result<SessionId, Fault> {
+pub(super) fn session_id(reader: &mut Reader<'_>, field: &'static str) -> Result<SessionId, ParseError> {
     reader.parsed(field, "a session id of 32 lower-case hex digits")
 }
 
-pub(super) fn once<T>(slot: &mut Option<T>, field: &'static str, value: T) -> Result<bool, Fault> {
-    if slot.replace(value).is_some() { Err(Fault::bad(format!("{field}: given twice"))) } else { Ok(true) }
+pub(super) fn once<T>(slot: &mut Option<T>, field: &'static str, value: T) -> Result<bool, ParseError> {
+    if slot.replace(value).is_some() { Err(ParseError::bad(format!("{field}: given twice"))) } else { Ok(true) }
 }
 
-pub(super) fn need<T>(slot: Option<T>, field: &'static str) -> Result<T, Fault> {
-    slot.ok_or_else(|| Fault::bad(format!("{field}: missing")))
+pub(super) fn need<T>(slot: Option<T>, field: &'static str) -> Result<T, ParseError> {
+    slot.ok_or_else(|| ParseError::bad(format!("{field}: missing")))
 }
 
-fn unknown_verb(key: &str) -> Fault {
+fn unknown_verb(key: &str) -> ParseError {
     let shown: String = key.chars().take(32).collect();
-    Fault { code: ErrorCode::UnknownVerb, message: Cow::Owned(format!("unknown verb {shown:?}")) }
+    ParseError { code: ErrorCode::UnknownVerb, message: Cow::Owned(format!("unknown verb {shown:?}")) }
 }
 
 /// Reads a refused frame again to find its id, so that the client can match the error to its request.

@@ -7,32 +7,32 @@ use std::borrow::Cow;
 
 const SESSION: &str = "00000000000000000000000000000abc";
 
-fn code_of(frame: &[u8]) -> ErrorCode {
+fn error_code(frame: &[u8]) -> ErrorCode {
     parse(frame).unwrap_err().code
 }
 
-fn send_of(cid: &str, text: &str) -> String {
+fn send_frame(cid: &str, text: &str) -> String {
     format!(r#"{{"id":7,"send":{{"session":"{SESSION}","cid":"{cid}","text":"{text}"}}}}"#)
 }
 
 #[test]
 fn text_at_the_limit_passes_and_longer_text_is_refused() {
-    assert!(parse(send_of("c", &"x".repeat(TEXT_BYTES_MAX)).as_bytes()).is_ok());
-    let error = parse(send_of("c", &"x".repeat(TEXT_BYTES_MAX + 1)).as_bytes()).unwrap_err();
+    assert!(parse(send_frame("c", &"x".repeat(TEXT_BYTES_MAX)).as_bytes()).is_ok());
+    let error = parse(send_frame("c", &"x".repeat(TEXT_BYTES_MAX + 1)).as_bytes()).unwrap_err();
     assert_eq!((error.id, error.code), (Some(7), ErrorCode::TooLarge));
 }
 
 #[test]
 fn the_text_limit_counts_unescaped_bytes() {
     // 16,384 escaped line breaks take twice as many bytes on the wire.
-    assert!(parse(send_of("c", &"\\n".repeat(TEXT_BYTES_MAX)).as_bytes()).is_ok());
-    assert_eq!(code_of(send_of("c", &"\u{4f60}".repeat(TEXT_BYTES_MAX / 3 + 1)).as_bytes()), ErrorCode::TooLarge);
+    assert!(parse(send_frame("c", &"\\n".repeat(TEXT_BYTES_MAX)).as_bytes()).is_ok());
+    assert_eq!(error_code(send_frame("c", &"\u{4f60}".repeat(TEXT_BYTES_MAX / 3 + 1)).as_bytes()), ErrorCode::TooLarge);
 }
 
 #[test]
-fn a_frame_over_the_limit_is_refused_unread() {
+fn oversized_frame_is_rejected_without_parsing() {
     let padded = format!("{}{}", r#"{"id":1,"ping":{}}"#, " ".repeat(FRAME_BYTES_MAX));
-    assert_eq!(code_of(padded.as_bytes()), ErrorCode::FrameTooLarge);
+    assert_eq!(error_code(padded.as_bytes()), ErrorCode::FrameTooLarge);
     assert!(parse(&padded.as_bytes()[..FRAME_BYTES_MAX]).is_ok());
 }
 
@@ -44,7 +44,7 @@ fn the_longest_resume_list_fits_in_one_frame() {
         format!(r#"{{"id":1,"hello":{{"token":"{}","device":"d","resume":[{list}]}}}}"#, "t".repeat(TOKEN_BYTES_MAX))
     };
     assert!(parse(list_of(RESUME_SESSIONS_MAX).as_bytes()).is_ok());
-    assert_eq!(code_of(list_of(RESUME_SESSIONS_MAX + 1).as_bytes()), ErrorCode::BadRequest);
+    assert_eq!(error_code(list_of(RESUME_SESSIONS_MAX + 1).as_bytes()), ErrorCode::BadRequest);
 }
 
 #[test]
@@ -54,15 +54,15 @@ fn bytes_that_are_not_utf_8_are_malformed() {
 }
 
 #[test]
-fn a_depth_bomb_of_the_whole_frame_is_refused() {
-    assert_eq!(code_of("[".repeat(FRAME_BYTES_MAX).as_bytes()), ErrorCode::BadRequest);
+fn deeply_nested_frame_is_rejected() {
+    assert_eq!(error_code("[".repeat(FRAME_BYTES_MAX).as_bytes()), ErrorCode::BadRequest);
     let bomb = format!(r#"{{"id":1,"ping":{{"x":{}"#, "{\"a\":".repeat(10_000));
-    assert_eq!(code_of(bomb.as_bytes()), ErrorCode::Malformed);
+    assert_eq!(error_code(bomb.as_bytes()), ErrorCode::Malformed);
 }
 
 #[test]
 fn strings_without_escapes_are_borrowed_and_others_unescaped() {
-    let frame = send_of("plain", "a\\u00e9\\ud83d\\ude42\\/\\t");
+    let frame = send_frame("plain", "a\\u00e9\\ud83d\\ude42\\/\\t");
     let Verb::Send(send) = parse(frame.as_bytes()).unwrap().verb else { panic!("not a send") };
     assert!(matches!(send.cid, Cow::Borrowed("plain")));
     assert_eq!(
@@ -82,7 +82,7 @@ fn white_space_field_order_and_unknown_fields_do_not_matter() {
 }
 
 #[test]
-fn typing_without_on_means_on() {
+fn typing_indicator_defaults_to_on() {
     let frame = format!(r#"{{"id":1,"typing":{{"session":"{SESSION}"}}}}"#);
     let typing = Typing { session: SessionId(0xabc), on: true, draft: None };
     assert_eq!(parse(frame.as_bytes()).unwrap().verb, Verb::Typing(typing));

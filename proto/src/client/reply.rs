@@ -137,7 +137,7 @@ pub struct Pong {
 /// See [`Reply::Error`]. HTTP bodies carry the same object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ErrorInfo<'a> {
-    /// One of the closed list of codes.
+    /// The error code.
     pub code: ErrorCode,
     /// A message for the developer of the client. Do not show it to people, and do not parse it.
     #[serde(borrow)]
@@ -196,7 +196,7 @@ pub struct TypingNotice {
 /// See [`Reply::Presence`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Presence {
-    /// The session whose participant this is.
+    /// The session in which this person participates.
     #[serde(with = "text_id")]
     pub session: SessionId,
     /// Who came online or went offline.

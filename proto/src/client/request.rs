@@ -45,9 +45,9 @@ pub enum Verb<'a> {
     /// An agent takes a conversation from the queue; answered by `ok`.
     Take(Take),
     /// An agent sets whether they take conversations; answered by `ok`.
-    Seat(SeatSaid),
+    Seat(SetSeatState),
     /// An agent lists the queued conversations; answered by `queue`.
-    Queue(QueueAsk),
+    Queue(QueueQuery),
     /// The agent who has a conversation transfers it to an agent, a team or the queue; answered by `ok`.
     Transfer(Transfer),
     /// A visitor's page reports what it knows of the visitor; answered by `ok`.
@@ -216,7 +216,7 @@ pub struct Ping {
 /// See [`Verb::Accept`] and [`Verb::Decline`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Offer {
-    /// The session of the offer.
+    /// The offered session.
     #[serde(with = "text_id")]
     pub session: SessionId,
     /// The number of the offer, from the push `seat`.
@@ -236,14 +236,14 @@ pub struct Take {
 
 /// See [`Verb::Seat`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct SeatSaid {
+pub struct SetSeatState {
     /// `Online`, `Busy` or `Away`; the node sets the other states itself.
     pub state: SeatState,
 }
 
 /// See [`Verb::Queue`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct QueueAsk {
+pub struct QueueQuery {
     /// The number of conversations, 1 to 200; `None` means 50.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
@@ -404,3 +404,6 @@ impl Serialize for History {
         map.end()
     }
 }
+
+// The names of release 0.3.0, which programs that use the Rust client may import.
+pub use {QueueQuery as QueueAsk, SetSeatState as SeatSaid};

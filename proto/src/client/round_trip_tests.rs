@@ -212,7 +212,7 @@ fn verb() -> impl Strategy<Value = Verb<'static>> {
         }),
         (session(), any::<u64>()).prop_map(|(session, conversation)| Verb::Take(Take { session, conversation })),
         prop_oneof![Just(SeatState::Online), Just(SeatState::Busy), Just(SeatState::Away)]
-            .prop_map(|state| Verb::Seat(SeatSaid { state })),
+            .prop_map(|state| Verb::Seat(SetSeatState { state })),
         (session(), 0..3_u8, any::<u32>(), proptest::option::of(any::<u64>())).prop_map(
             |(session, to, number, seen)| {
                 let to = match to {
@@ -223,7 +223,7 @@ fn verb() -> impl Strategy<Value = Verb<'static>> {
                 Verb::Transfer(Transfer { session, to, seen })
             }
         ),
-        proptest::option::of(1..=200u64).prop_map(|limit| Verb::Queue(QueueAsk { limit })),
+        proptest::option::of(1..=200u64).prop_map(|limit| Verb::Queue(QueueQuery { limit })),
         (session(), proptest::option::of(any::<u32>()), proptest::collection::btree_map(name(), name(), 0..8), 0..2u8)
             .prop_map(|(session, team, facts, channel)| {
                 Verb::About(About { session, team: team.map(TeamId), facts, channel: Channel(channel) })
@@ -284,7 +284,7 @@ fn reply() -> impl Strategy<Value = ServerFrame<'static>> {
 
 proptest! {
     #[test]
-    fn a_client_frame_reads_back(id in any::<u64>(), verb in verb()) {
+    fn client_frame_round_trips(id in any::<u64>(), verb in verb()) {
         let frame = ClientFrame { id, verb };
         let json = frame.to_json();
         prop_assert_eq!(protobuf::parse(&frame.to_protobuf()), Ok(frame.clone()));
@@ -292,7 +292,7 @@ proptest! {
     }
 
     #[test]
-    fn a_hand_written_reply_equals_serde_and_reads_back(frame in reply()) {
+    fn manual_reply_encoding_matches_serde_and_round_trips(frame in reply()) {
         let json = frame.to_json();
         prop_assert_eq!(&json, &serde_json::to_string(&frame).unwrap());
         let back: ServerFrame<'_> = serde_json::from_str(&json).unwrap();

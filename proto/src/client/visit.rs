@@ -1,10 +1,10 @@
 //! Parses the frames `visit` and `trigger`, which report the pages that a visitor sees.
 
 use super::parse::{need, once, session_id};
-use super::reader::{Fault, Reader};
+use super::reader::{ParseError, Reader};
 use super::request::{PageSeen, Trigger, Verb, Visit};
 
-pub(super) fn visit<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+pub(super) fn visit<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut trail, mut referrer, mut visits) = (None, None, None, None);
     reader.object("visit", |reader, key| match key {
         "session" => once(&mut session, "visit.session", session_id(reader, "visit.session")?),
@@ -17,7 +17,7 @@ pub(super) fn visit<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Visit(Visit { session, trail, referrer, visits }))
 }
 
-pub(super) fn trigger<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+pub(super) fn trigger<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut trigger) = (None, None);
     reader.object("trigger", |reader, key| match key {
         "session" => once(&mut session, "trigger.session", session_id(reader, "trigger.session")?),
@@ -28,7 +28,7 @@ pub(super) fn trigger<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     Ok(Verb::Trigger(Trigger { session, trigger }))
 }
 
-fn trail<'a>(reader: &mut Reader<'a>) -> Result<Vec<PageSeen<'a>>, Fault> {
+fn trail<'a>(reader: &mut Reader<'a>) -> Result<Vec<PageSeen<'a>>, ParseError> {
     let mut pages = Vec::new();
     reader.array("visit.trail", |reader| {
         let (mut url, mut title, mut at) = (None, None, None);

@@ -6,11 +6,11 @@ use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, Variant};
-use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAct};
-use crate::model::bot::{BotAnswer, Candidate, HandoffReason};
+use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
+use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
-use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
+use crate::model::desk::{About, RoutingRequest, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
@@ -23,8 +23,8 @@ use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
 pub use crate::log::meta::{
-    AccountChange, AgentRole, ChangedBy, ConfigChange, IdentityMode, MetaBatch, MetaCommand, NodeAddress, NodeState,
-    OnceAnswer, OnceState, Role, SiteChange,
+    AccountChange, AgentRole, ChangedBy, ConfigChange, IdempotencyState, IdempotentResponse, IdentityMode, MetaBatch,
+    MetaCommand, NodeAddress, NodeState, Role, SiteChange,
 };
 pub use crate::placement::Target;
 
@@ -89,7 +89,7 @@ pub enum Command {
     /// Sets whether the agent has an open socket.
     AgentPresence { agent: AgentId, online: bool },
     /// Delivers a mail from the outbox of shard `from`. `seq` counts the mails of each pair of shards from 1.
-    Inbox { from: ShardId, seq: u64, message: Mail },
+    DeliverMail { from: ShardId, seq: u64, message: Mail },
     /// The target has applied every mail up to `upto`: this shard deletes them from its outbox.
     OutboxAcked { to: ShardId, upto: u64 },
     /// Activates a format version for this shard. The version never decreases.
@@ -99,9 +99,9 @@ pub enum Command {
     /// Like `Close`, but only for the conversation that is open after event `seen`: a late or repeated command never
     /// closes a newer one.
     /// `reason`: the agent's reason for closing; may be empty.
-    CloseSeen { session: SessionId, by: Party, seen: u64, reason: String },
+    CloseIfUnchanged { session: SessionId, by: Party, seen: u64, reason: String },
     /// Like `Reassign`, but refused if the conversation has changed after event `seen`.
-    ReassignSeen { session: SessionId, agent: AgentId, seen: u64 },
+    ReassignIfUnchanged { session: SessionId, agent: AgentId, seen: u64 },
     /// Sets the rules of a team.
     /// `None` removes the team: then all agents serve its waiting conversations, and routes to it are skipped.
     PutTeam { site: SiteId, team: TeamId, rules: Option<TeamRules> },
@@ -117,27 +117,27 @@ pub enum Command {
     /// The agent takes a waiting conversation from the queue. Idempotent.
     Take { site: SiteId, agent: AgentId, session: SessionId, conversation: u64 },
     /// Sets the state that the agent chose, such as busy or away.
-    /// Whether the agent has a socket comes with `AgentPresence`.
+    /// `AgentPresence` separately reports whether the agent has a socket.
     AgentState { agent: AgentId, state: SeatState },
     /// Processes every timer that is due at the batch's time. The leader proposes it when a timer expires.
     Tick,
     /// Replaces the information about the visitor. Routes use it, and agents see it.
-    About { session: SessionId, about: About },
+    SetVisitorInfo { session: SessionId, about: About },
     /// Returns the open conversation to the queue, for `team` or, without one, for the team that it had before.
     /// Refused if the conversation has changed after event `seen`.
     Release { session: SessionId, by: Party, seen: u64, team: Option<TeamId> },
     /// The agent transfers their conversation to another agent of the site who has free capacity. Idempotent.
     /// `part`: the session's count of transfers that the agent last saw.
-    Hand { site: SiteId, agent: AgentId, session: SessionId, conversation: u64, part: u64, to: AgentId },
+    Transfer { site: SiteId, agent: AgentId, session: SessionId, conversation: u64, part: u64, to: AgentId },
     /// Like `Send`, for acts that are not messages. Acts and messages share the device's count.
     /// `site`: the site of the agent who acts.
     Act { session: SessionId, site: Option<SiteId>, from: Party, device: Text, n: u64, cid: Text, act: Act },
     /// Sets whether the site is open, by the leader's calendar. `closed` is `None` while it is open.
     /// Otherwise it is the next opening time in milliseconds since 1970, or 0 if that is unknown.
-    Hours { site: SiteId, closed: Option<u64> },
+    SetOpenState { site: SiteId, closed: Option<u64> },
     /// The agent has dealt with a mention. Idempotent.
-    Dismiss { agent: AgentId, session: SessionId, seq: u64 },
-    /// Changes or reports on a webhook in the shard that this command is proposed to.
+    DismissMention { agent: AgentId, session: SessionId, seq: u64 },
+    /// Changes a webhook's delivery state in the shard that this command is proposed to.
     Webhook { webhook: WebhookId, change: WebhookChange },
     /// Stores one of the site's resources; `None` deletes it. Idempotent.
     PutResource { site: SiteId, kind: ItemKind, name: String, text: Option<String> },
@@ -146,7 +146,7 @@ pub enum Command {
     Block { session: SessionId, until_ms: Option<u64> },
     /// Records a send that a blocklist or a message filter rejected.
     /// The send uses up its number, and every retry gets the same refusal.
-    Bar { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
+    RejectSend { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Erases the contents of all events up to `upto`; their seqs stay.
     /// `forget`: also erases all data about the visitor. Refused while a conversation is open. Idempotent.
     Erase { session: SessionId, upto: u64, forget: bool },
@@ -156,11 +156,11 @@ pub enum Command {
     Identify { session: SessionId, site: SiteId, visitor: VisitorId, token: TokenHash, proof: TokenHash, until_ms: u64 },
     /// Revokes the visitor's token. Idempotent.
     Logout { session: SessionId, token: TokenHash },
-    /// Moves the visitor with this token, whose identity was verified, from this session to their own session `into`.
+    /// Merges this anonymous session into `into` after the visitor with this token verified their identity.
     Merge { session: SessionId, token: TokenHash, into: SessionId },
     /// Appends an act to the site's audit chain; site 0 is the chain of the operators.
-    /// For a while, the act's number makes this idempotent.
-    Audit { site: SiteId, act: Box<AuditAct> },
+    /// A recent duplicate is recognized by the act's ID and ignored.
+    Audit { site: SiteId, act: Box<AuditAction> },
     /// Stores one chunk of an uploaded file. The first chunk that arrives begins the upload. Idempotent.
     AttachmentChunk {
         session: SessionId,
@@ -174,14 +174,14 @@ pub enum Command {
     /// `source` is the hash of the uploaded bytes, `sha256` that of the stored ones. Idempotent.
     AttachmentDone { session: SessionId, by: Party, attachment: Attachment, source: TokenHash, sha256: TokenHash },
     /// Sends a trigger's message, unless it may not be repeated yet or somebody is talking with the visitor.
-    /// Idempotent: see `Again`.
+    /// Idempotent: see `RepeatPolicy`.
     Prompt { session: SessionId, site: SiteId, prompt: Box<Prompt> },
     /// Records what happened to a session's old events in the archive.
     Archive { session: SessionId, change: Box<ArchiveChange> },
     /// Changes a shard's pending e-mails.
     Email { change: EmailChange },
     /// Like `PutSite`, but only if the current rules have the hash `before`: see `chat::rules_hash`.
-    ChangeSite { site: SiteId, rules: Box<SiteRules>, before: u64 },
+    PutSiteIfUnchanged { site: SiteId, rules: Box<SiteRules>, before: u64 },
     /// Revokes every token of the visitor, which logs them out on all open pages. Idempotent.
     EndVisitorLogins { session: SessionId },
     /// Changes an agent's logins or seat.
@@ -195,7 +195,7 @@ pub enum Command {
         text: Text,
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
-        bots: Box<[Candidate]>,
+        bots: Box<[BotCandidate]>,
     },
     /// Answers the visitor's messages up to `question_seq` of the answer's record.
     /// Refused unless this bot has the conversation. Idempotent.
@@ -204,7 +204,8 @@ pub enum Command {
     Handoff { session: SessionId, seen: u64, reason: HandoffReason },
     /// Several `PutResource`s. Processing stops at the first refusal. Idempotent.
     PutResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<String>)> },
-    /// Adds to today's token count of an LLM connector. A retry counts twice, which errs on the side of the budget.
+    /// Adds to today's token count of an LLM connector. A retry counts twice, so usage may be overcounted but never
+    /// undercounted.
     CountTokens { site: SiteId, connector: String, tokens: u64 },
     /// Sets or removes a site's SLA in the shard that this command is proposed to. Idempotent.
     SetSla { site: SiteId, schedule: Option<Box<SlaSchedule>> },
@@ -237,10 +238,10 @@ pub enum Command {
         cid: Text,
         content: Box<EncryptedContent>,
     },
-    /// Like `Bar`, for plain text where encryption is required. The text stays out of the log.
-    BarPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
+    /// Like `RejectSend`, for plain text where encryption is required. The text stays out of the log.
+    RejectPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Like `Audit`, for an entry that has waited in the meta group since `at_ms`. Version 5.
-    QueuedAudit { site: SiteId, act: Box<AuditAct>, at_ms: u64 },
+    QueuedAudit { site: SiteId, act: Box<AuditAction>, at_ms: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -250,13 +251,13 @@ pub enum Command {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Mail {
     /// Session to desk: find an agent for this conversation.
-    Want { site: SiteId, session: SessionId, conversation: u64, ask: Box<Ask> },
+    RequestAssignment { site: SiteId, session: SessionId, conversation: u64, ask: Box<RoutingRequest> },
     /// Session to desk: the conversation was closed. `agent`: whose seat becomes free.
-    Done { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
+    ConversationClosed { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
     /// Agent to desk: the agent's state has changed.
     AgentState { site: SiteId, agent: AgentId, state: SeatState },
-    /// Desk to session: assign this agent, if the conversation is still in that part.
-    /// `part` grows each time that the conversation goes to another agent or back to the desk.
+    /// Desk to session: assign this agent, if the conversation's `part` is unchanged. `part` increases each time that
+    /// the conversation goes to another agent or back to the desk.
     /// `turn` counts the desk's assignments. `team`: the team whose queue the conversation was in.
     Assign { session: SessionId, conversation: u64, part: u64, agent: AgentId, turn: u64, team: TeamId },
     /// Session to agent: the conversation is now yours.
@@ -268,18 +269,18 @@ pub enum Mail {
     /// Desk to agent: an offer that the agent may accept until `until_ms`, in milliseconds since 1970.
     Offered { agent: AgentId, session: SessionId, offer: u64, until_ms: u64 },
     /// Desk to agent: the offer is withdrawn. `missed`: the agent did not answer in time, and is now away.
-    Withdrawn { agent: AgentId, session: SessionId, offer: u64, missed: bool },
-    /// Desk to itself: continue the matching after this lane, where the last command reached its limit.
-    Onward { site: SiteId, urgency: u8, lane: u32 },
+    OfferWithdrawn { agent: AgentId, session: SessionId, offer: u64, missed: bool },
+    /// Desk to itself: continue matching after this lane, where the last command reached its work limit.
+    ContinueMatching { site: SiteId, urgency: u8, lane: u32 },
     /// Session to desk: the assignment with this `turn` came too late, so the seat is free again.
-    Returned { site: SiteId, session: SessionId, turn: u64 },
+    AssignmentRejected { site: SiteId, session: SessionId, turn: u64 },
     /// Session to desk: the conversation waits in the queue again, wherever it was before.
-    Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, ask: Box<Ask> },
-    /// Desk to session: the conversation moves from agent `from` to `agent`, if it is still in that part.
-    Handed { session: SessionId, conversation: u64, part: u64, from: AgentId, agent: AgentId, turn: u64 },
+    Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, ask: Box<RoutingRequest> },
+    /// Desk to session: the conversation moves from agent `from` to `agent`, if its `part` is unchanged.
+    Transferred { session: SessionId, conversation: u64, part: u64, from: AgentId, agent: AgentId, turn: u64 },
     /// Desk to agent: the agent has been offline for so long that the site's rules return their conversations to the
     /// queue.
-    Absent { agent: AgentId },
+    OfflineTimeout { agent: AgentId },
     /// Agent to session: the agent is absent; the conversation returns to the queue.
     Release { session: SessionId, conversation: u64, agent: AgentId },
     /// Session to agent: the note at `seq` mentions the agent, who ignores it if they are not of that site.
@@ -288,10 +289,10 @@ pub enum Mail {
     Prompted { site: SiteId, trigger: String, answered: bool },
     /// Anonymous session to the visitor's own session, after their identity was verified.
     /// `from` holds events up to `upto`.
-    Merged { session: SessionId, from: SessionId, site: SiteId, upto: u64, carried: Box<Carried> },
+    Merged { session: SessionId, from: SessionId, site: SiteId, upto: u64, carried: Box<MergedData> },
     /// Agent to session: the agent may no longer have conversations.
     /// The conversation returns to the queue, with a note that says why.
-    Barred { session: SessionId, conversation: u64, agent: AgentId },
+    AgentBarred { session: SessionId, conversation: u64, agent: AgentId },
     /// Session to desk: a bot could not answer this question, and an agent replied before `closed_seq`. Version 4.
     Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
     /// Desk to session: the routing rules chose this team for the new conversation. Version 4.
@@ -302,7 +303,7 @@ pub enum Mail {
 
 /// The data that a session passes to the one that it is merged into.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Carried {
+pub struct MergedData {
     /// Names and values of the visitor's attributes.
     pub attributes: Vec<(String, String)>,
     pub about: About,
@@ -336,9 +337,9 @@ impl Command {
             | Command::Channel { .. }
             | Command::Experiment { .. }
             | Command::SendEncrypted { .. }
-            | Command::BarPlainText { .. }
+            | Command::RejectPlainText { .. }
             | Command::CountTokens { .. } => 4,
-            Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
+            Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::PutSiteIfUnchanged { .. } => 2,
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
             Command::Act { act: Act::Ask { .. }, .. } => 2,
@@ -355,12 +356,12 @@ impl Command {
             | Command::Cursor { session, .. }
             | Command::Close { session, .. }
             | Command::Reassign { session, .. }
-            | Command::CloseSeen { session, .. }
-            | Command::ReassignSeen { session, .. }
-            | Command::About { session, .. }
+            | Command::CloseIfUnchanged { session, .. }
+            | Command::ReassignIfUnchanged { session, .. }
+            | Command::SetVisitorInfo { session, .. }
             | Command::Release { session, .. }
             | Command::Block { session, .. }
-            | Command::Bar { session, .. }
+            | Command::RejectSend { session, .. }
             | Command::Erase { session, .. }
             | Command::Archive { session, .. }
             | Command::Identify { session, .. }
@@ -377,19 +378,19 @@ impl Command {
             | Command::Channel { session, .. }
             | Command::Experiment { session, .. }
             | Command::SendEncrypted { session, .. }
-            | Command::BarPlainText { session, .. }
+            | Command::RejectPlainText { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }
             | Command::AgentPresence { agent, .. }
             | Command::AgentState { agent, .. }
             | Command::Agent { agent, .. }
-            | Command::Dismiss { agent, .. } => Some(Target::Agent(*agent)),
+            | Command::DismissMention { agent, .. } => Some(Target::Agent(*agent)),
             Command::PutTeam { site, .. }
             | Command::PutSeat { site, .. }
             | Command::PutSite { site, .. }
-            | Command::ChangeSite { site, .. }
-            | Command::Hours { site, .. }
+            | Command::PutSiteIfUnchanged { site, .. }
+            | Command::SetOpenState { site, .. }
             | Command::PutResource { site, .. }
             | Command::PutResources { site, .. }
             | Command::CountTokens { site, .. }
@@ -398,8 +399,8 @@ impl Command {
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
             | Command::Take { site, .. }
-            | Command::Hand { site, .. } => Some(Target::Desk(*site)),
-            Command::Inbox { message, .. } => Some(message.target()),
+            | Command::Transfer { site, .. } => Some(Target::Desk(*site)),
+            Command::DeliverMail { message, .. } => Some(message.target()),
             Command::OutboxAcked { .. } | Command::SetShardVersion { .. } | Command::Tick | Command::Webhook { .. } => {
                 None
             }
@@ -415,27 +416,27 @@ impl Mail {
     /// The actor that must get this mail.
     pub fn target(&self) -> Target {
         match self {
-            Mail::Want { site, .. }
-            | Mail::Done { site, .. }
+            Mail::RequestAssignment { site, .. }
+            | Mail::ConversationClosed { site, .. }
             | Mail::AgentState { site, .. }
             | Mail::Reassigned { site, .. }
-            | Mail::Onward { site, .. }
-            | Mail::Returned { site, .. }
+            | Mail::ContinueMatching { site, .. }
+            | Mail::AssignmentRejected { site, .. }
             | Mail::Prompted { site, .. }
             | Mail::Review { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
-            | Mail::Handed { session, .. }
+            | Mail::Transferred { session, .. }
             | Mail::Release { session, .. }
-            | Mail::Barred { session, .. }
+            | Mail::AgentBarred { session, .. }
             | Mail::Routed { session, .. }
             | Mail::Encrypted { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }
             | Mail::Offered { agent, .. }
-            | Mail::Withdrawn { agent, .. }
-            | Mail::Absent { agent }
+            | Mail::OfferWithdrawn { agent, .. }
+            | Mail::OfflineTimeout { agent }
             | Mail::Mentioned { agent, .. } => Target::Agent(*agent),
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use crate::log::command::{SecretBytes, TokenHash};
-use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAct, AuditPhase};
+use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
@@ -67,7 +67,7 @@ pub enum MetaCommand {
     /// Sets the state that the operator wants a node to have.
     /// Refused if its replicas would have no other node to go to.
     SetNodeState { node: NodeId, state: NodeState },
-    /// The meta leader has not reached the node for a long time, or reaches it again.
+    /// The meta leader has been unable to reach the node for a long time, or can reach it again.
     SetNodeDead { node: NodeId, dead: bool },
     /// Sets the availability zone of a node: the replicas of a group are spread over zones.
     SetNodeZone { node: NodeId, zone: String },
@@ -78,10 +78,10 @@ pub enum MetaCommand {
     /// Adds a certificate authority of the cluster (X.509 and PKCS#8, DER). The newest one signs, all are trusted.
     /// Refused while a change of authority is in progress.
     AddAuthority { certificate: Vec<u8>, key: SecretBytes },
-    /// Stops trusting all authorities except the newest. Refused while a member has a certificate of an older one.
+    /// Stops trusting all authorities except the newest. Refused while a node's certificate is from an older one.
     DropAuthorities,
     /// Records the newest authority that a node trusts, and the one that signed its certificate.
-    SetNodeTrust { node: NodeId, trusts: u32, certified: u32 },
+    SetNodeTrust { node: NodeId, trusted_authority: u32, issuing_authority: u32 },
     /// Records the versions that a node's build supports.
     SetNodeVersions { node: NodeId, versions: Versions },
     /// Activates a format version permanently. Refused while a member does not support it.
@@ -93,9 +93,9 @@ pub enum MetaCommand {
     /// Sets a setting of the cluster; `None` resets it to its default.
     SetSetting { name: String, value: Option<String> },
     /// Begins a write that a client may repeat under the same idempotency key. `holder` is random for each attempt.
-    BeginOnce { key: TokenHash, request: TokenHash, holder: u128 },
+    BeginIdempotent { key: TokenHash, request: TokenHash, holder: u128 },
     /// Stores the answer to that write; `None` frees the key again.
-    EndOnce { key: TokenHash, holder: u128, answer: Option<OnceAnswer> },
+    EndIdempotent { key: TokenHash, holder: u128, answer: Option<IdempotentResponse> },
     /// Sets the role of an agent. Idempotent.
     SetAgentRole { agent: AgentId, role: AgentRole },
     /// Creates a webhook of the site, or changes the one with that name. `secret` is only used for a new one.
@@ -113,17 +113,17 @@ pub enum MetaCommand {
     ConfigureSite { site: SiteId, change: SiteChange },
     /// Adds an agent. Refused if the site has somebody with that name.
     /// With an empty password, the agent sets one through a link.
-    NewAgent { site: SiteId, name: String, password: String, role: AgentRole, by: ChangedBy },
+    CreateAgent { site: SiteId, name: String, password: String, role: AgentRole, by: ChangedBy },
     /// Changes an agent's account, if `by` still has the right to do so when this is applied.
     ChangeAccount { agent: AgentId, by: ChangedBy, change: AccountChange },
     /// Sets the password of the agent for whom the link was made. A link works once.
-    UseLink { link: TokenHash, password: String },
+    RedeemPasswordLink { link: TokenHash, password: String },
     /// Replaces the operators' password: an argon2id hash in PHC form.
     SetOperatorPassword { password: String },
     /// Replaces the founder's token; the old one is no longer valid. Idempotent.
     SetFounderToken { token: TokenHash },
     /// Remembers sessions that were erased completely, so that a restored backup does not bring them back. Idempotent.
-    NoteErased { sessions: Vec<SessionId> },
+    RecordErasures { sessions: Vec<SessionId> },
     /// Creates or changes a connector. `settings` is JSON.
     /// Without `secret`, the stored one stays; an empty one deletes it. Idempotent.
     PutConnector { key: ConnectorKey, settings: String, secret: Option<SecretBytes> },
@@ -145,7 +145,7 @@ pub enum MetaCommand {
     /// Changes a site's end-to-end encryption. Idempotent.
     ChangeKeyring { site: SiteId, change: Box<KeyringChange> },
     /// Stores an audit entry until the shard of its chain is available. Idempotent.
-    QueueAudit { chain: SiteId, act: Box<AuditAct> },
+    QueueAudit { chain: SiteId, act: Box<AuditAction> },
     /// Removes the chain's oldest queued entry if it has this ID and phase. Idempotent.
     DequeueAudit { chain: SiteId, act: u128, phase: AuditPhase },
 }
@@ -189,10 +189,12 @@ impl MetaCommand {
     /// The version that introduced this command. It may be logged once that version is active in the cluster.
     pub fn version(&self) -> u16 {
         match self {
-            MetaCommand::NewAgent { .. } | MetaCommand::ChangeAccount { .. } | MetaCommand::UseLink { .. } => 2,
+            MetaCommand::CreateAgent { .. }
+            | MetaCommand::ChangeAccount { .. }
+            | MetaCommand::RedeemPasswordLink { .. } => 2,
             MetaCommand::SetOperatorPassword { .. }
             | MetaCommand::SetFounderToken { .. }
-            | MetaCommand::NoteErased { .. } => 2,
+            | MetaCommand::RecordErasures { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
             MetaCommand::PutModuleChunk { .. }
@@ -310,21 +312,21 @@ impl Ord for Role {
 /// The answer that a repeated write gets.
 /// The body is missing when it held a secret, because secrets are shown only once.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct OnceAnswer {
+pub struct IdempotentResponse {
     pub status: u16,
     pub body: Option<String>,
 }
 
 /// The state of an idempotency key when a write begins.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum OnceState {
+pub enum IdempotencyState {
     /// The key is new: continue with the write.
-    Go,
+    New,
     /// Another request with this key is in progress.
-    Held,
+    InProgress,
     /// The key was used for a different request.
-    Other,
-    Answered(OnceAnswer),
+    RequestMismatch,
+    Completed(IdempotentResponse),
 }
 
 crate::frozen!(MetaBatch = 3,);

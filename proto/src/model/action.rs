@@ -63,7 +63,7 @@ pub struct Prompt {
     /// The name that the visitor sees as the author.
     pub name: Option<String>,
     pub text: String,
-    pub again: Again,
+    pub again: RepeatPolicy,
     /// The number of the visit, as counted by the visitor's browser, or 0 if the browser does not count visits.
     pub visit: u64,
     /// The team that gets the conversation when the visitor answers, unless the visitor chose one.
@@ -72,7 +72,7 @@ pub struct Prompt {
 
 /// When a trigger may write to the same visitor again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub enum Again {
+pub enum RepeatPolicy {
     Never,
     NextVisit,
     /// After this time, in milliseconds.
@@ -106,7 +106,7 @@ impl Act {
         }
     }
 
-    /// Whether this adds free text to a conversation. Prompts and invitations come before one.
+    /// Whether this adds free text to a conversation. Prompts and invitations precede the conversation.
     pub fn has_conversation_text(&self) -> bool {
         match self {
             Act::Rate { comment, .. } => !comment.is_empty(),

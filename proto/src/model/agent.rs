@@ -19,7 +19,7 @@ pub enum AgentChange {
     /// Their open conversations return to the queue. Idempotent.
     Barred { barred: bool },
     /// The agent's last socket closed a moment ago.
-    /// The agent keeps open conversations, but gets no new ones until a socket is back.
+    /// The agent keeps open conversations, but gets no new ones until they reconnect.
     Unreachable,
 }
 
@@ -33,7 +33,7 @@ pub fn login_name(token: &TokenHash) -> u64 {
 pub struct Login {
     pub token: TokenHash,
     /// Milliseconds since 1970.
-    pub made_ms: u64,
+    pub created_at_ms: u64,
     /// When it was last used, with a precision of one hour.
     pub seen_ms: u64,
     /// The browser or app that logged in; may be empty.

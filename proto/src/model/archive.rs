@@ -60,8 +60,8 @@ pub enum ArchiveChange {
     /// These objects hold all events that were not archived yet, and were read back successfully.
     /// The shard deletes its own copy. Refused if anything has happened in the session after the last of these events.
     Moved { ranges: Vec<ArchivedRange> },
-    /// Erases the events up to `range.first - 1` of the range with the same end. `range` is what remains of it.
-    Cut { range: ArchivedRange },
+    /// Replaces the stored range that ends at `range.last` with `range`, which erases its events before `range.first`.
+    Truncated { range: ArchivedRange },
     /// The object may exist, but will never be used: it must be deleted.
     Dropped { object: String },
     /// The object was deleted from the archive. Idempotent.

@@ -56,7 +56,7 @@ impl AuditPhase {
 
 /// Who did what, and from where. Texts may be empty.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct AuditAct {
+pub struct AuditAction {
     /// Random, one per act: `Begun` and `Done` share it, and an act that is proposed twice becomes one entry.
     pub act: u128,
     pub phase: AuditPhase,
@@ -83,7 +83,7 @@ pub struct AuditEntry {
     pub seq: u64,
     /// The leader's clock in milliseconds since 1970; never less than that of the previous entry.
     pub ts_ms: u64,
-    pub act: AuditAct,
+    pub act: AuditAction,
 }
 
 /// An entry, and the hash of the chain up to it.
@@ -95,7 +95,7 @@ pub struct AuditLine {
 
 /// A position in a chain, and the hash of the chain up to it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
-pub struct ChainPoint {
+pub struct ChainPosition {
     pub seq: u64,
     pub hash: AuditHash,
 }
@@ -104,9 +104,9 @@ pub struct ChainPoint {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AuditPage {
     pub lines: Vec<AuditLine>,
-    pub head: ChainPoint,
+    pub head: ChainPosition,
     /// The last entry that was deleted. Its seq is 0 if none was.
-    pub cut: ChainPoint,
+    pub cut: ChainPosition,
 }
 
 /// The name of a chain, as its hashes contain it.

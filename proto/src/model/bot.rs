@@ -13,16 +13,16 @@ pub const BOTS_SINCE: u16 = 4;
 
 /// A bot that takes a new conversation if all of its conditions match.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Candidate {
+pub struct BotCandidate {
     pub when: Vec<Condition>,
     /// For this long after an agent's conversation closed, the next one skips the bot.
     pub cooldown_ms: u64,
-    pub terms: BotTerms,
+    pub terms: BotParameters,
 }
 
 /// The settings of a bot that apply to an entire conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct BotTerms {
+pub struct BotParameters {
     pub bot: BotId,
     /// The name that visitors see.
     pub name: String,
@@ -39,7 +39,7 @@ pub struct BotTerms {
 pub struct BotAnswer {
     /// Markdown. It is empty if the bot only hands off, or if the question was recalled.
     pub text: String,
-    /// The text asks the visitor for details, and so resolves nothing.
+    /// The text asks the visitor for details, so it does not count as a resolution.
     pub is_clarification: bool,
     pub choices: Vec<String>,
     /// Labels, notes and attributes. Invalid ones are skipped.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The device name of messages that came from a platform. They are never sent back to it.
 pub const DEVICE: &str = "channel";
-/// The same for messages that no bot may answer.
+/// Like [`DEVICE`], for messages that no bot may answer.
 pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
 
 /// Where the replies to a visitor go.
@@ -30,7 +30,7 @@ pub struct ChannelLink {
     pub to: ReplyAddress,
     /// The time of the visitor's last message, in milliseconds since 1970.
     pub inbound_ms: u64,
-    /// The parts that were sent since then.
+    /// The number of message parts sent since then.
     pub used: u32,
     /// The choices that were last sent as numbered lines.
     pub choices: Vec<String>,
@@ -70,7 +70,7 @@ pub struct Download {
     pub since_ms: u64,
 }
 
-/// Every change is idempotent.
+/// A change of a session's channel link. Each is idempotent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum ChannelChange {
     /// Creates the session if necessary, links it to the account, and adds the facts.

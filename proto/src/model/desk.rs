@@ -61,7 +61,7 @@ pub struct About {
 
 /// A conversation's requirements for its agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Ask {
+pub struct RoutingRequest {
     /// The team that was chosen; without one the site's routes decide.
     pub team: Option<TeamId>,
     /// Names and values that routes look at: page, language, attributes.
@@ -73,16 +73,22 @@ pub struct Ask {
     pub priority: u8,
     /// The agent of the last conversation, and when that ended, in milliseconds since 1970.
     pub last: Option<(AgentId, u64)>,
-    /// The agent who has just returned the conversation: it goes to anybody else first.
-    pub but: Option<AgentId>,
-    /// The agent who snoozed or reopened the conversation: they come first, even if the site's rules are not sticky.
-    pub back: Option<AgentId>,
+    /// The agent who has just returned the conversation: other agents are preferred.
+    pub avoid_agent: Option<AgentId>,
+    /// The agent who snoozed or reopened the conversation: they are preferred even if sticky routing is off.
+    pub preferred_agent: Option<AgentId>,
 }
 
-impl Ask {
+impl RoutingRequest {
     /// Builds the requirements from the information about the visitor.
-    pub fn of(about: &About, last: Option<(AgentId, u64)>) -> Ask {
-        Ask { team: about.team, facts: about.facts.clone(), channel: about.channel, last, ..Ask::default() }
+    pub fn of(about: &About, last: Option<(AgentId, u64)>) -> RoutingRequest {
+        RoutingRequest {
+            team: about.team,
+            facts: about.facts.clone(),
+            channel: about.channel,
+            last,
+            ..RoutingRequest::default()
+        }
     }
 }
 
@@ -118,8 +124,8 @@ pub struct SeatRules {
 pub struct SiteRules {
     /// The first route whose conditions all hold applies.
     pub routes: Vec<Route>,
-    /// For this long after a conversation, in milliseconds, its agent comes first for the visitor's next one. 0 means
-    /// never.
+    /// For this long after a conversation, in milliseconds, the visitor's next one goes to the same agent if possible.
+    /// 0 means never.
     pub sticky_ms: u64,
     /// When an agent has had no socket for this long, in milliseconds, their open conversations return to the queue. 0
     /// means never.
@@ -135,7 +141,7 @@ pub struct Hours {
     pub zone: String,
     /// The opening hours of a regular week. They are sorted, and never overlap or adjoin.
     /// Hours that span midnight are split in two.
-    pub week: Vec<(Weekday, Stretch)>,
+    pub week: Vec<(Weekday, TimeRange)>,
     /// Days with opening hours of their own, ascending. A holiday has none.
     pub days: Vec<Day>,
 }
@@ -146,7 +152,7 @@ pub struct Weekday(pub u8);
 
 /// The minutes `from..to` of a day, where `from < to <= 1440`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Stretch {
+pub struct TimeRange {
     pub from: u16,
     pub to: u16,
 }
@@ -157,7 +163,7 @@ pub struct Day {
     /// `YYYYMMDD` as a number, e.g. 20261225.
     pub date: u32,
     /// The periods are sorted, and never overlap or adjoin.
-    pub open: Vec<Stretch>,
+    pub open: Vec<TimeRange>,
 }
 
 /// The destination of conversations that meet some conditions.
@@ -176,11 +182,11 @@ pub struct Route {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Condition {
     pub fact: String,
-    pub test: Test,
+    pub test: Predicate,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum Test {
+pub enum Predicate {
     /// One of these. Ascending.
     Is(Vec<String>),
     StartsWith(String),

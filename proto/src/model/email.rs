@@ -49,7 +49,7 @@ pub enum EmailKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum EmailStage {
     /// More messages may be added to it.
-    Gathers,
+    Collecting,
     /// Its content is fixed, and it is being delivered.
     Sealed,
     /// It could not be delivered.
@@ -82,7 +82,7 @@ pub struct Email {
 
 /// An event that will be e-mailed, unless that becomes unnecessary before it is due.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct EmailFound {
+pub struct EmailCandidate {
     pub site: SiteId,
     pub session: SessionId,
     pub kind: EmailKind,
@@ -95,11 +95,11 @@ pub struct EmailFound {
 pub struct EmailStep {
     /// The number of the last step when this one began.
     pub version: u64,
-    /// The feed was read up to this number.
+    /// The feed was read up to this position.
     pub after: u64,
     /// Entries of the feed that were deleted before they could be read.
     pub missed: u64,
-    pub found: Vec<EmailFound>,
+    pub found: Vec<EmailCandidate>,
 }
 
 /// The result of an attempt to deliver an e-mail.
@@ -108,9 +108,10 @@ pub struct EmailResult {
     pub session: SessionId,
     pub kind: EmailKind,
     pub number: u64,
-    /// The failed deliveries when the attempt began. If the e-mail's count has changed since, the result is ignored.
+    /// The number of failed deliveries when the attempt began. If the e-mail's count has changed since, the result is
+    /// ignored.
     pub tries: u32,
-    pub fate: EmailOutcome,
+    pub delivery_outcome: EmailOutcome,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -121,9 +122,9 @@ pub enum EmailOutcome {
         secret: SecretBytes,
     },
     /// The server accepted the e-mail, or nobody needs it any more: it is deleted.
-    Over,
+    Finished,
     /// The e-mail is postponed, which does not count as a failure.
-    Later {
+    Postponed {
         due_ms: u64,
     },
     Failed {
@@ -136,7 +137,7 @@ pub enum EmailOutcome {
         due_ms: u64,
     },
     /// The recipient was first asked to confirm the address. The e-mail waits until they do, or until `due_ms`.
-    Asked {
+    ConfirmationRequested {
         due_ms: u64,
     },
 }
@@ -148,10 +149,10 @@ pub const AWAITING_CONFIRMATION_TEXT: &str = "the receiver has not confirmed the
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum EmailChange {
     Step(Box<EmailStep>),
-    Told(Vec<EmailResult>),
+    Results(Vec<EmailResult>),
     /// Requests a transcript of the session; with an empty `to` it goes to the visitor's address. Idempotent by `id`.
     /// `limited`: a rate limit applies.
-    Ask {
+    RequestTranscript {
         session: SessionId,
         id: u128,
         to: String,
@@ -164,17 +165,17 @@ pub enum EmailChange {
         secret: SecretBytes,
     },
     /// Sends a dead e-mail again. Idempotent.
-    Again {
+    Retry {
         session: SessionId,
         number: u64,
     },
     /// Deletes a dead e-mail. Idempotent.
-    Forget {
+    Discard {
         session: SessionId,
         number: u64,
     },
-    /// Like `Ask`, for the events from `first` to `upto`: a single conversation.
-    AskPart {
+    /// Like `RequestTranscript`, for the events from `first` to `upto`: a single conversation.
+    RequestPartialTranscript {
         session: SessionId,
         id: u128,
         to: String,
@@ -195,8 +196,14 @@ impl EmailChange {
     /// The version that introduced this change.
     pub fn version(&self) -> u16 {
         match self {
-            EmailChange::AskPart { .. } | EmailChange::Confirm { .. } => 2,
-            EmailChange::Told(results) if results.iter().any(|one| matches!(one.fate, EmailOutcome::Asked { .. })) => 2,
+            EmailChange::RequestPartialTranscript { .. } | EmailChange::Confirm { .. } => 2,
+            EmailChange::Results(results)
+                if results
+                    .iter()
+                    .any(|one| matches!(one.delivery_outcome, EmailOutcome::ConfirmationRequested { .. })) =>
+            {
+                2
+            }
             _ => VERSION_FIRST,
         }
     }
@@ -204,13 +211,13 @@ impl EmailChange {
     /// The session whose shard must apply this, or `None` if the change does not name one.
     pub fn session(&self) -> Option<SessionId> {
         match self {
-            EmailChange::Step(_) | EmailChange::Told(_) => None,
-            EmailChange::Ask { session, .. }
-            | EmailChange::AskPart { session, .. }
+            EmailChange::Step(_) | EmailChange::Results(_) => None,
+            EmailChange::RequestTranscript { session, .. }
+            | EmailChange::RequestPartialTranscript { session, .. }
             | EmailChange::Confirm { session, .. }
             | EmailChange::Unsubscribe { session, .. }
-            | EmailChange::Again { session, .. }
-            | EmailChange::Forget { session, .. } => Some(*session),
+            | EmailChange::Retry { session, .. }
+            | EmailChange::Discard { session, .. } => Some(*session),
         }
     }
 }

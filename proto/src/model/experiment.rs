@@ -2,7 +2,7 @@
 //! Invariant: enums grow only at their end, structs never change. All of this is format version 4.
 
 use crate::ids::{AttachmentId, TeamId};
-use crate::model::bot::Candidate;
+use crate::model::bot::BotCandidate;
 use crate::model::desk::Condition;
 use crate::text::Text;
 use bincode::{Decode, Encode};
@@ -18,7 +18,7 @@ pub struct Assignment {
     /// `None`: the experiment is off, so the variant applies but nothing is counted.
     pub label: Option<String>,
     /// Replaces the site's bots.
-    pub bots: Option<Box<[Candidate]>>,
+    pub bots: Option<Box<[BotCandidate]>>,
     /// The team that gets the conversation, unless the visitor chose one.
     pub team: Option<TeamId>,
 }
@@ -26,12 +26,12 @@ pub struct Assignment {
 /// The inputs that decide who gets a conversation that a visitor's message opens.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Opening {
-    pub bots: Box<[Candidate]>,
+    pub bots: Box<[BotCandidate]>,
     pub assignments: Box<[Assignment]>,
 }
 
-impl From<Box<[Candidate]>> for Opening {
-    fn from(bots: Box<[Candidate]>) -> Opening {
+impl From<Box<[BotCandidate]>> for Opening {
+    fn from(bots: Box<[BotCandidate]>) -> Opening {
         Opening { bots, assignments: [].into() }
     }
 }
@@ -39,7 +39,7 @@ impl From<Box<[Candidate]>> for Opening {
 /// A visitor's step in the site's experiments. Each is idempotent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum ExperimentStep {
-    /// Counts the visitor before any conversation, because they see a greeting. Refused if the conditions do not match.
+    /// Enrolls a visitor who sees a greeting, before any conversation. Refused if the conditions do not match.
     Enroll(Assignment),
     /// Like `Command::SendOpening`, for a site with experiments.
     Send {

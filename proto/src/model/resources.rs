@@ -20,7 +20,7 @@ pub enum ItemKind {
     View,
     /// A rule that writes to visitors before they ask.
     Trigger,
-    /// How often the trigger with that name was shown and was answered. Written by the rules, as two numbers.
+    /// How often the trigger with that name was shown and was answered. The shard stores it as two numbers.
     TriggerCount,
     /// How the chat looks to the site's visitors. Version 2.
     Appearance,
@@ -33,13 +33,13 @@ pub enum ItemKind {
     PushSubscription,
     /// An entry of the knowledge base. Version 4.
     Knowledge,
-    /// The revision of the knowledge base, as a number. Written by the rules. Version 4.
+    /// The revision of the knowledge base, as a number. Written by the shard. Version 4.
     Revision,
     /// A chunk of a bot's model file, in Base64. Version 4.
     BotModel,
-    /// Refers to a question that a bot could not answer and an agent did. Written by the rules. Version 4.
+    /// Refers to a question that a bot could not answer and an agent did. Written by the shard. Version 4.
     Review,
-    /// The day and the tokens that the LLM connector with that name used on it. Written by the rules. Version 4.
+    /// The day and the tokens that the LLM connector with that name used on it. Written by the shard. Version 4.
     TokenCount,
     /// An agent's email address, named by the agent's id. Version 4.
     AgentEmail,

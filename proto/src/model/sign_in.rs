@@ -5,7 +5,7 @@ use crate::ids::{AgentId, SiteId};
 use crate::log::command::{SecretBytes, TokenHash};
 use bincode::{Decode, Encode};
 
-/// Whose record it is.
+/// The owner of a sign-in record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum SignInOwner {
     /// The key that signs tickets.
@@ -20,7 +20,7 @@ pub enum SignInOwner {
 pub struct SignInRow {
     /// Counts the changes, from 1.
     pub revision: u64,
-    /// Random, so that a repeated command differs from another node's equal change.
+    /// Random, so that a retry can be told apart from an identical change by another node.
     pub writer: [u8; 32],
     /// The hash of an agent's identity at a provider. No two agents have the same one.
     pub identity: Option<TokenHash>,

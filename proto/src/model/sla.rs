@@ -36,8 +36,9 @@ impl SlaSchedule {
             SlaTarget::FirstResponse => targets.first_response_s,
             SlaTarget::NextResponse => targets.next_response_s,
         };
-        let of_team = self.teams.iter().find(|(id, _)| Some(*id) == team).and_then(|(_, targets)| seconds(targets));
-        let target_ms = u64::from(of_team.or_else(|| seconds(&self.targets))?) * 1_000;
+        let team_seconds =
+            self.teams.iter().find(|(id, _)| Some(*id) == team).and_then(|(_, targets)| seconds(targets));
+        let target_ms = u64::from(team_seconds.or_else(|| seconds(&self.targets))?) * 1_000;
         let warn_ms = self.add(asked_ms, target_ms * u64::from(self.warning_percent) / 100)?;
         Some(SlaClock { target, warn_ms, due_ms: self.add(asked_ms, target_ms)? })
     }

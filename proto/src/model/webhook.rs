@@ -26,7 +26,7 @@ pub enum WebhookChange {
     /// Delivers a dead letter again, or all of them if `letter` is `None`. Idempotent.
     Replay { letter: Option<u64> },
     /// Deletes a dead letter. Idempotent.
-    Forget { letter: u64 },
+    Discard { letter: u64 },
     /// The webhook was removed. Idempotent.
     End,
 }
@@ -39,7 +39,7 @@ pub struct WebhookState {
     /// A position in the feed: every event up to it was delivered, waits in `lags` or is a dead letter.
     pub after: u64,
     /// Ascending by session.
-    pub lags: Vec<Lag>,
+    pub lags: Vec<SessionBacklog>,
     /// Oldest first.
     pub dead: Vec<DeadLetter>,
     /// The number of the last dead letter; they are counted from 1.
@@ -52,11 +52,11 @@ pub struct WebhookState {
 
 /// A session whose events wait, because one of them could not be delivered.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Lag {
+pub struct SessionBacklog {
     pub session: SessionId,
     /// The first seq that was not delivered.
     pub next: u64,
-    /// The last seq that waits.
+    /// The last pending seq.
     pub upto: u64,
     /// How often `next` was tried.
     pub tries: u32,
@@ -85,8 +85,8 @@ pub struct WebhookStep {
     /// [`WebhookState::version`] when the step began.
     pub version: u64,
     pub after: u64,
-    /// All sessions that lag now, ascending by session.
-    pub lags: Vec<Lag>,
+    /// All sessions that now have a backlog, ascending by session.
+    pub lags: Vec<SessionBacklog>,
     pub given_up: Vec<AbandonedDelivery>,
     /// Dead letters that were tried again, by number, each with its error, or `None` if it was delivered.
     pub again: Vec<(u64, Option<String>)>,

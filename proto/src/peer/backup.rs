@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 /// A call for the rows of one group at one moment, for a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum CutCall {
+pub enum BackupCall {
     /// To the group's leader: keeps a view of its rows as they are now, including everything acknowledged before the
     /// call.
     Open { shard: ShardId },
@@ -18,7 +18,7 @@ pub enum CutCall {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum CutReply {
+pub enum BackupReply {
     Opened {
         cut: u64,
         applied: AppliedRow,
@@ -38,4 +38,4 @@ pub enum CutReply {
     },
 }
 
-crate::frozen!(CutCall = 91, CutReply = 92);
+crate::frozen!(BackupCall = 91, BackupReply = 92);

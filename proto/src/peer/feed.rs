@@ -11,7 +11,7 @@ pub struct FeedPage {
     pub items: Vec<FeedItem>,
     /// Continue after this number. A page may be short or even empty although more follow.
     pub next: u64,
-    /// The shard's last number.
+    /// The number of the feed's newest event.
     pub head: u64,
     /// The lowest number that is still stored.
     pub first: u64,

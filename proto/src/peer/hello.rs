@@ -39,7 +39,7 @@ pub enum HelloReply {
         meta: Vec<(ReplicaId, NodeId)>,
     },
     /// Ask this node instead: it leads the meta group.
-    Elsewhere {
+    Redirect {
         peer: String,
     },
     Refused {

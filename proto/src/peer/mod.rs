@@ -10,7 +10,7 @@ pub mod report;
 pub mod search;
 
 use crate::ids::{AgentId, AttachmentId, NodeId, ReplicaId, SessionId, SiteId, TeamId, VisitorId, WebhookId};
-use crate::log::command::{Command, Event, OnceState, Party, SecretBytes, Target, TokenHash};
+use crate::log::command::{Command, Event, IdempotencyState, Party, SecretBytes, Target, TokenHash};
 use crate::model::attachment::{AttachmentState, Variant};
 use crate::model::audit::AuditPage;
 use crate::model::bot::{BotDesk, ResourcePage};
@@ -106,12 +106,12 @@ pub struct TransferCall {
 
 /// Asks a voter whether it has also lost its link to the leader of `term`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct LostCall {
+pub struct LeaderLostCall {
     pub term: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct LostReply {
+pub struct LeaderLostReply {
     pub lost: bool,
     pub last: Option<LogPoint>,
 }
@@ -185,7 +185,7 @@ pub enum ShardCall {
         limit: u32,
     },
     /// The positions of these sessions in the queue of their site.
-    Places {
+    QueuePositions {
         site: SiteId,
         sessions: Vec<SessionId>,
     },
@@ -244,7 +244,7 @@ pub enum ShardCall {
         limit: u32,
     },
     /// Like `Report`, by quarters of an hour. Since version 3.
-    ReportByQuarters(Box<ReportRequest>),
+    ReportByQuarterHour(Box<ReportRequest>),
     /// A page of the resources of one kind, for kinds that are too large for `Resources`. Since version 4.
     ResourcePage {
         site: SiteId,
@@ -323,7 +323,7 @@ pub struct SessionState {
 /// The leader's answer to a [`ShardCall`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum ShardReply {
-    /// A message has its seq. `dup`: this request repeats one that was already stored.
+    /// The message was stored with this seq. `dup`: this request repeats one that was already stored.
     Sent {
         seq: u64,
         ts_ms: u64,
@@ -360,13 +360,13 @@ pub enum ShardReply {
         total: u64,
     },
     /// The positions of the sessions that wait or are offered, in the order of the call.
-    Places(Vec<QueuedPosition>),
+    QueuePositions(Vec<QueuedPosition>),
     /// When the site opens, in milliseconds since 1970, or 0 if unknown. `None` if it is open now.
     Hours {
         closed: Option<u64>,
     },
     Feed(FeedPage),
-    /// `None`: no delivery to it has begun in this shard. `head`: the last number of the feed.
+    /// `state` is `None` if this shard has not begun to deliver to the webhook. `head` is the feed's newest position.
     Webhook {
         state: Option<WebhookState>,
         head: u64,
@@ -380,9 +380,9 @@ pub enum ShardReply {
     Audit(AuditPage),
     Attachment(Box<AttachmentState>),
     AttachmentChunk(SecretBytes),
-    Found(SearchPage),
+    SearchResults(SearchPage),
     Report(ReportPage),
-    /// `total`: all such e-mails of the site in the shard.
+    /// `total` counts all of the site's pending and undeliverable e-mails in the shard.
     Emails {
         emails: Vec<Email>,
         total: u64,
@@ -429,7 +429,7 @@ pub struct AgentState {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum MetaCall {
     Propose(crate::log::command::MetaCommand),
-    /// Returns the index of the log that a quorum confirms.
+    /// Returns the current log index, confirmed by a quorum.
     /// A replica that has applied it has seen everything acknowledged before the call.
     Barrier,
 }
@@ -445,7 +445,7 @@ pub enum MetaReply {
     NotLeader { hint: Option<NodeId> },
     Unknown,
     At { index: u64 },
-    Once(OnceState),
+    Idempotency(IdempotencyState),
     Webhook { webhook: WebhookId, is_new: bool },
 }
 
@@ -460,8 +460,8 @@ crate::frozen!(
     VoteCall = 47,
     VoteReply = 48,
     TransferCall = 49,
-    LostCall = 50,
-    LostReply = 51,
+    LeaderLostCall = 50,
+    LeaderLostReply = 51,
     SnapshotCall = 52,
     SnapshotReply = 53,
     ShardCall = 54,

@@ -30,8 +30,8 @@ pub enum Refused {
     /// The agent has as many conversations as the seat allows.
     SeatFull,
     /// The agent is not online.
-    NotThere,
-    /// There is no such message, or this cannot be done to it.
+    AgentNotOnline,
+    /// There is no such message, or it does not support this action.
     TargetInvalid,
     /// The time limit for this has passed.
     TooLate,
@@ -41,17 +41,17 @@ pub enum Refused {
     /// There is no such attachment, it is not finished, or this sender may not use it in this message.
     AttachmentInvalid,
     /// The session has reached its limit of uploads for a day.
-    DayFull,
+    DailyUploadLimit,
     /// The site has reached its limit of attachments.
-    SiteFull,
+    SiteStorageFull,
     /// Somebody is already talking with the visitor, or is about to.
-    Talking,
+    AlreadyInConversation,
     /// An invitation to the visitor is open.
-    Invited,
+    AlreadyInvited,
     /// The visitor got too many prompts or invitations, or the visitor has just declined an invitation.
     TooOften,
     /// The data is in the archive, which cannot be reached now.
-    ArchiveAway,
+    ArchiveUnavailable,
     /// The text or file must be end-to-end encrypted.
     PlainText,
     /// The conversation is not encrypted, and this send cannot make it so.
@@ -60,7 +60,7 @@ pub enum Refused {
 
 impl Refused {
     /// The code for sockets, the status for HTTP, and the error message.
-    pub fn told(&self) -> (ErrorCode, u16, &'static str) {
+    pub fn error_parts(&self) -> (ErrorCode, u16, &'static str) {
         use ErrorCode as C;
         match self {
             Refused::UnknownSession => (C::NotFound, 404, "no such session"),
@@ -81,7 +81,7 @@ impl Refused {
             Refused::OfferGone => (C::Closed, 409, "this conversation is no longer offered to you"),
             Refused::RulesInvalid => (C::BadRequest, 422, "the request contains an invalid setting or value"),
             Refused::SeatFull => (C::Closed, 422, "the agent is at capacity"),
-            Refused::NotThere => (C::Closed, 422, "the agent is not online for this site"),
+            Refused::AgentNotOnline => (C::Closed, 422, "the agent is not online for this site"),
             Refused::TargetInvalid => {
                 (C::BadRequest, 422, "the message does not exist or does not support this action")
             }
@@ -93,22 +93,24 @@ impl Refused {
                 422,
                 "the attachment does not exist, is not fully uploaded, or cannot be used in this message",
             ),
-            Refused::DayFull => (
+            Refused::DailyUploadLimit => (
                 C::RateLimited,
                 422,
                 "this session has reached its daily upload limit of 100 files or 200 MiB: try again tomorrow",
             ),
-            Refused::SiteFull => {
+            Refused::SiteStorageFull => {
                 (C::RateLimited, 422, "the site has reached its file storage limit: remove some files first")
             }
-            Refused::Talking => (C::Closed, 409, "the visitor is already in a conversation, or one is about to start"),
-            Refused::Invited => (C::Closed, 409, "the visitor already has a pending invitation"),
+            Refused::AlreadyInConversation => {
+                (C::Closed, 409, "the visitor is already in a conversation, or one is about to start")
+            }
+            Refused::AlreadyInvited => (C::Closed, 409, "the visitor already has a pending invitation"),
             Refused::TooOften => {
                 (C::Closed, 422, "the visitor has declined, or was invited too often today: try again later")
             }
             Refused::PlainText => (C::Forbidden, 422, "this conversation accepts only end-to-end encrypted content"),
             Refused::NotEncrypted => (C::Closed, 409, "the conversation is not encrypted, or the site key has changed"),
-            Refused::ArchiveAway => (
+            Refused::ArchiveUnavailable => (
                 C::Unavailable,
                 503,
                 "this data is in the archive, which is temporarily unavailable: try again shortly",

@@ -24,51 +24,51 @@ pub fn hour_ms(hour: u32) -> u64 {
 }
 
 /// The width of the smallest histogram bucket, in milliseconds.
-pub const SPREAD_UNIT_MS: u64 = 250;
+pub const HISTOGRAM_UNIT_MS: u64 = 250;
 /// The last histogram bucket: everything that took longer than 17 years.
-pub const SPREAD_PLACE_MAX: u8 = 127;
+pub const HISTOGRAM_BUCKET_MAX: u8 = 127;
 
 /// No real count gets this high: counting every nanosecond would take 36 years.
 const COUNT_MAX: u64 = 1 << 60;
 
 /// A distribution of durations, such as response times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Times {
+pub struct DurationStats {
     pub count: u64,
     pub sum_ms: u64,
     pub max_ms: u64,
     /// A histogram: buckets of a logarithmic scale, four per doubling, with their counts.
     /// They are sorted, and empty ones are omitted. If it holds fewer durations than `count`, no percentiles are known.
-    pub spread: Vec<(u8, u64)>,
+    pub histogram: Vec<(u8, u64)>,
 }
 
 /// The bucket of a duration.
 fn bucket_of(ms: u64) -> u8 {
-    let units = ms / SPREAD_UNIT_MS;
+    let units = ms / HISTOGRAM_UNIT_MS;
     if units < 4 {
         return units as u8;
     }
     let doublings = u64::from(units.ilog2());
     let quarter = (units >> (doublings - 2)) & 3;
-    u8::try_from(4 * (doublings - 1) + quarter).unwrap_or(SPREAD_PLACE_MAX).min(SPREAD_PLACE_MAX)
+    u8::try_from(4 * (doublings - 1) + quarter).unwrap_or(HISTOGRAM_BUCKET_MAX).min(HISTOGRAM_BUCKET_MAX)
 }
 
 /// Where a bucket begins, in milliseconds.
 fn bucket_start_ms(bucket: u8) -> u64 {
     let bucket = u64::from(bucket);
     if bucket < 4 {
-        return bucket * SPREAD_UNIT_MS;
+        return bucket * HISTOGRAM_UNIT_MS;
     }
     let (doublings, quarter) = (bucket / 4 + 1, bucket % 4);
-    ((4 + quarter) << (doublings - 2)) * SPREAD_UNIT_MS
+    ((4 + quarter) << (doublings - 2)) * HISTOGRAM_UNIT_MS
 }
 
-impl Times {
+impl DurationStats {
     fn is_well_formed(&self) -> bool {
-        let is_valid_bucket = |(bucket, count): &(u8, u64)| *bucket <= SPREAD_PLACE_MAX && *count <= COUNT_MAX;
+        let is_valid_bucket = |(bucket, count): &(u8, u64)| *bucket <= HISTOGRAM_BUCKET_MAX && *count <= COUNT_MAX;
         self.count <= COUNT_MAX
-            && self.spread.iter().all(is_valid_bucket)
-            && self.spread.is_sorted_by(|one, other| one.0 < other.0)
+            && self.histogram.iter().all(is_valid_bucket)
+            && self.histogram.is_sorted_by(|one, other| one.0 < other.0)
     }
 
     /// Adds one duration.
@@ -85,28 +85,28 @@ impl Times {
     }
 
     fn add_at(&mut self, bucket: u8, count: u64) {
-        match self.spread.binary_search_by_key(&bucket, |known| known.0) {
-            Ok(at) => self.spread[at].1 += count,
-            Err(at) => self.spread.insert(at, (bucket, count)),
+        match self.histogram.binary_search_by_key(&bucket, |known| known.0) {
+            Ok(at) => self.histogram[at].1 += count,
+            Err(at) => self.histogram.insert(at, (bucket, count)),
         }
     }
 
-    pub fn merge(&mut self, other: &Times) {
+    pub fn merge(&mut self, other: &DurationStats) {
         self.add_sum(other.count, other.sum_ms, other.max_ms);
-        other.spread.iter().for_each(|(bucket, count)| self.add_at(*bucket, *count));
+        other.histogram.iter().for_each(|(bucket, count)| self.add_at(*bucket, *count));
     }
 
     /// Removes durations that were added. If the longest is among them, the new maximum is an upper bound.
-    fn subtract(&mut self, other: &Times) {
+    fn subtract(&mut self, other: &DurationStats) {
         self.count = self.count.saturating_sub(other.count);
         self.sum_ms = self.sum_ms.saturating_sub(other.sum_ms);
-        for (bucket, count) in &other.spread {
-            if let Ok(at) = self.spread.binary_search_by_key(bucket, |known| known.0) {
-                self.spread[at].1 = self.spread[at].1.saturating_sub(*count);
+        for (bucket, count) in &other.histogram {
+            if let Ok(at) = self.histogram.binary_search_by_key(bucket, |known| known.0) {
+                self.histogram[at].1 = self.histogram[at].1.saturating_sub(*count);
             }
         }
-        self.spread.retain(|(_, count)| *count > 0);
-        let bound_ms = self.spread.last().map_or(u64::MAX, |(bucket, _)| bucket_start_ms(bucket + 1));
+        self.histogram.retain(|(_, count)| *count > 0);
+        let bound_ms = self.histogram.last().map_or(u64::MAX, |(bucket, _)| bucket_start_ms(bucket + 1));
         self.max_ms = self.max_ms.min(self.sum_ms).min(bound_ms);
     }
 
@@ -118,7 +118,7 @@ impl Times {
     /// It is the middle of a bucket, so at most an eighth off, or 125 ms.
     /// `None`: nothing was counted, or some durations are only known as a sum.
     pub fn percentile_ms(&self, percent: u64) -> Option<u64> {
-        let known: u64 = self.spread.iter().map(|(_, count)| count).sum();
+        let known: u64 = self.histogram.iter().map(|(_, count)| count).sum();
         if self.count == 0 || known != self.count {
             return None;
         }
@@ -129,7 +129,7 @@ impl Times {
     /// The bounds of the bucket that has the duration of this rank, counted from 1 for the shortest.
     pub fn bucket_ms(&self, rank: u64) -> Option<(u64, u64)> {
         let mut below = 0;
-        let (bucket, _) = self.spread.iter().find(|(_, count)| {
+        let (bucket, _) = self.histogram.iter().find(|(_, count)| {
             below += count;
             below >= rank
         })?;
@@ -142,7 +142,7 @@ pub const SCORES: usize = 5;
 
 /// The statistics of a site, a team, an agent or a label for one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Figures {
+pub struct Metrics {
     /// Conversations that began.
     pub opened: u64,
     pub reopened: u64,
@@ -171,18 +171,18 @@ pub struct Figures {
     pub busy_ms: u64,
     pub away_ms: u64,
     /// Time that agents had conversations. Concurrent conversations each count.
-    pub held_ms: u64,
+    pub load_ms: u64,
     /// The most conversations that one agent had at once.
-    pub held_max: u64,
-    pub first_response: Times,
-    pub response: Times,
-    pub resolution: Times,
-    pub wait: Times,
+    pub concurrent_max: u64,
+    pub first_response: DurationStats,
+    pub response: DurationStats,
+    pub resolution: DurationStats,
+    pub wait: DurationStats,
     /// How long the visitors of abandoned conversations waited.
-    pub abandonment: Times,
+    pub abandonment: DurationStats,
 }
 
-impl Figures {
+impl Metrics {
     /// True if the figures can be real counts, and not damaged data.
     pub fn is_well_formed(&self) -> bool {
         let counts = [
@@ -201,7 +201,7 @@ impl Figures {
             self.online_ms,
             self.busy_ms,
             self.away_ms,
-            self.held_ms,
+            self.load_ms,
         ];
         let times = [&self.first_response, &self.response, &self.resolution, &self.wait, &self.abandonment];
         counts.iter().all(|count| *count <= COUNT_MAX)
@@ -209,7 +209,7 @@ impl Figures {
             && times.iter().all(|times| times.is_well_formed())
     }
 
-    pub fn merge(&mut self, other: &Figures) {
+    pub fn merge(&mut self, other: &Metrics) {
         self.opened += other.opened;
         self.reopened += other.reopened;
         self.closed += other.closed;
@@ -226,8 +226,8 @@ impl Figures {
         self.online_ms += other.online_ms;
         self.busy_ms += other.busy_ms;
         self.away_ms += other.away_ms;
-        self.held_ms += other.held_ms;
-        self.held_max = self.held_max.max(other.held_max);
+        self.load_ms += other.load_ms;
+        self.concurrent_max = self.concurrent_max.max(other.concurrent_max);
         self.first_response.merge(&other.first_response);
         self.response.merge(&other.response);
         self.resolution.merge(&other.resolution);
@@ -236,7 +236,7 @@ impl Figures {
     }
 
     /// Removes figures that a close or a departure has added.
-    pub fn subtract(&mut self, other: &Figures) {
+    pub fn subtract(&mut self, other: &Metrics) {
         for (count, less) in [
             (&mut self.closed, other.closed),
             (&mut self.abandoned, other.abandoned),
@@ -252,7 +252,7 @@ impl Figures {
         self.wait.subtract(&other.wait);
     }
 
-    /// In figures of an SLA kind: the counts of met and of breached targets.
+    /// Returns the counts of met and of breached targets. The SLA report kinds store them in reused fields.
     pub fn sla_mut(&mut self, target: SlaTarget) -> (&mut u64, &mut u64) {
         match target {
             SlaTarget::FirstResponse => (&mut self.opened, &mut self.unanswered),
@@ -276,7 +276,7 @@ pub enum ReportKind {
     Entry,
     /// A channel, by its number. Version 4.
     Channel,
-    /// The SLA figures of a site (see [`Figures::sla_mut`]), with the visitors who left while waiting in `abandoned`.
+    /// The SLA figures of a site (see [`Metrics::sla_mut`]), with the visitors who left while waiting in `abandoned`.
     /// Version 4.
     SiteSla,
     /// The same for a team. Version 4.
@@ -322,7 +322,7 @@ pub struct ConversationTimes {
 }
 
 /// Asks a shard for sums of figures.
-/// In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 replace hours.
+/// In `ShardCall::ReportByQuarterHour` and its answer, quarters of an hour since 1970 replace hours.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReportRequest {
     pub site: SiteId,
@@ -346,11 +346,11 @@ pub struct ReportRequest {
 pub struct ReportSum {
     /// An index into the `starts` of the call.
     pub stretch: u32,
-    /// The number of the team or agent; an arbitrary but fixed number of a label; 0 for a site.
+    /// The number of the team or agent; a stable ID for a label; 0 for a site.
     pub id: u128,
-    /// Empty for everything but labels, and for the sum of labels that were too many to keep apart.
+    /// The label's name. Empty for other kinds, and for the combined sum of the labels beyond the limit.
     pub label: String,
-    pub figures: Figures,
+    pub metrics: Metrics,
 }
 
 /// A page of a shard's sums, up to `next`.
@@ -368,18 +368,18 @@ mod tests {
 
     #[test]
     fn buckets_are_contiguous_and_within_an_eighth() {
-        for bucket in 0..SPREAD_PLACE_MAX {
+        for bucket in 0..HISTOGRAM_BUCKET_MAX {
             let (from, to) = (bucket_start_ms(bucket), bucket_start_ms(bucket + 1));
             assert!(from < to);
             assert_eq!((bucket_of(from), bucket_of(to - 1)), (bucket, bucket));
             assert!(bucket < 4 || (to - from) * 4 <= from, "{bucket}: {from} to {to}");
         }
-        assert_eq!(bucket_of(u64::MAX), SPREAD_PLACE_MAX);
+        assert_eq!(bucket_of(u64::MAX), HISTOGRAM_BUCKET_MAX);
     }
 
     #[test]
     fn percentiles_are_close_and_need_a_complete_histogram() {
-        let mut times = Times::default();
+        let mut times = DurationStats::default();
         assert_eq!((times.mean_ms(), times.percentile_ms(50)), (None, None));
         (1..=100).for_each(|second| times.add(second * 1_000));
         assert_eq!(times.mean_ms(), Some(50_500));
@@ -393,31 +393,31 @@ mod tests {
     #[test]
     fn subtracting_the_longest_duration_lowers_the_maximum() {
         let of = |all: &[u64]| {
-            let mut times = Times::default();
+            let mut times = DurationStats::default();
             all.iter().for_each(|ms| times.add(*ms));
             times
         };
         let mut times = of(&[1_000, 9_000, 500_000]);
         times.subtract(&of(&[500_000]));
-        assert_eq!(Times { max_ms: 9_000, ..times.clone() }, of(&[1_000, 9_000]));
+        assert_eq!(DurationStats { max_ms: 9_000, ..times.clone() }, of(&[1_000, 9_000]));
         assert!((9_000..=10_000).contains(&times.max_ms), "{times:?}");
         times.subtract(&of(&[1_000, 9_000]));
-        assert_eq!(times, Times::default());
+        assert_eq!(times, DurationStats::default());
     }
 
     #[test]
-    fn figures_add_up_in_any_order() {
+    fn metrics_add_up_in_any_order() {
         let one = |n: u64| {
-            let mut figures = Figures { opened: n, held_max: n, scores: [n as i64; 5], ..Figures::default() };
-            figures.wait.add(n * 777);
-            figures
+            let mut metrics = Metrics { opened: n, concurrent_max: n, scores: [n as i64; 5], ..Metrics::default() };
+            metrics.wait.add(n * 777);
+            metrics
         };
         let sum = |order: &[u64]| {
-            let mut sum = Figures::default();
+            let mut sum = Metrics::default();
             order.iter().for_each(|n| sum.merge(&one(*n)));
             sum
         };
         assert_eq!(sum(&[1, 2, 30]), sum(&[30, 1, 2]));
-        assert_eq!((sum(&[1, 2, 30]).opened, sum(&[1, 30, 2]).held_max), (33, 30));
+        assert_eq!((sum(&[1, 2, 30]).opened, sum(&[1, 30, 2]).concurrent_max), (33, 30));
     }
 }

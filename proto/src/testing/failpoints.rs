@@ -5,7 +5,7 @@
 macro_rules! points {
     ($($(#[$doc:meta])* $point:ident = $name:literal,)*) => {
         /// A place where a crash is dangerous. Tests abort the process here, or run a callback.
-        /// The code passes it once for each unit of work that it describes.
+        /// The code passes it once per send, entry or other operation that it describes.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum FailPoint {
             $($(#[$doc])* $point,)*
@@ -28,7 +28,7 @@ macro_rules! points {
 points! {
     /// A send came over a socket, and was not passed on yet.
     SendTaken = "send-taken",
-    /// The commands of an entry are joined, but Raft does not have the entry yet.
+    /// The commands of an entry are batched, but Raft does not have the entry yet.
     BeforePropose = "before-propose",
     /// The leader has applied the entry, but not answered the callers.
     BeforeReplies = "before-replies",
@@ -43,7 +43,7 @@ points! {
     /// The leader is about to send an append.
     BeforeAppendSent = "before-append-sent",
     /// A follower has received an append, but not passed it to Raft.
-    AppendCame = "append-came",
+    AppendReceived = "append-came",
     /// A follower has stored an append, but not answered.
     BeforeAppendAnswer = "before-append-answer",
     /// The log writer has collected the appends of a round.
@@ -57,9 +57,9 @@ points! {
     /// A vote is on the disk, but its watermark is not.
     BeforeVoteMark = "before-vote-mark",
     /// The round is on the disk, but Raft was not notified.
-    BeforeStoredTold = "before-stored-told",
+    BeforeStoredNotified = "before-stored-told",
     /// Raft was notified that the round is on the disk.
-    AfterStoredTold = "after-stored-told",
+    AfterStoredNotified = "after-stored-told",
     /// Before the watermark file is written.
     BeforeMarksWritten = "before-marks-written",
     /// After the watermark file was written.
@@ -196,7 +196,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_point_has_a_name_of_its_own() {
+    fn failpoint_names_are_unique() {
         let names: BTreeSet<_> = FailPoint::ALL.iter().map(|point| point.name()).collect();
         assert_eq!(names.len(), FailPoint::ALL.len());
         assert!(names.len() >= 30);

@@ -39,7 +39,7 @@ pub fn value(bytes: &[u8]) -> Result<(), CodecError> {
     crate::same_by_tag!(bytes =>
         Batch, Event, MetaBatch, Mail,
         Hello, HelloReply, VoteRow, MembershipRow, AppliedRow, AppendHead, AppendReply, VoteCall, VoteReply, TransferCall,
-        LostCall, LostReply, SnapshotCall, SnapshotReply, ShardCall, ShardReply, Pushes, MetaCall, MetaReply, LogPoint,
-        CutCall, CutReply, ArchivedEvents,
+        LeaderLostCall, LeaderLostReply, SnapshotCall, SnapshotReply, ShardCall, ShardReply, Pushes, MetaCall, MetaReply, LogPoint,
+        BackupCall, BackupReply, ArchivedEvents,
     )
 }

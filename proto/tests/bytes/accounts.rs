@@ -8,20 +8,20 @@ use proto::model::agent::AgentChange;
 use proto::peer::Push;
 
 pub fn commands() -> Vec<(&'static str, Command)> {
-    let site = Command::ChangeSite { site: SITE, rules: Box::default(), before: 1 << 60 };
+    let site = Command::PutSiteIfUnchanged { site: SITE, rules: Box::default(), before: 1 << 60 };
     let logins = Command::EndVisitorLogins { session: SESSION };
     [("change site", site), ("end visitor logins", logins)].into_iter().chain(agent_commands()).collect()
 }
 
 pub fn agent_commands() -> Vec<(&'static str, Command)> {
-    let of = |change| Command::Agent { agent: AGENT, change: Box::new(change) };
+    let wrap = |change| Command::Agent { agent: AGENT, change: Box::new(change) };
     let log_in = AgentChange::LogIn { site: SITE, name: "Ada".into(), token: HASH, device: "Firefox".into() };
     vec![
-        ("agent log in", of(log_in)),
-        ("agent log out", of(AgentChange::LogOut { login: 1 << 60 })),
-        ("agent seen", of(AgentChange::Seen { token: HASH })),
-        ("agent barred", of(AgentChange::Barred { barred: true })),
-        ("agent unreachable", of(AgentChange::Unreachable)),
+        ("agent log in", wrap(log_in)),
+        ("agent log out", wrap(AgentChange::LogOut { login: 1 << 60 })),
+        ("agent seen", wrap(AgentChange::Seen { token: HASH })),
+        ("agent barred", wrap(AgentChange::Barred { barred: true })),
+        ("agent unreachable", wrap(AgentChange::Unreachable)),
     ]
 }
 
@@ -31,16 +31,16 @@ pub fn create_api_token() -> MetaCommand {
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
     let (name, password, by) = (String::from("ada"), String::from("$argon2id$"), ChangedBy::Operator);
-    let of = |change| MetaCommand::ChangeAccount { agent: AGENT, by: ChangedBy::Agent(AGENT), change };
+    let wrap = |change| MetaCommand::ChangeAccount { agent: AGENT, by: ChangedBy::Agent(AGENT), change };
     vec![
-        ("new agent", MetaCommand::NewAgent { site: SITE, name, password, role: AgentRole::Admin, by }),
-        ("account password", of(AccountChange::Password("$argon2id$".into()))),
-        ("account role", of(AccountChange::Role(AgentRole::Viewer))),
-        ("account suspended", of(AccountChange::Suspended(true))),
-        ("account removed", of(AccountChange::Removed)),
-        ("account end logins", of(AccountChange::EndLogins)),
-        ("account link", of(AccountChange::Link { link: HASH, until_ms: NOW_MS })),
-        ("use link", MetaCommand::UseLink { link: HASH, password: "$argon2id$".into() }),
+        ("new agent", MetaCommand::CreateAgent { site: SITE, name, password, role: AgentRole::Admin, by }),
+        ("account password", wrap(AccountChange::Password("$argon2id$".into()))),
+        ("account role", wrap(AccountChange::Role(AgentRole::Viewer))),
+        ("account suspended", wrap(AccountChange::Suspended(true))),
+        ("account removed", wrap(AccountChange::Removed)),
+        ("account end logins", wrap(AccountChange::EndLogins)),
+        ("account link", wrap(AccountChange::Link { link: HASH, until_ms: NOW_MS })),
+        ("use link", MetaCommand::RedeemPasswordLink { link: HASH, password: "$argon2id$".into() }),
         (
             "logins",
             MetaCommand::ConfigureSite { site: SITE, change: SiteChange::Logins { idle_days: 30, age_days: 365 } },
@@ -49,7 +49,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
 }
 
 pub fn mail() -> (&'static str, Mail) {
-    ("barred", Mail::Barred { session: SESSION, conversation: 3, agent: AGENT })
+    ("barred", Mail::AgentBarred { session: SESSION, conversation: 3, agent: AGENT })
 }
 
 pub fn push() -> Push {
@@ -87,7 +87,7 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         (token(), any::<u64>()).prop_map(|(link, until_ms)| AccountChange::Link { link, until_ms }),
     ];
     prop_oneof![
-        (site(), word(), text(), role(), by()).prop_map(|(site, name, password, role, by)| MetaCommand::NewAgent {
+        (site(), word(), text(), role(), by()).prop_map(|(site, name, password, role, by)| MetaCommand::CreateAgent {
             site,
             name,
             password,
@@ -95,7 +95,7 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
             by
         }),
         (agent(), by(), change).prop_map(|(agent, by, change)| MetaCommand::ChangeAccount { agent, by, change }),
-        (token(), text()).prop_map(|(link, password)| MetaCommand::UseLink { link, password }),
+        (token(), text()).prop_map(|(link, password)| MetaCommand::RedeemPasswordLink { link, password }),
         (site(), site_change()).prop_map(|(site, change)| MetaCommand::ConfigureSite { site, change }),
     ]
 }

@@ -1,8 +1,9 @@
 //! Proptest strategies for every frozen type, from the smallest parts up.
 
-pub use super::cuts::{cut_call, cut_reply};
+pub use super::cuts::{backup_call, backup_reply};
+pub use super::handshake::{hello, hello_reply};
 pub use super::meta::meta_batch;
-use super::meta::{meta_command, once_state};
+use super::meta::{idempotency_state, meta_command};
 use super::{accounts, attachments, audit, bots, desk, emails, report, resources, search, visitors, webhooks};
 pub use crate::archive::archived_events;
 use proptest::collection::vec;
@@ -86,17 +87,17 @@ pub fn command() -> impl Strategy<Value = Command> {
             token
         }),
         (agent(), any::<bool>()).prop_map(|(agent, online)| Command::AgentPresence { agent, online }),
-        (shard(), any::<u64>(), mail()).prop_map(|(from, seq, message)| Command::Inbox { from, seq, message }),
+        (shard(), any::<u64>(), mail()).prop_map(|(from, seq, message)| Command::DeliverMail { from, seq, message }),
         (shard(), any::<u64>()).prop_map(|(to, upto)| Command::OutboxAcked { to, upto }),
         any::<u16>().prop_map(|version| Command::SetShardVersion { version }),
         (session(), agent()).prop_map(|(session, agent)| Command::Reassign { session, agent }),
-        (session(), party(), any::<u64>(), text()).prop_map(|(session, by, seen, reason)| Command::CloseSeen {
+        (session(), party(), any::<u64>(), text()).prop_map(|(session, by, seen, reason)| Command::CloseIfUnchanged {
             session,
             by,
             seen,
             reason
         }),
-        (session(), agent(), any::<u64>()).prop_map(|(session, agent, seen)| Command::ReassignSeen {
+        (session(), agent(), any::<u64>()).prop_map(|(session, agent, seen)| Command::ReassignIfUnchanged {
             session,
             agent,
             seen
@@ -126,14 +127,12 @@ pub fn batch() -> impl Strategy<Value = Batch> {
 pub fn mail() -> impl Strategy<Value = Mail> {
     let conversation = any::<u64>;
     prop_oneof![
-        (site(), session(), conversation(), desk::ask()).prop_map(|(site, session, conversation, ask)| Mail::Want {
-            site,
-            session,
-            conversation,
-            ask
+        (site(), session(), conversation(), desk::ask()).prop_map(|(site, session, conversation, ask)| {
+            Mail::RequestAssignment { site, session, conversation, ask }
         }),
-        (site(), session(), conversation(), option::of(agent()))
-            .prop_map(|(site, session, conversation, agent)| Mail::Done { site, session, conversation, agent }),
+        (site(), session(), conversation(), option::of(agent())).prop_map(|(site, session, conversation, agent)| {
+            Mail::ConversationClosed { site, session, conversation, agent }
+        }),
         (site(), agent(), desk::seat_state()).prop_map(|(site, agent, state)| Mail::AgentState { site, agent, state }),
         (session(), conversation(), agent(), any::<(u64, u64, u32)>()).prop_map(
             |(session, conversation, agent, (part, turn, team))| {
@@ -161,8 +160,12 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         (agent(), session(), conversation(), any::<u64>())
             .prop_map(|(agent, session, offer, until_ms)| { Mail::Offered { agent, session, offer, until_ms } }),
         (agent(), session(), conversation(), any::<bool>())
-            .prop_map(|(agent, session, offer, missed)| { Mail::Withdrawn { agent, session, offer, missed } }),
-        (site(), any::<u8>(), any::<u32>()).prop_map(|(site, urgency, lane)| Mail::Onward { site, urgency, lane }),
+            .prop_map(|(agent, session, offer, missed)| { Mail::OfferWithdrawn { agent, session, offer, missed } }),
+        (site(), any::<u8>(), any::<u32>()).prop_map(|(site, urgency, lane)| Mail::ContinueMatching {
+            site,
+            urgency,
+            lane
+        }),
     ]
 }
 
@@ -196,60 +199,6 @@ pub fn event() -> impl Strategy<Value = Event> {
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })
-}
-
-pub fn hello() -> impl Strategy<Value = Hello> {
-    let link = (any::<(u128, u64)>(), node(), node(), any::<(u16, u16)>());
-    let join = (text(), any::<u128>(), address(), any::<(u16, u16)>());
-    let enroll = (text(), any::<u128>(), address(), bytes(), any::<(u16, u16)>());
-    prop_oneof![
-        link.prop_map(|((cluster, incarnation), node, to, (protocol_min, protocol_max))| Hello::Link {
-            cluster,
-            node,
-            to,
-            incarnation,
-            protocol_min,
-            protocol_max
-        }),
-        join.prop_map(|(token, request, address, (protocol_min, protocol_max))| Hello::Join {
-            token,
-            request,
-            address,
-            protocol_min,
-            protocol_max
-        }),
-        enroll.prop_map(|(token, request, address, certificate_request, (protocol_min, protocol_max))| Hello::Enroll {
-            token,
-            request,
-            address,
-            certificate_request,
-            protocol_min,
-            protocol_max
-        }),
-    ]
-}
-
-pub fn hello_reply() -> impl Strategy<Value = HelloReply> {
-    let joined = (any::<(u128, u32)>(), node(), vec((node(), address()), 0..4), vec((replica(), node()), 0..4));
-    let enrolled = (
-        any::<(u128, u32)>(),
-        node(),
-        vec((node(), address()), 0..4),
-        (bytes(), bytes()),
-        (vec(bytes(), 0..3), any::<u16>()),
-    );
-    prop_oneof![
-        any::<(u64, u16)>().prop_map(|(incarnation, protocol)| HelloReply::Linked { incarnation, protocol }),
-        joined.prop_map(|((cluster, shards), node, nodes, meta)| {
-            HelloReply::Joined { cluster, node, shards, nodes, meta }
-        }),
-        word().prop_map(|peer| HelloReply::Elsewhere { peer }),
-        text().prop_map(|reason| HelloReply::Refused { reason }),
-        enrolled.prop_map(|((cluster, shards), node, nodes, (certificate, issuer), (trusted, version))| {
-            HelloReply::Enrolled { cluster, node, shards, nodes, certificate, issuer, trusted, version }
-        }),
-        any::<u16>().prop_map(|version| HelloReply::WrongVersion { version }),
-    ]
 }
 
 pub fn point() -> impl Strategy<Value = LogPoint> {
@@ -307,11 +256,11 @@ pub fn vote_reply() -> impl Strategy<Value = VoteReply> {
 pub fn transfer_call() -> impl Strategy<Value = TransferCall> {
     (vote(), any::<u64>(), last()).prop_map(|(from, to, last)| TransferCall { from, to, last })
 }
-pub fn lost_call() -> impl Strategy<Value = LostCall> {
-    any::<u64>().prop_map(|term| LostCall { term })
+pub fn lost_call() -> impl Strategy<Value = LeaderLostCall> {
+    any::<u64>().prop_map(|term| LeaderLostCall { term })
 }
-pub fn lost_reply() -> impl Strategy<Value = LostReply> {
-    (any::<bool>(), last()).prop_map(|(lost, last)| LostReply { lost, last })
+pub fn lost_reply() -> impl Strategy<Value = LeaderLostReply> {
+    (any::<bool>(), last()).prop_map(|(lost, last)| LeaderLostReply { lost, last })
 }
 
 pub fn snapshot_call() -> impl Strategy<Value = SnapshotCall> {
@@ -433,7 +382,7 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
         Just(ShardReply::Unknown),
         any::<(u64, u64)>().prop_map(|(received, read)| ShardReply::Cursor { received, read }),
         (vec(desk::waiting(), 0..4), any::<u64>()).prop_map(|(waiting, total)| ShardReply::Queue { waiting, total }),
-        vec(desk::place(), 0..4).prop_map(ShardReply::Places),
+        vec(desk::place(), 0..4).prop_map(ShardReply::QueuePositions),
         option::of(any::<u64>()).prop_map(|closed| ShardReply::Hours { closed }),
         (vec(feed_item(), 0..4), any::<(u64, u64, u64)>())
             .prop_map(|(items, (next, head, first))| ShardReply::Feed(FeedPage { items, next, head, first })),
@@ -494,7 +443,7 @@ pub fn meta_reply() -> impl Strategy<Value = MetaReply> {
         option::of(node()).prop_map(|hint| MetaReply::NotLeader { hint }),
         Just(MetaReply::Unknown),
         any::<u64>().prop_map(|index| MetaReply::At { index }),
-        once_state().prop_map(MetaReply::Once),
+        idempotency_state().prop_map(MetaReply::Idempotency),
         any::<(u64, bool)>().prop_map(|(webhook, is_new)| MetaReply::Webhook { webhook: WebhookId(webhook), is_new }),
     ]
 }

@@ -30,7 +30,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     vec![
         ("archive begin", archive(ArchiveChange::Begin { objects: vec![object.clone()] })),
         ("archive moved", archive(ArchiveChange::Moved { ranges: vec![range_sample()] })),
-        ("archive cut", archive(ArchiveChange::Cut { range: ArchivedRange { object: None, ..range_sample() } })),
+        ("archive cut", archive(ArchiveChange::Truncated { range: ArchivedRange { object: None, ..range_sample() } })),
         ("archive dropped", archive(ArchiveChange::Dropped { object: object.clone() })),
         ("archive deleted", archive(ArchiveChange::Deleted { object: object.clone() })),
         ("archive begin file", archive(ArchiveChange::BeginFile { file: AttachmentId(300), objects: vec![object] })),
@@ -63,7 +63,7 @@ pub fn command() -> impl Strategy<Value = Command> {
     let change = prop_oneof![
         vec(word(), 0..3).prop_map(|objects| ArchiveChange::Begin { objects }),
         vec(range(), 0..3).prop_map(|ranges| ArchiveChange::Moved { ranges }),
-        range().prop_map(|range| ArchiveChange::Cut { range }),
+        range().prop_map(|range| ArchiveChange::Truncated { range }),
         word().prop_map(|object| ArchiveChange::Dropped { object }),
         word().prop_map(|object| ArchiveChange::Deleted { object }),
         (any::<u128>(), vec(word(), 0..3))

@@ -6,11 +6,11 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proto::log::command::{Command, MetaCommand};
-use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPage, AuditPhase, ChainPoint};
+use proto::model::audit::{AuditAction, AuditEntry, AuditLine, AuditPage, AuditPhase, ChainPosition};
 use proto::peer::{ShardCall, ShardReply};
 
-fn act_sample(phase: AuditPhase) -> AuditAct {
-    AuditAct {
+fn act_sample(phase: AuditPhase) -> AuditAction {
+    AuditAction {
         act: 0x0102_0304_0506_0708_090a_0b0c_0d0e_0f10,
         phase,
         who: "agent:a300".into(),
@@ -54,7 +54,7 @@ pub fn call() -> (&'static str, ShardCall) {
 pub fn replies() -> Vec<(&'static str, ShardReply)> {
     let entry = AuditEntry { seq: 301, ts_ms: 1_763_700_000_000, act: act_sample(AuditPhase::Begun) };
     let lines = vec![AuditLine { entry, hash: [8; 32] }];
-    let (head, cut) = (ChainPoint { seq: 301, hash: [8; 32] }, ChainPoint { seq: 251, hash: [9; 32] });
+    let (head, cut) = (ChainPosition { seq: 301, hash: [8; 32] }, ChainPosition { seq: 251, hash: [9; 32] });
     vec![("audited", ShardReply::Audited { seq: 300 }), ("audit", ShardReply::Audit(AuditPage { lines, head, cut }))]
 }
 
@@ -67,11 +67,11 @@ fn phase() -> impl Strategy<Value = AuditPhase> {
     ]
 }
 
-fn act() -> impl Strategy<Value = AuditAct> {
+fn act() -> impl Strategy<Value = AuditAction> {
     let texts = (word(), word(), word(), word());
     let request = (word(), word(), text(), option::of(token()));
     (any::<u128>(), phase(), texts, request).prop_map(
-        |(act, phase, (who, role, address, node), (method, route, target, body))| AuditAct {
+        |(act, phase, (who, role, address, node), (method, route, target, body))| AuditAction {
             act,
             phase,
             who,
@@ -86,8 +86,8 @@ fn act() -> impl Strategy<Value = AuditAct> {
     )
 }
 
-fn point() -> impl Strategy<Value = ChainPoint> {
-    (any::<u64>(), token()).prop_map(|(seq, hash)| ChainPoint { seq, hash })
+fn point() -> impl Strategy<Value = ChainPosition> {
+    (any::<u64>(), token()).prop_map(|(seq, hash)| ChainPosition { seq, hash })
 }
 
 fn line() -> impl Strategy<Value = AuditLine> {

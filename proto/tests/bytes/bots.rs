@@ -13,7 +13,7 @@ use proto::log::command::{Command, Event, EventBody, Mail, MetaCommand, Party, S
 use proto::model::action::Act;
 use proto::model::bot::*;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
-use proto::model::desk::{Condition, Test};
+use proto::model::desk::{Condition, Predicate};
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::report::ReportKind;
 use proto::peer::search::Standing;
@@ -33,8 +33,9 @@ fn record_sample() -> BotRecord {
 }
 
 pub fn command_samples() -> Vec<(&'static str, Command)> {
-    let terms = BotTerms { bot: BOT, name: "Ada".into(), answer_ms: 30_000, idle_ms: 900_000, team: Some(TeamId(2)) };
-    let when = vec![Condition { fact: "page".into(), test: Test::Contains("/shop".into()) }];
+    let terms =
+        BotParameters { bot: BOT, name: "Ada".into(), answer_ms: 30_000, idle_ms: 900_000, team: Some(TeamId(2)) };
+    let when = vec![Condition { fact: "page".into(), test: Predicate::Contains("/shop".into()) }];
     let opening = Command::SendOpening {
         session: SESSION,
         device: "d1".into(),
@@ -43,7 +44,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         text: "grüß dich".into(),
         reply_to: Some(250),
         attachments: vec![AttachmentId(300)],
-        bots: [Candidate { when, cooldown_ms: 86_400_000, terms }].into(),
+        bots: [BotCandidate { when, cooldown_ms: 86_400_000, terms }].into(),
     };
     let answer = Box::new(BotAnswer {
         text: "**ja**".into(),
@@ -85,7 +86,7 @@ pub fn push_sample() -> (&'static str, Push) {
     ("bot typing", Push::BotTyping { session: SESSION, bot: BOT, name: "Ada".into(), offset: 300, text: "grü".into() })
 }
 
-/// The calls also fix the numbers of the new kinds of resources and reports, and of the new state.
+/// These calls also pin the variant numbers of the resource kinds, report kinds and state that bots added.
 pub fn call_samples() -> Vec<(&'static str, ShardCall)> {
     let page = |kind| ShardCall::ResourcePage { site: SITE, kind, from: 1 << 100 };
     vec![
@@ -101,12 +102,12 @@ pub fn call_samples() -> Vec<(&'static str, ShardCall)> {
     ]
 }
 
-/// The replies also fix the numbers of a bot as an author, and of every step and every reason for a handoff.
+/// These replies also pin the variant numbers of `Party::Bot`, and of every step and handoff reason.
 pub fn reply_samples() -> Vec<(&'static str, ShardReply)> {
     let items = vec![Item { name: "Returns".into(), text: "{}".into() }];
     let desk = BotDesk { revision: NOW_MS, is_closed: true, sticky_ms: 250, tokens: vec![("main".into(), 300)] };
     let history = |body| ShardReply::History { events: vec![Event { seq: 1, ts_ms: 2, body }], head: 3 };
-    let of_record = |record| history(EventBody::BotRecord { bot: BOT, name: "".into(), record: Box::new(record) });
+    let with_record = |record| history(EventBody::BotRecord { bot: BOT, name: "".into(), record: Box::new(record) });
     let mut replies = vec![
         ("resource page", ShardReply::ResourcePage(ResourcePage { items, next: Some(1 << 100) })),
         ("bot desk", ShardReply::BotDesk(desk)),
@@ -114,10 +115,10 @@ pub fn reply_samples() -> Vec<(&'static str, ShardReply)> {
     ];
     // A later variant needs a sample at the end of the golden file, so the counts are fixed here.
     for &step in &Step::ALL[..8] {
-        replies.push((step.name(), of_record(BotRecord { step: Some(step), ..BotRecord::default() })));
+        replies.push((step.name(), with_record(BotRecord { step: Some(step), ..BotRecord::default() })));
     }
     for &reason in &HandoffReason::ALL[..8] {
-        replies.push((reason.name(), of_record(BotRecord { handoff: Some(reason), ..BotRecord::default() })));
+        replies.push((reason.name(), with_record(BotRecord { handoff: Some(reason), ..BotRecord::default() })));
     }
     replies
 }
@@ -130,12 +131,12 @@ fn team() -> impl Strategy<Value = Option<TeamId>> {
     option::of(any::<u32>().prop_map(TeamId))
 }
 
-fn candidate() -> impl Strategy<Value = Candidate> {
+fn candidate() -> impl Strategy<Value = BotCandidate> {
     (desk::conditions(), any::<(u64, u32, u32)>(), bot(), word(), team()).prop_map(
-        |(when, (cooldown_ms, answer_ms, idle_ms), bot, name, team)| Candidate {
+        |(when, (cooldown_ms, answer_ms, idle_ms), bot, name, team)| BotCandidate {
             when,
             cooldown_ms,
-            terms: BotTerms { bot, name, answer_ms, idle_ms, team },
+            terms: BotParameters { bot, name, answer_ms, idle_ms, team },
         },
     )
 }

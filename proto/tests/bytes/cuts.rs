@@ -8,39 +8,39 @@ use proptest::prelude::*;
 use proto::ids::ShardId;
 use proto::peer::backup::*;
 
-pub fn cut_calls() -> Vec<(&'static str, CutCall)> {
+pub fn backup_calls() -> Vec<(&'static str, BackupCall)> {
     vec![
-        ("open", CutCall::Open { shard: ShardId(6) }),
-        ("next", CutCall::Next { cut: 70_000, number: 3 }),
-        ("close", CutCall::Close { cut: 70_000 }),
+        ("open", BackupCall::Open { shard: ShardId(6) }),
+        ("next", BackupCall::Next { cut: 70_000, number: 3 }),
+        ("close", BackupCall::Close { cut: 70_000 }),
     ]
 }
 
-pub fn cut_replies() -> Vec<(&'static str, CutReply)> {
+pub fn backup_replies() -> Vec<(&'static str, BackupReply)> {
     vec![
-        ("opened", CutReply::Opened { cut: 70_000, applied: applied() }),
-        ("chunk", CutReply::Chunk { rows: vec![1, 2, 255] }),
-        ("end", CutReply::End),
-        ("closed", CutReply::Closed),
-        ("not leader", CutReply::NotLeader { hint: Some(NODE) }),
-        ("failed", CutReply::Failed { reason: "disk".into() }),
+        ("opened", BackupReply::Opened { cut: 70_000, applied: applied() }),
+        ("chunk", BackupReply::Chunk { rows: vec![1, 2, 255] }),
+        ("end", BackupReply::End),
+        ("closed", BackupReply::Closed),
+        ("not leader", BackupReply::NotLeader { hint: Some(NODE) }),
+        ("failed", BackupReply::Failed { reason: "disk".into() }),
     ]
 }
 
-pub fn cut_call() -> impl Strategy<Value = CutCall> {
+pub fn backup_call() -> impl Strategy<Value = BackupCall> {
     prop_oneof![
-        any::<u32>().prop_map(|shard| CutCall::Open { shard: ShardId(shard) }),
-        any::<(u64, u32)>().prop_map(|(cut, number)| CutCall::Next { cut, number }),
-        any::<u64>().prop_map(|cut| CutCall::Close { cut }),
+        any::<u32>().prop_map(|shard| BackupCall::Open { shard: ShardId(shard) }),
+        any::<(u64, u32)>().prop_map(|(cut, number)| BackupCall::Next { cut, number }),
+        any::<u64>().prop_map(|cut| BackupCall::Close { cut }),
     ]
 }
 
-pub fn cut_reply() -> impl Strategy<Value = CutReply> {
+pub fn backup_reply() -> impl Strategy<Value = BackupReply> {
     prop_oneof![
-        (any::<u64>(), arbitrary::applied()).prop_map(|(cut, applied)| CutReply::Opened { cut, applied }),
-        vec(any::<u8>(), 0..300).prop_map(|rows| CutReply::Chunk { rows }),
-        prop::sample::select(vec![CutReply::End, CutReply::Closed]),
-        option::of(node()).prop_map(|hint| CutReply::NotLeader { hint }),
-        text().prop_map(|reason| CutReply::Failed { reason }),
+        (any::<u64>(), arbitrary::applied()).prop_map(|(cut, applied)| BackupReply::Opened { cut, applied }),
+        vec(any::<u8>(), 0..300).prop_map(|rows| BackupReply::Chunk { rows }),
+        prop::sample::select(vec![BackupReply::End, BackupReply::Closed]),
+        option::of(node()).prop_map(|hint| BackupReply::NotLeader { hint }),
+        text().prop_map(|reason| BackupReply::Failed { reason }),
     ]
 }

@@ -5,7 +5,7 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::*;
-use proto::log::command::{Carried, Command, Mail};
+use proto::log::command::{Command, Mail, MergedData};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::*;
 use proto::peer::{QueuedPosition, Waiting};
@@ -27,7 +27,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         }),
         (agent(), seat_state()).prop_map(|(agent, state)| Command::AgentState { agent, state }),
         Just(Command::Tick),
-        (session(), about()).prop_map(|(session, about)| Command::About { session, about }),
+        (session(), about()).prop_map(|(session, about)| Command::SetVisitorInfo { session, about }),
         (session(), party(), any::<u64>(), option::of(team())).prop_map(|(session, by, seen, team)| Command::Release {
             session,
             by,
@@ -36,7 +36,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         }),
         (site(), agent(), session(), any::<(u64, u64)>(), agent()).prop_map(
             |(site, agent, session, (conversation, part), to)| {
-                Command::Hand { site, agent, session, conversation, part, to }
+                Command::Transfer { site, agent, session, conversation, part, to }
             }
         ),
         (session(), option::of(site()), party(), (word(), any::<u64>(), word()), act()).prop_map(
@@ -50,8 +50,12 @@ pub fn command() -> impl Strategy<Value = Command> {
                 act
             }
         ),
-        (agent(), session(), any::<u64>()).prop_map(|(agent, session, seq)| Command::Dismiss { agent, session, seq }),
-        (site(), option::of(any::<u64>())).prop_map(|(site, closed)| Command::Hours { site, closed }),
+        (agent(), session(), any::<u64>()).prop_map(|(agent, session, seq)| Command::DismissMention {
+            agent,
+            session,
+            seq
+        }),
+        (site(), option::of(any::<u64>())).prop_map(|(site, closed)| Command::SetOpenState { site, closed }),
     ]
 }
 
@@ -84,16 +88,20 @@ pub fn act() -> impl Strategy<Value = Act> {
 
 pub fn mail() -> impl Strategy<Value = Mail> {
     prop_oneof![
-        (site(), session(), any::<u64>()).prop_map(|(site, session, turn)| Mail::Returned { site, session, turn }),
+        (site(), session(), any::<u64>()).prop_map(|(site, session, turn)| Mail::AssignmentRejected {
+            site,
+            session,
+            turn
+        }),
         (site(), session(), any::<(u64, u64)>(), ask()).prop_map(|(site, session, (conversation, part), ask)| {
             Mail::Requeued { site, session, conversation, part, ask }
         }),
         (session(), any::<(u64, u64, u64)>(), agent(), agent()).prop_map(
             |(session, (conversation, part, turn), from, agent)| {
-                Mail::Handed { session, conversation, part, from, agent, turn }
+                Mail::Transferred { session, conversation, part, from, agent, turn }
             }
         ),
-        agent().prop_map(|agent| Mail::Absent { agent }),
+        agent().prop_map(|agent| Mail::OfflineTimeout { agent }),
         (session(), session(), site(), any::<u64>(), carried())
             .prop_map(|(session, from, site, upto, carried)| { Mail::Merged { session, from, site, upto, carried } }),
         (site(), word(), any::<bool>()).prop_map(|(site, trigger, answered)| Mail::Prompted {
@@ -115,11 +123,11 @@ pub fn mail() -> impl Strategy<Value = Mail> {
     ]
 }
 
-fn carried() -> impl Strategy<Value = Box<Carried>> {
+fn carried() -> impl Strategy<Value = Box<MergedData>> {
     let pairs = vec((word(), word()), 0..4);
     let whole = (pairs, about(), option::of(agent()), any::<(bool, Option<u64>, bool)>());
     whole.prop_map(|(attributes, about, agent, (is_open, blocked_ms, unsubscribed))| {
-        Box::new(Carried { attributes, about, agent, is_open, blocked_ms, unsubscribed })
+        Box::new(MergedData { attributes, about, agent, is_open, blocked_ms, unsubscribed })
     })
 }
 
@@ -153,9 +161,9 @@ fn seat_rules() -> impl Strategy<Value = SeatRules> {
 
 pub fn conditions() -> impl Strategy<Value = Vec<Condition>> {
     let test = prop_oneof![
-        vec(word(), 0..4).prop_map(Test::Is),
-        word().prop_map(Test::StartsWith),
-        word().prop_map(Test::Contains)
+        vec(word(), 0..4).prop_map(Predicate::Is),
+        word().prop_map(Predicate::StartsWith),
+        word().prop_map(Predicate::Contains)
     ];
     vec((word(), test).prop_map(|(fact, test)| Condition { fact, test }), 0..4)
 }
@@ -173,9 +181,9 @@ fn site_rules() -> impl Strategy<Value = SiteRules> {
 }
 
 fn hours() -> impl Strategy<Value = Hours> {
-    let stretch = || any::<(u16, u16)>().prop_map(|(from, to)| Stretch { from, to });
-    let week = vec((any::<u8>().prop_map(Weekday), stretch()), 0..4);
-    let day = (any::<u32>(), vec(stretch(), 0..3)).prop_map(|(date, open)| Day { date, open });
+    let range = || any::<(u16, u16)>().prop_map(|(from, to)| TimeRange { from, to });
+    let week = vec((any::<u8>().prop_map(Weekday), range()), 0..4);
+    let day = (any::<u32>(), vec(range(), 0..3)).prop_map(|(date, open)| Day { date, open });
     (word(), week, vec(day, 0..4)).prop_map(|(zone, week, days)| Hours { zone, week, days })
 }
 
@@ -196,12 +204,21 @@ pub fn place() -> impl Strategy<Value = QueuedPosition> {
         .prop_map(|(session, position, (wait_ms, opens_ms))| QueuedPosition { session, position, wait_ms, opens_ms })
 }
 
-pub fn ask() -> impl Strategy<Value = Box<Ask>> {
+pub fn ask() -> impl Strategy<Value = Box<RoutingRequest>> {
     let facts = vec((word(), word()), 0..4);
     let last = option::of((agent(), any::<u64>()));
     let whole = (option::of(team()), facts, vec(word(), 0..4), any::<(u8, u8)>(), last, agents());
-    whole.prop_map(|(team, facts, skills, (channel, priority), last, (but, back))| {
-        Box::new(Ask { team, facts, skills, channel: Channel(channel), priority, last, but, back })
+    whole.prop_map(|(team, facts, skills, (channel, priority), last, (avoid_agent, preferred_agent))| {
+        Box::new(RoutingRequest {
+            team,
+            facts,
+            skills,
+            channel: Channel(channel),
+            priority,
+            last,
+            avoid_agent,
+            preferred_agent,
+        })
     })
 }
 

@@ -27,33 +27,39 @@ fn sample() -> Email {
 
 pub fn command_samples() -> Vec<(&'static str, Command)> {
     let kind = EmailKind::Form;
-    let found = vec![EmailFound { site: SITE, session: SESSION, kind, seq: 250, due_ms: NOW_MS }];
+    let found = vec![EmailCandidate { site: SITE, session: SESSION, kind, seq: 250, due_ms: NOW_MS }];
     let step = EmailStep { version: 8, after: 70_000, missed: 250, found };
-    let email_result =
-        |fate| EmailResult { session: SESSION, kind: EmailKind::Transcript, number: 300, tries: 2, fate };
+    let email_result = |delivery_outcome| EmailResult {
+        session: SESSION,
+        kind: EmailKind::Transcript,
+        number: 300,
+        tries: 2,
+        delivery_outcome,
+    };
     let why = || "550 no such mailbox".to_owned();
     let results = vec![
         email_result(EmailOutcome::Sealed { secret: SecretBytes(vec![7; 3]) }),
-        email_result(EmailOutcome::Over),
-        email_result(EmailOutcome::Later { due_ms: NOW_MS }),
+        email_result(EmailOutcome::Finished),
+        email_result(EmailOutcome::Postponed { due_ms: NOW_MS }),
         email_result(EmailOutcome::Failed { why: why(), due_ms: NOW_MS }),
         email_result(EmailOutcome::Dead { why: why(), due_ms: NOW_MS }),
     ];
     let proof = SecretBytes(vec![7; 3]);
     let confirm = EmailChange::Confirm { session: SESSION, address: "ada@example.com".into(), proof };
-    let ask = EmailChange::Ask { session: SESSION, id: 300, to: "ada@example.com".into(), limited: true };
+    let ask = EmailChange::RequestTranscript { session: SESSION, id: 300, to: "ada@example.com".into(), limited: true };
     let to = "ada@example.com".into();
-    let ask_part = EmailChange::AskPart { session: SESSION, id: 300, to, limited: false, first: 250, upto: 251 };
-    let of = |change| Command::Email { change };
+    let ask_part =
+        EmailChange::RequestPartialTranscript { session: SESSION, id: 300, to, limited: false, first: 250, upto: 251 };
+    let wrap = |change| Command::Email { change };
     vec![
-        ("email step", of(EmailChange::Step(Box::new(step)))),
-        ("email told", of(EmailChange::Told(results))),
-        ("email ask", of(ask)),
-        ("email unsubscribe", of(EmailChange::Unsubscribe { session: SESSION, secret: SecretBytes(vec![7; 3]) })),
-        ("email again", of(EmailChange::Again { session: SESSION, number: 300 })),
-        ("email forget", of(EmailChange::Forget { session: SESSION, number: 300 })),
-        ("email ask part", of(ask_part)),
-        ("email confirm", of(confirm)),
+        ("email step", wrap(EmailChange::Step(Box::new(step)))),
+        ("email told", wrap(EmailChange::Results(results))),
+        ("email ask", wrap(ask)),
+        ("email unsubscribe", wrap(EmailChange::Unsubscribe { session: SESSION, secret: SecretBytes(vec![7; 3]) })),
+        ("email again", wrap(EmailChange::Retry { session: SESSION, number: 300 })),
+        ("email forget", wrap(EmailChange::Discard { session: SESSION, number: 300 })),
+        ("email ask part", wrap(ask_part)),
+        ("email confirm", wrap(confirm)),
     ]
 }
 
@@ -70,7 +76,7 @@ fn kind() -> impl Strategy<Value = EmailKind> {
 }
 
 fn stage() -> impl Strategy<Value = EmailStage> {
-    prop::sample::select(vec![EmailStage::Gathers, EmailStage::Sealed, EmailStage::Dead])
+    prop::sample::select(vec![EmailStage::Collecting, EmailStage::Sealed, EmailStage::Dead])
 }
 
 fn email() -> impl Strategy<Value = Email> {
@@ -96,26 +102,28 @@ fn email() -> impl Strategy<Value = Email> {
 fn outcome() -> impl Strategy<Value = EmailOutcome> {
     prop_oneof![
         vec(any::<u8>(), 0..20).prop_map(|secret| EmailOutcome::Sealed { secret: SecretBytes(secret) }),
-        Just(EmailOutcome::Over),
-        any::<u64>().prop_map(|due_ms| EmailOutcome::Later { due_ms }),
+        Just(EmailOutcome::Finished),
+        any::<u64>().prop_map(|due_ms| EmailOutcome::Postponed { due_ms }),
         (text(), any::<u64>()).prop_map(|(why, due_ms)| EmailOutcome::Failed { why, due_ms }),
         (text(), any::<u64>()).prop_map(|(why, due_ms)| EmailOutcome::Dead { why, due_ms }),
     ]
 }
 
 fn email_result() -> impl Strategy<Value = EmailResult> {
-    (session(), kind(), any::<(u64, u32)>(), outcome()).prop_map(|(session, kind, (number, tries), fate)| EmailResult {
-        session,
-        kind,
-        number,
-        tries,
-        fate,
-    })
+    (session(), kind(), any::<(u64, u32)>(), outcome()).prop_map(
+        |(session, kind, (number, tries), delivery_outcome)| EmailResult {
+            session,
+            kind,
+            number,
+            tries,
+            delivery_outcome,
+        },
+    )
 }
 
 fn step() -> impl Strategy<Value = EmailStep> {
     let found = (site(), session(), kind(), any::<(u64, u64)>())
-        .prop_map(|(site, session, kind, (seq, due_ms))| EmailFound { site, session, kind, seq, due_ms });
+        .prop_map(|(site, session, kind, (seq, due_ms))| EmailCandidate { site, session, kind, seq, due_ms });
     (any::<[u64; 3]>(), vec(found, 0..4)).prop_map(|([version, after, missed], found)| EmailStep {
         version,
         after,
@@ -127,15 +135,11 @@ fn step() -> impl Strategy<Value = EmailStep> {
 pub fn command() -> impl Strategy<Value = Command> {
     let change = prop_oneof![
         step().prop_map(|step| EmailChange::Step(Box::new(step))),
-        vec(email_result(), 0..4).prop_map(EmailChange::Told),
-        (session(), any::<(u128, bool)>(), word()).prop_map(|(session, (id, limited), to)| EmailChange::Ask {
-            session,
-            id,
-            to,
-            limited
-        }),
+        vec(email_result(), 0..4).prop_map(EmailChange::Results),
+        (session(), any::<(u128, bool)>(), word())
+            .prop_map(|(session, (id, limited), to)| EmailChange::RequestTranscript { session, id, to, limited }),
         (session(), any::<(u128, bool, u64, u64)>(), word()).prop_map(|(session, (id, limited, first, upto), to)| {
-            EmailChange::AskPart { session, id, to, limited, first, upto }
+            EmailChange::RequestPartialTranscript { session, id, to, limited, first, upto }
         }),
         (session(), vec(any::<u8>(), 0..20))
             .prop_map(|(session, secret)| EmailChange::Unsubscribe { session, secret: SecretBytes(secret) }),
@@ -144,8 +148,8 @@ pub fn command() -> impl Strategy<Value = Command> {
             address,
             proof: SecretBytes(proof)
         }),
-        (session(), any::<u64>()).prop_map(|(session, number)| EmailChange::Again { session, number }),
-        (session(), any::<u64>()).prop_map(|(session, number)| EmailChange::Forget { session, number }),
+        (session(), any::<u64>()).prop_map(|(session, number)| EmailChange::Retry { session, number }),
+        (session(), any::<u64>()).prop_map(|(session, number)| EmailChange::Discard { session, number }),
     ];
     change.prop_map(|change| Command::Email { change })
 }

@@ -22,7 +22,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
             "send encrypted",
             Command::SendEncrypted { session, site, from, device: "d1".into(), n, cid: "c-1".into(), content },
         ),
-        ("bar plain text", Command::BarPlainText { session, from, device: "d1".into(), n, cid: "c-1".into() }),
+        ("bar plain text", Command::RejectPlainText { session, from, device: "d1".into(), n, cid: "c-1".into() }),
     ]
 }
 

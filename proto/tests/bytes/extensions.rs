@@ -5,7 +5,7 @@ use proto::ids::{AttachmentId, TeamId};
 use proto::log::command::{Command, ConfigChange, Event, EventBody, MetaCommand, SecretBytes, SiteChange};
 use proto::model::bot::{BotRecord, Step};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
-use proto::model::desk::{Condition, Test};
+use proto::model::desk::{Condition, Predicate};
 use proto::model::experiment::{Assignment, ExperimentStep, Opening};
 use proto::peer::ShardReply;
 
@@ -13,7 +13,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
     let assignment = Assignment {
         experiment: 300,
         variant: 70_000,
-        when: vec![Condition { fact: "page".into(), test: Test::Contains("/shop".into()) }],
+        when: vec![Condition { fact: "page".into(), test: Predicate::Contains("/shop".into()) }],
         label: Some("greeting:new".into()),
         bots: Some([].into()),
         team: Some(TeamId(2)),

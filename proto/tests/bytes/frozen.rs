@@ -40,8 +40,7 @@ fn variants_of<T: Decode<()>>() -> usize {
 #[test]
 fn every_variant_has_its_golden_bytes() {
     assert_eq!(samples::parties().len(), variants_of::<Party>());
-    // One command for each change of a webhook, of the archive, of e-mails and of an agent, and for each phase of an
-    // act.
+    // Eight commands have one sample for each variant of a nested enum. Subtract the extra samples.
     let more = webhooks::commands().len()
         + audit::command_samples().len()
         + archive::commands().len()

@@ -23,6 +23,7 @@ mod desk;
 mod emails;
 mod end_to_end;
 mod extensions;
+mod handshake;
 mod meta;
 mod report;
 mod resources;

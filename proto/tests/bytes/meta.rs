@@ -34,14 +34,17 @@ pub fn cluster_commands() -> Vec<(&'static str, MetaCommand)> {
         ("move replica", MetaCommand::MoveReplica { replica, to: NODE }),
         ("add authority", MetaCommand::AddAuthority { certificate: vec![0x30, 1], key: SecretBytes(vec![0x30, 2]) }),
         ("drop authorities", MetaCommand::DropAuthorities),
-        ("set node trust", MetaCommand::SetNodeTrust { node: NODE, trusts: 2, certified: 300 }),
+        ("set node trust", MetaCommand::SetNodeTrust { node: NODE, trusted_authority: 2, issuing_authority: 300 }),
         ("set node versions", MetaCommand::SetNodeVersions { node: NODE, versions: Versions { min: 1, max: 300 } }),
         ("finalize", MetaCommand::Finalize { version: 300 }),
         ("create api token", accounts::create_api_token()),
         ("revoke api token", MetaCommand::RevokeApiToken { name: "ci".into() }),
         ("set setting", MetaCommand::SetSetting { name: "drain_over_s".into(), value: Some("9".into()) }),
-        ("begin once", MetaCommand::BeginOnce { key: HASH, request: [0xcd; 32], holder: 1 << 100 }),
-        ("end once", MetaCommand::EndOnce { key: HASH, holder: 1 << 100, answer: Some(samples::once_answer()) }),
+        ("begin once", MetaCommand::BeginIdempotent { key: HASH, request: [0xcd; 32], holder: 1 << 100 }),
+        (
+            "end once",
+            MetaCommand::EndIdempotent { key: HASH, holder: 1 << 100, answer: Some(samples::idempotent_response()) },
+        ),
         ("set agent role", MetaCommand::SetAgentRole { agent: AGENT, role: AgentRole::Supervisor }),
     ]
 }
@@ -51,7 +54,7 @@ pub fn samples() -> Vec<(&'static str, MetaCommand)> {
     vec![
         ("set operator password", MetaCommand::SetOperatorPassword { password: "$argon2id$".into() }),
         ("set founder token", MetaCommand::SetFounderToken { token: HASH }),
-        ("note erased", MetaCommand::NoteErased { sessions: vec![SESSION] }),
+        ("note erased", MetaCommand::RecordErasures { sessions: vec![SESSION] }),
         ("close site", MetaCommand::ConfigureSite { site: SITE, change: SiteChange::Closed { closed: true } }),
         ("keep logins", MetaCommand::ConfigureSite { site: SITE, change: SiteChange::KeepLogins { keep: true } }),
     ]
@@ -95,17 +98,15 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         (node(), any::<(u16, u16)>())
             .prop_map(|(node, (min, max))| { MetaCommand::SetNodeVersions { node, versions: Versions { min, max } } }),
         any::<u16>().prop_map(|version| MetaCommand::Finalize { version }),
-        (node(), any::<(u32, u32)>()).prop_map(|(node, (trusts, certified))| MetaCommand::SetNodeTrust {
-            node,
-            trusts,
-            certified
+        (node(), any::<(u32, u32)>()).prop_map(|(node, (trusted_authority, issuing_authority))| {
+            MetaCommand::SetNodeTrust { node, trusted_authority, issuing_authority }
         }),
         (token(), word(), role(), option::of(any::<u64>())).prop_map(|(token, name, role, expires_ms)| {
             MetaCommand::CreateApiToken { token, name, role, expires_ms }
         }),
         word().prop_map(|name| MetaCommand::RevokeApiToken { name }),
         (word(), option::of(text())).prop_map(|(name, value)| MetaCommand::SetSetting { name, value }),
-        (token(), token(), any::<u128>()).prop_map(|(key, request, holder)| MetaCommand::BeginOnce {
+        (token(), token(), any::<u128>()).prop_map(|(key, request, holder)| MetaCommand::BeginIdempotent {
             key,
             request,
             holder
@@ -124,13 +125,10 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         proptest::sample::select(super::extensions::meta_samples()).prop_map(|(_, command)| command),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),
-        vec(session(), 0..4).prop_map(|sessions| MetaCommand::NoteErased { sessions }),
+        vec(session(), 0..4).prop_map(|sessions| MetaCommand::RecordErasures { sessions }),
         (agent(), agent_role()).prop_map(|(agent, role)| MetaCommand::SetAgentRole { agent, role }),
-        (token(), any::<u128>(), option::of(once_answer())).prop_map(|(key, holder, answer)| MetaCommand::EndOnce {
-            key,
-            holder,
-            answer
-        }),
+        (token(), any::<u128>(), option::of(idempotent_response()))
+            .prop_map(|(key, holder, answer)| MetaCommand::EndIdempotent { key, holder, answer }),
     ]
 }
 
@@ -138,16 +136,16 @@ fn role() -> impl Strategy<Value = Role> {
     prop_oneof![Just(Role::Viewer), Just(Role::Operator), Just(Role::Admin), Just(Role::Monitor)]
 }
 
-fn once_answer() -> impl Strategy<Value = OnceAnswer> {
-    (any::<u16>(), option::of(text())).prop_map(|(status, body)| OnceAnswer { status, body })
+fn idempotent_response() -> impl Strategy<Value = IdempotentResponse> {
+    (any::<u16>(), option::of(text())).prop_map(|(status, body)| IdempotentResponse { status, body })
 }
 
-pub fn once_state() -> impl Strategy<Value = OnceState> {
+pub fn idempotency_state() -> impl Strategy<Value = IdempotencyState> {
     prop_oneof![
-        Just(OnceState::Go),
-        Just(OnceState::Held),
-        Just(OnceState::Other),
-        once_answer().prop_map(OnceState::Answered),
+        Just(IdempotencyState::New),
+        Just(IdempotencyState::InProgress),
+        Just(IdempotencyState::RequestMismatch),
+        idempotent_response().prop_map(IdempotencyState::Completed),
     ]
 }
 

@@ -8,32 +8,32 @@ use proptest::prelude::*;
 use proto::ids::TeamId;
 use proto::log::command::{Command, Mail};
 use proto::model::sla::{SlaSchedule, SlaTargets};
-use proto::peer::report::{Figures, ReportKind, ReportPage, ReportRequest, ReportSum, Times};
+use proto::peer::report::{DurationStats, Metrics, ReportKind, ReportPage, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
 
-fn ask() -> Box<ReportRequest> {
+fn request() -> Box<ReportRequest> {
     let (id, label, starts) = (Some(300), Some("vip".into()), vec![489_900, 489_924]);
     let (kind, end, from, now_ms) = (ReportKind::Label, 489_948, 489_910, NOW_MS);
     Box::new(ReportRequest { site: SITE, kind, id, label, starts, end, from, now_ms })
 }
 
 pub fn call() -> (&'static str, ShardCall) {
-    ("report", ShardCall::Report(ask()))
+    ("report", ShardCall::Report(request()))
 }
 
-pub fn call_by_quarters() -> (&'static str, ShardCall) {
-    ("report by quarters", ShardCall::ReportByQuarters(ask()))
+pub fn call_by_quarter_hour() -> (&'static str, ShardCall) {
+    ("report by quarters", ShardCall::ReportByQuarterHour(request()))
 }
 
 pub fn call_for(kind: ReportKind) -> ShardCall {
-    ShardCall::Report(Box::new(ReportRequest { kind, ..*ask() }))
+    ShardCall::Report(Box::new(ReportRequest { kind, ..*request() }))
 }
 
 pub fn reply() -> (&'static str, ShardReply) {
-    let mut figures = Figures { opened: 3, held_max: 4, scores: [0, 1, -1, 0, 300], ..Figures::default() };
-    figures.response.add(90_000);
-    figures.abandonment.add_sum(2, 300, 251);
-    let sum = ReportSum { stretch: 1, id: 1 << 100, label: "vip".into(), figures };
+    let mut metrics = Metrics { opened: 3, concurrent_max: 4, scores: [0, 1, -1, 0, 300], ..Metrics::default() };
+    metrics.response.add(90_000);
+    metrics.abandonment.add_sum(2, 300, 251);
+    let sum = ReportSum { stretch: 1, id: 1 << 100, label: "vip".into(), metrics };
     ("figures", ShardReply::Report(ReportPage { sums: vec![sum], next: Some(489_930) }))
 }
 
@@ -73,30 +73,26 @@ pub fn mail() -> impl Strategy<Value = Mail> {
 
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {
     let hours = (vec(any::<u32>(), 0..9), any::<(u32, u32, u64)>());
-    let of = (prop::sample::select(ReportKind::ALL.to_vec()), any::<Option<u64>>(), option::of(text()));
-    (site(), of, hours).prop_map(|(site, (kind, id, label), (starts, (end, from, now_ms)))| {
-        let ask = Box::new(ReportRequest { site, kind, id, label, starts, end, from, now_ms });
-        if now_ms % 2 == 0 { ShardCall::Report(ask) } else { ShardCall::ReportByQuarters(ask) }
+    let subject = (prop::sample::select(ReportKind::ALL.to_vec()), any::<Option<u64>>(), option::of(text()));
+    (site(), subject, hours).prop_map(|(site, (kind, id, label), (starts, (end, from, now_ms)))| {
+        let request = Box::new(ReportRequest { site, kind, id, label, starts, end, from, now_ms });
+        if now_ms % 2 == 0 { ShardCall::Report(request) } else { ShardCall::ReportByQuarterHour(request) }
     })
 }
 
-fn times() -> impl Strategy<Value = Times> {
-    (any::<(u64, u64, u64)>(), vec(any::<(u8, u64)>(), 0..9)).prop_map(|((count, sum_ms, max_ms), spread)| Times {
-        count,
-        sum_ms,
-        max_ms,
-        spread,
-    })
+fn times() -> impl Strategy<Value = DurationStats> {
+    (any::<(u64, u64, u64)>(), vec(any::<(u8, u64)>(), 0..9))
+        .prop_map(|((count, sum_ms, max_ms), histogram)| DurationStats { count, sum_ms, max_ms, histogram })
 }
 
-fn figures() -> impl Strategy<Value = Figures> {
+fn metrics() -> impl Strategy<Value = Metrics> {
     let counts = (any::<[u64; 12]>(), any::<[i64; 5]>(), any::<[u64; 5]>());
     (counts, (times(), times(), times(), times(), times())).prop_map(|((counts, scores, agents), times)| {
         let [opened, reopened, closed, abandoned, unanswered, assigned, transferred, requeued, labelled, ..] = counts;
         let [.., from_visitors, from_agents, from_system] = counts;
-        let [online_ms, busy_ms, away_ms, held_ms, held_max] = agents;
+        let [online_ms, busy_ms, away_ms, load_ms, concurrent_max] = agents;
         let (first_response, response, resolution, wait, abandonment) = times;
-        Figures {
+        Metrics {
             opened,
             reopened,
             closed,
@@ -113,8 +109,8 @@ fn figures() -> impl Strategy<Value = Figures> {
             online_ms,
             busy_ms,
             away_ms,
-            held_ms,
-            held_max,
+            load_ms,
+            concurrent_max,
             first_response,
             response,
             resolution,
@@ -125,11 +121,11 @@ fn figures() -> impl Strategy<Value = Figures> {
 }
 
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
-    let sum = (any::<(u32, u128)>(), text(), figures()).prop_map(|((stretch, id), label, figures)| ReportSum {
+    let sum = (any::<(u32, u128)>(), text(), metrics()).prop_map(|((stretch, id), label, metrics)| ReportSum {
         stretch,
         id,
         label,
-        figures,
+        metrics,
     });
     (vec(sum, 0..4), any::<Option<u32>>()).prop_map(|(sums, next)| ShardReply::Report(ReportPage { sums, next }))
 }

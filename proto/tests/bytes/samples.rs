@@ -30,7 +30,7 @@ pub struct Kind {
     pub decode: fn(&[u8]) -> Result<(), CodecError>,
 }
 
-fn kind<T: Frozen + PartialEq + Debug>(name: &'static str, values: Vec<(&'static str, T)>) -> Kind {
+pub fn kind<T: Frozen + PartialEq + Debug>(name: &'static str, values: Vec<(&'static str, T)>) -> Kind {
     let sample = |(name, value): (&'static str, T)| {
         let bytes = encode(&value);
         assert_eq!(decode::<T>(&bytes).as_ref(), Ok(&value), "{name}");
@@ -55,7 +55,7 @@ pub fn kinds() -> Vec<Kind> {
         kind("mail", mails()),
         kind("archived-events", crate::archive::events()),
     ];
-    kinds.extend(handshake_kinds());
+    kinds.extend(super::handshake::kinds());
     kinds.extend(raft_kinds());
     kinds.extend(call_kinds());
     kinds
@@ -107,12 +107,15 @@ fn chat_commands() -> Vec<(&'static str, Command)> {
         ("close", Command::Close { session, by: Party::System }),
         ("agent login", Command::AgentLogin { agent: AGENT, site: SITE, name: "Ada".into(), token }),
         ("agent presence", Command::AgentPresence { agent: AGENT, online: true }),
-        ("inbox", Command::Inbox { from: ShardId(2), seq: 1, message }),
+        ("inbox", Command::DeliverMail { from: ShardId(2), seq: 1, message }),
         ("outbox acked", Command::OutboxAcked { to: ShardId(6), upto: u64::MAX }),
         ("set shard version", Command::SetShardVersion { version: 300 }),
         ("reassign", Command::Reassign { session, agent: AGENT }),
-        ("close seen", Command::CloseSeen { session, by: Party::Agent(AGENT), seen: 65_536, reason: "sold".into() }),
-        ("reassign seen", Command::ReassignSeen { session, agent: AGENT, seen: 250 }),
+        (
+            "close seen",
+            Command::CloseIfUnchanged { session, by: Party::Agent(AGENT), seen: 65_536, reason: "sold".into() },
+        ),
+        ("reassign seen", Command::ReassignIfUnchanged { session, agent: AGENT, seen: 250 }),
         ("put team", Command::PutTeam { site: SITE, team: TeamId(2), rules: Some(team_rules()) }),
         ("put seat", Command::PutSeat { site: SITE, agent: AGENT, rules: seat_rules() }),
         ("put site", Command::PutSite { site: SITE, rules: site_rules() }),
@@ -121,12 +124,12 @@ fn chat_commands() -> Vec<(&'static str, Command)> {
         ("take", Command::Take { site: SITE, agent: AGENT, session, conversation: 3 }),
         ("agent state", Command::AgentState { agent: AGENT, state: SeatState::Away }),
         ("tick", Command::Tick),
-        ("about", Command::About { session: SESSION, about: about() }),
+        ("about", Command::SetVisitorInfo { session: SESSION, about: about() }),
         ("release", Command::Release { session: SESSION, by: Party::Agent(AGENT), seen: 250, team: Some(TeamId(2)) }),
-        ("hand", Command::Hand { site: SITE, agent: AGENT, session: SESSION, conversation: 3, part: 1, to: AGENT }),
+        ("hand", Command::Transfer { site: SITE, agent: AGENT, session: SESSION, conversation: 3, part: 1, to: AGENT }),
         ("act", act_command()),
-        ("dismiss", Command::Dismiss { agent: AGENT, session: SESSION, seq: 251 }),
-        ("hours", Command::Hours { site: SITE, closed: Some(NOW_MS) }),
+        ("dismiss", Command::DismissMention { agent: AGENT, session: SESSION, seq: 251 }),
+        ("hours", Command::SetOpenState { site: SITE, closed: Some(NOW_MS) }),
     ]
 }
 
@@ -144,16 +147,17 @@ fn seat_rules() -> SeatRules {
 }
 
 fn site_rules() -> SiteRules {
-    let tests = [Test::Is(vec!["de".into()]), Test::StartsWith("/shop".into()), Test::Contains("x".into())];
+    let tests =
+        [Predicate::Is(vec!["de".into()]), Predicate::StartsWith("/shop".into()), Predicate::Contains("x".into())];
     let when = tests.map(|test| Condition { fact: "page".into(), test }).to_vec();
     let route = Route { when, team: Some(TeamId(2)), skills: vec!["zh".into()], priority: 1 };
     SiteRules { routes: vec![route], sticky_ms: 86_400_000, requeue_ms: 180_000, hours: Some(hours()) }
 }
 
 fn hours() -> Hours {
-    let stretch = Stretch { from: 540, to: 1_080 };
-    let days = vec![Day { date: 20_261_225, open: vec![stretch] }];
-    Hours { zone: "Asia/Shanghai".into(), week: vec![(Weekday(6), stretch)], days }
+    let range = TimeRange { from: 540, to: 1_080 };
+    let days = vec![Day { date: 20_261_225, open: vec![range] }];
+    Hours { zone: "Asia/Shanghai".into(), week: vec![(Weekday(6), range)], days }
 }
 
 fn act_command() -> Command {
@@ -188,36 +192,36 @@ pub fn acts() -> Vec<(&'static str, Act)> {
     ]
 }
 
-fn ask() -> Box<Ask> {
-    Box::new(Ask {
+fn ask() -> Box<RoutingRequest> {
+    Box::new(RoutingRequest {
         team: Some(TeamId(2)),
         facts: vec![("page".into(), "/shop".into())],
         skills: vec!["zh".into()],
         channel: Channel(3),
         priority: 1,
         last: Some((AGENT, NOW_MS)),
-        but: Some(AGENT),
-        back: Some(AGENT),
+        avoid_agent: Some(AGENT),
+        preferred_agent: Some(AGENT),
     })
 }
 
 pub fn mails() -> Vec<(&'static str, Mail)> {
     let (site, session, agent, conversation) = (SITE, SESSION, AGENT, 3);
     vec![
-        ("want", Mail::Want { site, session, conversation, ask: ask() }),
-        ("done", Mail::Done { site, session, conversation, agent: Some(agent) }),
+        ("want", Mail::RequestAssignment { site, session, conversation, ask: ask() }),
+        ("done", Mail::ConversationClosed { site, session, conversation, agent: Some(agent) }),
         ("agent state", Mail::AgentState { site, agent, state: SeatState::Busy }),
         ("assign", Mail::Assign { session, conversation, part: 1, agent, turn: 41, team: proto::ids::TeamId(2) }),
         ("assigned", Mail::Assigned { agent, session, conversation }),
         ("unassigned", Mail::Unassigned { agent, session, conversation }),
         ("reassigned", Mail::Reassigned { site, session, conversation, part: 1, agent }),
         ("offered", Mail::Offered { agent, session, offer: 41, until_ms: NOW_MS }),
-        ("withdrawn", Mail::Withdrawn { agent, session, offer: 41, missed: true }),
-        ("onward", Mail::Onward { site, urgency: 1, lane: 300 }),
-        ("returned", Mail::Returned { site, session, turn: 41 }),
+        ("withdrawn", Mail::OfferWithdrawn { agent, session, offer: 41, missed: true }),
+        ("onward", Mail::ContinueMatching { site, urgency: 1, lane: 300 }),
+        ("returned", Mail::AssignmentRejected { site, session, turn: 41 }),
         ("requeued", Mail::Requeued { site, session, conversation, part: 1, ask: ask() }),
-        ("handed", Mail::Handed { session, conversation, part: 1, from: agent, agent, turn: 41 }),
-        ("absent", Mail::Absent { agent }),
+        ("handed", Mail::Transferred { session, conversation, part: 1, from: agent, agent, turn: 41 }),
+        ("absent", Mail::OfflineTimeout { agent }),
         ("release", Mail::Release { session, conversation, agent }),
         ("mentioned", Mail::Mentioned { agent, site, session, seq: 251 }),
         ("merged", visitors::merged()),
@@ -273,43 +277,8 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
     .concat()
 }
 
-pub fn once_answer() -> OnceAnswer {
-    OnceAnswer { status: 200, body: Some("{}".into()) }
-}
-
-fn handshake_kinds() -> Vec<Kind> {
-    let (protocol_min, protocol_max, cluster, incarnation) = (1, 300, u128::MAX, 77);
-    let link = Hello::Link { cluster, node: NODE, to: NodeId(1), incarnation, protocol_min, protocol_max };
-    let join = Hello::Join { token: "t".into(), request: 1 << 100, address: address(), protocol_min, protocol_max };
-    let enroll = Hello::Enroll {
-        token: "t".into(),
-        request: 1 << 100,
-        address: address(),
-        certificate_request: vec![0x30, 3],
-        protocol_min,
-        protocol_max,
-    };
-    let (nodes, meta) = (vec![(NODE, address())], vec![(ReplicaId(1), NODE)]);
-    let (certificate, issuer, trusted) = (vec![0x30, 1], vec![0x30, 2], vec![vec![0x30, 2], vec![0x30, 4]]);
-    let enrolled = HelloReply::Enrolled {
-        cluster,
-        node: NODE,
-        shards: 6,
-        nodes: nodes.clone(),
-        certificate,
-        issuer,
-        trusted,
-        version: 300,
-    };
-    let replies = vec![
-        ("linked", HelloReply::Linked { incarnation, protocol: 1 }),
-        ("joined", HelloReply::Joined { cluster, node: NODE, shards: 6, nodes, meta }),
-        ("elsewhere", HelloReply::Elsewhere { peer: "n1:7001".into() }),
-        ("refused", HelloReply::Refused { reason: "unknown join token".into() }),
-        ("enrolled", enrolled),
-        ("wrong version", HelloReply::WrongVersion { version: 300 }),
-    ];
-    vec![kind("hello", vec![("link", link), ("join", join), ("enroll", enroll)]), kind("hello-reply", replies)]
+pub fn idempotent_response() -> IdempotentResponse {
+    IdempotentResponse { status: 200, body: Some("{}".into()) }
 }
 
 pub fn applied() -> AppliedRow {
@@ -346,8 +315,8 @@ fn raft_kinds() -> Vec<Kind> {
         kind("vote-call", vec![("vote", VoteCall { vote, last, leadership_transfer: true })]),
         kind("vote-reply", vec![("granted", VoteReply { vote, granted: true, last: None })]),
         kind("transfer-call", vec![("transfer", TransferCall { from: vote, to: 300, last })]),
-        kind("lost-call", vec![("lost", LostCall { term: 5 })]),
-        kind("lost-reply", vec![("lost", LostReply { lost: true, last })]),
+        kind("lost-call", vec![("lost", LeaderLostCall { term: 5 })]),
+        kind("lost-reply", vec![("lost", LeaderLostReply { lost: true, last })]),
         kind("snapshot-call", snapshot_calls),
         kind("snapshot-reply", snapshot_replies),
         kind("log-point", vec![("point", POINT)]),
@@ -382,7 +351,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.push(search::call());
     calls.push(report::call());
     calls.push(emails::call());
-    calls.push(report::call_by_quarters());
+    calls.push(report::call_by_quarter_hour());
     calls.extend(bots::call_samples());
     calls
 }
@@ -402,7 +371,7 @@ fn session_calls() -> Vec<(&'static str, ShardCall)> {
         ("history latest", history(latest.1)),
         ("typing", ShardCall::Typing { session, party: Party::Visitor, on: false, draft: "grü".into() }),
         ("queue", ShardCall::Queue { site: SITE, limit: 50 }),
-        ("places", ShardCall::Places { site: SITE, sessions: vec![session] }),
+        ("places", ShardCall::QueuePositions { site: SITE, sessions: vec![session] }),
         ("hours", ShardCall::Hours { site: SITE }),
         ("feed", ShardCall::Feed { site: SITE, after: 251, limit: 100 }),
     ]
@@ -444,14 +413,14 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     ];
     // Golden files are append-only, so samples that are newer than `cursor` come after it.
     let mut refused = each(refusals(), ShardReply::Refused);
-    let (youngest, younger) = (refused.split_off(28), refused.split_off(12));
+    let (newest, newer) = (refused.split_off(28), refused.split_off(12));
     replies.extend(refused);
     replies.push(("cursor", ShardReply::Cursor { received: 13, read: 12 }));
-    replies.extend(younger);
+    replies.extend(newer);
     let waiting = Waiting { session: SESSION, conversation: 3, team: TeamId(2), priority: 1, since_ms: NOW_MS };
     replies.push(("queue", ShardReply::Queue { waiting: vec![waiting], total: 300 }));
     let place = |wait_ms| QueuedPosition { session: SESSION, position: 7, wait_ms, opens_ms: wait_ms.map(|_| NOW_MS) };
-    replies.push(("places", ShardReply::Places(vec![place(Some(60_000)), place(None)])));
+    replies.push(("places", ShardReply::QueuePositions(vec![place(Some(60_000)), place(None)])));
     replies.push(("hours", ShardReply::Hours { closed: Some(NOW_MS) }));
     let event = Event { seq: 251, ts_ms: NOW_MS, body: bodies().remove(1).1 };
     let item = FeedItem { number: 70_000, session: SESSION, visitor: VisitorId(1), event };
@@ -465,7 +434,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    [replies, youngest].concat()
+    [replies, newest].concat()
 }
 
 fn call_kinds() -> Vec<Kind> {
@@ -481,10 +450,10 @@ fn call_kinds() -> Vec<Kind> {
         ("not leader", MetaReply::NotLeader { hint: None }),
         ("unknown", MetaReply::Unknown),
         ("at", MetaReply::At { index: 70_000 }),
-        ("once go", MetaReply::Once(OnceState::Go)),
-        ("once held", MetaReply::Once(OnceState::Held)),
-        ("once other", MetaReply::Once(OnceState::Other)),
-        ("once answered", MetaReply::Once(OnceState::Answered(once_answer()))),
+        ("once go", MetaReply::Idempotency(IdempotencyState::New)),
+        ("once held", MetaReply::Idempotency(IdempotencyState::InProgress)),
+        ("once other", MetaReply::Idempotency(IdempotencyState::RequestMismatch)),
+        ("once answered", MetaReply::Idempotency(IdempotencyState::Completed(idempotent_response()))),
         ("webhook", MetaReply::Webhook { webhook: WebhookId(300), is_new: true }),
     ];
     let meta_calls = vec![("propose", MetaCall::Propose(meta_commands().remove(7).1)), ("barrier", MetaCall::Barrier)];
@@ -494,7 +463,7 @@ fn call_kinds() -> Vec<Kind> {
         kind("pushes", each(pushes(), |push| round(vec![push]))),
         kind("meta-call", meta_calls),
         kind("meta-reply", meta_replies),
-        kind("cut-call", cuts::cut_calls()),
-        kind("cut-reply", cuts::cut_replies()),
+        kind("cut-call", cuts::backup_calls()),
+        kind("cut-reply", cuts::backup_replies()),
     ]
 }

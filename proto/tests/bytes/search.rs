@@ -18,7 +18,7 @@ pub fn call() -> (&'static str, ShardCall) {
 }
 
 pub fn call_for(standing: Standing) -> ShardCall {
-    let ask = SearchRequest {
+    let request = SearchRequest {
         site: SITE,
         text: "\"申请退款\" parcel".into(),
         by: Some(SaidBy::Note),
@@ -33,7 +33,7 @@ pub fn call_for(standing: Standing) -> ShardCall {
         after: Some(PLACE),
         limit: 50,
     };
-    ShardCall::Search(Box::new(ask))
+    ShardCall::Search(Box::new(request))
 }
 
 pub fn reply() -> (&'static str, ShardReply) {
@@ -47,7 +47,7 @@ pub fn reply() -> (&'static str, ShardReply) {
         labels: vec!["vip".into()],
         snippet: vec![("我想".into(), false), ("退款".into(), true)],
     };
-    ("found", ShardReply::Found(SearchPage { hits: vec![hit], next: Some(PLACE), behind: 3 }))
+    ("found", ShardReply::SearchResults(SearchPage { hits: vec![hit], next: Some(PLACE), behind: 3 }))
 }
 
 fn by() -> impl Strategy<Value = SaidBy> {
@@ -70,7 +70,7 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
         let (site, text, by, (from_ms, to_ms)) = words;
         let ((agent, team, label, standing), rating, channel) = facts;
         let team = team.map(TeamId);
-        let ask = SearchRequest {
+        let request = SearchRequest {
             site,
             text,
             by,
@@ -85,7 +85,7 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
             after,
             limit,
         };
-        ShardCall::Search(Box::new(ask))
+        ShardCall::Search(Box::new(request))
     })
 }
 
@@ -99,5 +99,5 @@ fn hit() -> impl Strategy<Value = SearchHit> {
 
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
     (vec(hit(), 0..4), option::of(place()), any::<u64>())
-        .prop_map(|(hits, next, behind)| ShardReply::Found(SearchPage { hits, next, behind }))
+        .prop_map(|(hits, next, behind)| ShardReply::SearchResults(SearchPage { hits, next, behind }))
 }

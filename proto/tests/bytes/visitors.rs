@@ -6,8 +6,8 @@ use super::samples::{AGENT, HASH, NOW_MS, SESSION, SITE};
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{SessionId, TeamId, VisitorId};
-use proto::log::command::{Carried, Command, Mail, Party};
-use proto::model::action::{Again, Prompt};
+use proto::log::command::{Command, Mail, MergedData, Party};
+use proto::model::action::{Prompt, RepeatPolicy};
 use proto::model::desk::{About, Channel};
 use proto::peer::Refused;
 
@@ -16,7 +16,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("block", Command::Block { session: SESSION, until_ms: Some(NOW_MS) }),
         ("bar", {
             let (device, cid) = ("d1".into(), "c-1".into());
-            Command::Bar { session: SESSION, from: Party::Visitor, device, n: 9, cid }
+            Command::RejectSend { session: SESSION, from: Party::Visitor, device, n: 9, cid }
         }),
         ("identify", {
             let (visitor, proof) = (VisitorId(u128::MAX - 1), HASH);
@@ -27,7 +27,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("erase", Command::Erase { session: SESSION, upto: 251, forget: true }),
         ("prompt", {
             let (trigger, name, text) = ("hello".into(), Some("Ada".into()), "grüß dich".into());
-            let (again, visit, team) = (Again::After { ms: 251 }, 3, Some(TeamId(2)));
+            let (again, visit, team) = (RepeatPolicy::After { ms: 251 }, 3, Some(TeamId(2)));
             let prompt = Box::new(Prompt { trigger, name, text, again, visit, team });
             Command::Prompt { session: SESSION, site: SITE, prompt }
         }),
@@ -35,8 +35,11 @@ pub fn commands() -> Vec<(&'static str, Command)> {
 }
 
 fn prompt() -> impl Strategy<Value = Prompt> {
-    let again =
-        prop_oneof![Just(Again::Never), Just(Again::NextVisit), any::<u64>().prop_map(|ms| Again::After { ms }),];
+    let again = prop_oneof![
+        Just(RepeatPolicy::Never),
+        Just(RepeatPolicy::NextVisit),
+        any::<u64>().prop_map(|ms| RepeatPolicy::After { ms }),
+    ];
     (word(), option::of(word()), word(), again, any::<u64>(), option::of(any::<u32>().prop_map(TeamId)))
         .prop_map(|(trigger, name, text, again, visit, team)| Prompt { trigger, name, text, again, visit, team })
 }
@@ -45,7 +48,7 @@ pub fn merged() -> Mail {
     let attributes = vec![("plan".into(), "pro".into())];
     let about = About { team: Some(TeamId(2)), facts: vec![("page".into(), "/shop".into())], channel: Channel(1) };
     let (agent, blocked_ms, unsubscribed) = (Some(AGENT), Some(NOW_MS), true);
-    let carried = Box::new(Carried { attributes, about, agent, is_open: true, blocked_ms, unsubscribed });
+    let carried = Box::new(MergedData { attributes, about, agent, is_open: true, blocked_ms, unsubscribed });
     Mail::Merged { session: SESSION, from: SessionId(u128::MAX), site: SITE, upto: 251, carried }
 }
 
@@ -53,7 +56,7 @@ pub fn command() -> impl Strategy<Value = Command> {
     prop_oneof![
         (session(), option::of(any::<u64>())).prop_map(|(session, until_ms)| Command::Block { session, until_ms }),
         (session(), party(), (word(), any::<u64>(), word())).prop_map(|(session, from, (device, n, cid))| {
-            Command::Bar { session, from, device: device.into(), n, cid: cid.into() }
+            Command::RejectSend { session, from, device: device.into(), n, cid: cid.into() }
         }),
         (session(), site(), any::<u128>(), any::<([u8; 32], [u8; 32], u64)>()).prop_map(
             |(session, site, visitor, (token, proof, until_ms))| {
@@ -98,18 +101,18 @@ pub fn refusals() -> Vec<(&'static str, Refused)> {
         ("offer gone", Refused::OfferGone),
         ("rules invalid", Refused::RulesInvalid),
         ("seat full", Refused::SeatFull),
-        ("not there", Refused::NotThere),
+        ("not there", Refused::AgentNotOnline),
         ("target invalid", Refused::TargetInvalid),
         ("too late", Refused::TooLate),
         ("act invalid", Refused::ActInvalid),
         ("blocked", Refused::Blocked),
         ("attachment invalid", Refused::AttachmentInvalid),
-        ("day full", Refused::DayFull),
-        ("site full", Refused::SiteFull),
-        ("talking", Refused::Talking),
-        ("invited", Refused::Invited),
+        ("day full", Refused::DailyUploadLimit),
+        ("site full", Refused::SiteStorageFull),
+        ("talking", Refused::AlreadyInConversation),
+        ("invited", Refused::AlreadyInvited),
         ("too often", Refused::TooOften),
-        ("archive away", Refused::ArchiveAway),
+        ("archive away", Refused::ArchiveUnavailable),
         ("plain text", Refused::PlainText),
         ("not encrypted", Refused::NotEncrypted),
     ]

@@ -13,8 +13,8 @@ use proto::peer::{ShardCall, ShardReply};
 
 const HOOK: WebhookId = WebhookId(300);
 
-fn lag() -> Lag {
-    Lag { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: NOW_MS, why: "status 500".into() }
+fn lag() -> SessionBacklog {
+    SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: NOW_MS, why: "status 500".into() }
 }
 
 pub fn commands() -> Vec<(&'static str, Command)> {
@@ -26,13 +26,13 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         again: vec![(1, None), (2, Some("timed out".into()))],
         missed: 250,
     };
-    let of = |change| Command::Webhook { webhook: HOOK, change };
+    let wrap = |change| Command::Webhook { webhook: HOOK, change };
     vec![
-        ("webhook begin", of(WebhookChange::Begin)),
-        ("webhook step", of(WebhookChange::Step(Box::new(step)))),
-        ("webhook replay", of(WebhookChange::Replay { letter: Some(9) })),
-        ("webhook forget", of(WebhookChange::Forget { letter: 9 })),
-        ("webhook end", of(WebhookChange::End)),
+        ("webhook begin", wrap(WebhookChange::Begin)),
+        ("webhook step", wrap(WebhookChange::Step(Box::new(step)))),
+        ("webhook replay", wrap(WebhookChange::Replay { letter: Some(9) })),
+        ("webhook forget", wrap(WebhookChange::Discard { letter: 9 })),
+        ("webhook end", wrap(WebhookChange::End)),
     ]
 }
 
@@ -81,10 +81,17 @@ fn hook() -> impl Strategy<Value = WebhookId> {
     any::<u64>().prop_map(WebhookId)
 }
 
-fn lags() -> impl Strategy<Value = Vec<Lag>> {
+fn lags() -> impl Strategy<Value = Vec<SessionBacklog>> {
     let lag = (session(), any::<(u64, u64, u32, u64)>(), text());
     vec(lag, 0..4).prop_map(|lags| {
-        let lag = |(session, (next, upto, tries, since_ms), why)| Lag { session, next, upto, tries, since_ms, why };
+        let lag = |(session, (next, upto, tries, since_ms), why)| SessionBacklog {
+            session,
+            next,
+            upto,
+            tries,
+            since_ms,
+            why,
+        };
         lags.into_iter().map(lag).collect()
     })
 }
@@ -109,7 +116,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         Just(WebhookChange::Begin),
         step().prop_map(|step| WebhookChange::Step(Box::new(step))),
         option::of(any::<u64>()).prop_map(|letter| WebhookChange::Replay { letter }),
-        any::<u64>().prop_map(|letter| WebhookChange::Forget { letter }),
+        any::<u64>().prop_map(|letter| WebhookChange::Discard { letter }),
         Just(WebhookChange::End),
     ];
     (hook(), change).prop_map(|(webhook, change)| Command::Webhook { webhook, change })

@@ -41,14 +41,14 @@ fn stopped_node_reopens() {
 }
 
 #[test]
-fn a_lost_last_entry_is_noticed() {
+fn lost_last_entry_is_detected() {
     let engine = populated();
     delete(&engine, Family::Log, &log_key(9));
     assert_eq!(reason(&engine), "the log ends at 8, but the watermark records 9");
 }
 
 #[test]
-fn a_lost_middle_entry_is_noticed() {
+fn lost_middle_entry_is_detected() {
     for index in [3, 6] {
         let engine = populated();
         delete(&engine, Family::Log, &log_key(index));
@@ -57,7 +57,7 @@ fn a_lost_middle_entry_is_noticed() {
 }
 
 #[test]
-fn lost_first_entry_of_an_unpurged_log_is_noticed() {
+fn lost_first_entry_of_an_unpurged_log_is_detected() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     node.log().append_wait(entries(0..3, 1)).unwrap();
@@ -68,7 +68,7 @@ fn lost_first_entry_of_an_unpurged_log_is_noticed() {
 }
 
 #[test]
-fn a_flipped_bit_in_a_body_is_noticed_at_open_and_at_a_later_read() {
+fn flipped_bit_in_a_body_is_detected_at_open_and_at_a_later_read() {
     let engine = populated();
     assert!(engine.flip_bit(Family::Log, &log_key(5)));
     assert_eq!(reason(&engine), "log row 5: running hash");
@@ -81,7 +81,7 @@ fn a_flipped_bit_in_a_body_is_noticed_at_open_and_at_a_later_read() {
 }
 
 #[test]
-fn a_lost_vote_is_noticed() {
+fn lost_vote_is_detected() {
     let engine = populated();
     delete(&engine, Family::Meta, &vote_key());
     assert_eq!(reason(&engine), "0 votes are stored, but the watermark records 2");
@@ -91,14 +91,14 @@ fn a_lost_vote_is_noticed() {
 }
 
 #[test]
-fn an_emptied_database_is_noticed() {
+fn emptied_database_is_detected() {
     let engine = populated();
     engine.wipe_rows();
     assert_eq!(reason(&engine), "there is a watermark but no row");
 }
 
 #[test]
-fn new_replica_that_lost_its_rows_is_noticed() {
+fn new_replica_that_lost_its_rows_is_detected() {
     let engine = MemEngine::new();
     Node::mem(&engine).log();
     engine.wipe_rows();
@@ -106,7 +106,7 @@ fn new_replica_that_lost_its_rows_is_noticed() {
 }
 
 #[test]
-fn rows_without_watermarks_are_noticed() {
+fn rows_without_watermarks_are_detected() {
     let engine = populated();
     let foreign = Watermarks::in_memory(&MemEngine::new());
     let node = Node::start(engine, foreign);
@@ -114,14 +114,14 @@ fn rows_without_watermarks_are_noticed() {
 }
 
 #[test]
-fn rows_and_watermarks_of_different_incarnations_are_noticed() {
+fn rows_and_watermarks_of_different_incarnations_are_detected() {
     let first = populated();
     let node = Node::start(first, Watermarks::in_memory(&populated()));
     assert_eq!(amnesia(node.open(REPLICA)), "the watermark belongs to another incarnation");
 }
 
 #[test]
-fn a_lost_purge_point_of_an_installed_snapshot_is_noticed() {
+fn lost_purge_point_of_an_installed_snapshot_is_detected() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     let log = node.log();

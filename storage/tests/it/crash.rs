@@ -128,12 +128,13 @@ fn run(
 }
 
 fn node(engine: &std::sync::Arc<MemEngine>, eager_marks: bool) -> Node {
-    // With a short pace the file is written after every batch; with a long one only when a write waits for it.
+    // With a short interval the watermark file is written after every batch; with a long one only when a write waits
+    // for it.
     let pace = std::time::Duration::from_millis(if eager_marks { 0 } else { 60_000 });
     Node::with(
         engine.clone(),
         Watermarks::in_memory(engine),
-        WriterOptions { watermark_pace: pace, ..WriterOptions::default() },
+        WriterOptions { watermark_interval: pace, ..WriterOptions::default() },
     )
 }
 
@@ -149,7 +150,7 @@ fn acked_append_survives_a_crash() {
 }
 
 #[test]
-fn a_crash_at_every_sync_leaves_a_prefix_and_no_alarm() {
+fn crash_at_any_sync_leaves_a_prefix_without_amnesia() {
     use Step::{Append, Purge, Truncate, Vote};
     let script = [
         Vote,
@@ -180,7 +181,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
-    fn any_writes_and_two_crashes_leave_a_prefix_and_no_alarm(
+    fn random_writes_and_two_crashes_leave_a_prefix_without_amnesia(
         first in steps(), second in steps(), syncs in (0u64..40, 0u64..40), waits: bool, eager: bool,
     ) {
         let engine = MemEngine::new();

@@ -13,9 +13,9 @@ fn crash_tests_pass_with_a_key() {
         CIPHER.set(Some(cipher));
         rocks::closed_node_reopens();
         rocks::killed_node_keeps_all_acknowledged_writes();
-        rocks::an_emptied_write_ahead_log_is_noticed();
-        rocks::a_deleted_write_ahead_log_is_noticed();
-        rocks::a_shortened_write_ahead_log_is_noticed();
+        rocks::emptied_write_ahead_log_is_detected();
+        rocks::deleted_write_ahead_log_is_detected();
+        rocks::shortened_write_ahead_log_is_detected();
         rocks::buffered_state_is_lost_unless_flushed_and_the_log_is_not();
         rocks::release_memory_flushes_many_rows_but_not_a_few();
         rocks::cached_read_returns_the_current_value_or_a_miss();
@@ -23,7 +23,7 @@ fn crash_tests_pass_with_a_key() {
         wal_length::appends_fill_the_zeros_and_survive_a_crash();
         wal_length::zeros_in_an_older_file_do_not_hide_a_newer_one();
         wal_length::a_torn_last_write_is_dropped_whichever_part_is_missing();
-        wal_length::acknowledged_entries_that_became_zeros_are_noticed();
+        wal_length::acknowledged_entries_that_became_zeros_are_detected();
     }
 }
 

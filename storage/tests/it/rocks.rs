@@ -77,7 +77,7 @@ pub fn killed_node_keeps_all_acknowledged_writes() {
 }
 
 #[test]
-pub fn an_emptied_write_ahead_log_is_noticed() {
+pub fn emptied_write_ahead_log_is_detected() {
     let dir = populated();
     for file in wal_files(dir.path()) {
         std::fs::File::options().write(true).open(file).unwrap().set_len(0).unwrap();
@@ -86,7 +86,7 @@ pub fn an_emptied_write_ahead_log_is_noticed() {
 }
 
 #[test]
-pub fn a_deleted_write_ahead_log_is_noticed() {
+pub fn deleted_write_ahead_log_is_detected() {
     let dir = populated();
     for file in wal_files(dir.path()) {
         std::fs::remove_file(file).unwrap();
@@ -95,7 +95,7 @@ pub fn a_deleted_write_ahead_log_is_noticed() {
 }
 
 #[test]
-pub fn a_shortened_write_ahead_log_is_noticed() {
+pub fn shortened_write_ahead_log_is_detected() {
     let dir = populated();
     let longest = wal_files(dir.path()).into_iter().max_by_key(|file| file.metadata().unwrap().len()).unwrap();
     let len = longest.metadata().unwrap().len();
@@ -105,7 +105,7 @@ pub fn a_shortened_write_ahead_log_is_noticed() {
 }
 
 #[test]
-fn a_deleted_watermark_file_is_noticed() {
+fn deleted_watermark_file_is_detected() {
     let dir = populated();
     std::fs::remove_file(dir.path().join("watermarks")).unwrap();
     assert_eq!(amnesia(Node::rocks(dir.path()).open(REPLICA)), "there are rows but no watermark");
@@ -190,7 +190,7 @@ pub fn cached_read_returns_the_current_value_or_a_miss() {
             Err(NotCached) => misses += 1,
         }
     }
-    // One for each block.
+    // There is one miss for each block.
     assert!((10..100).contains(&misses), "{misses}");
 }
 

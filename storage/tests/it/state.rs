@@ -74,7 +74,7 @@ fn rows_beyond_the_limits_are_refused() {
 }
 
 #[test]
-fn a_crash_takes_rows_and_header_together_back_to_the_flush() {
+fn crash_reverts_rows_and_header_to_the_last_flush() {
     let engine = MemEngine::new();
     let (table, _) = open(&engine);
     table.checkpoint(vec![set("k", "old")], b"old".to_vec()).unwrap();
@@ -141,7 +141,7 @@ fn a_crash_at_every_sync_of_an_installation_leaves_the_old_rows_or_the_new() {
         engine.power_off_after(syncs);
         let finished = table.install().and_then(|installer| {
             installer.put_chunk(&chunk)?;
-            // Half a snapshot reaches the disk, as a background flush may cause.
+            // Half a snapshot reaches the disk, as can happen with a background flush.
             engine.flush_state()?;
             installer.finish(b"new".to_vec())
         });

@@ -18,7 +18,7 @@ pub const REPLICA: ReplicaId = ReplicaId(3);
 /// Much longer than a busy machine needs.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
-pub type Fatals = Arc<Mutex<Vec<StorageError>>>;
+pub type FatalErrors = Arc<Mutex<Vec<StorageError>>>;
 
 /// Receives the answer to one write.
 pub struct Ticket(Receiver<Result<(), StorageError>>);
@@ -50,7 +50,7 @@ pub fn entries(range: std::ops::Range<u64>, term: u64) -> Vec<LogEntry> {
 pub struct Node {
     pub engine: Arc<dyn Engine>,
     pub writer: Arc<LogWriter>,
-    pub fatals: Fatals,
+    pub fatals: FatalErrors,
 }
 
 thread_local! {
@@ -64,7 +64,7 @@ impl Node {
     }
 
     pub fn with(engine: Arc<dyn Engine>, watermarks: Watermarks, options: WriterOptions) -> Node {
-        let fatals = Fatals::default();
+        let fatals = FatalErrors::default();
         let seen = fatals.clone();
         let on_fatal = Arc::new(move |error: &StorageError| seen.lock().push(error.clone()));
         let writer = LogWriter::start(engine.clone(), watermarks, options, on_fatal);

@@ -111,7 +111,7 @@ pub fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
 }
 
 #[test]
-pub fn acknowledged_entries_that_became_zeros_are_noticed() {
+pub fn acknowledged_entries_that_became_zeros_are_detected() {
     let dir = tempfile::tempdir().unwrap();
     let (node, log, start) = extended_after_ten(dir.path());
     log.append_wait(entries(10..20, 1)).unwrap();

@@ -84,17 +84,17 @@ fn concurrent_appends_reach_the_disk_in_index_order() {
 }
 
 #[test]
-fn a_failed_sync_is_told_once_and_nothing_is_written_after_it() {
+fn failed_sync_is_reported_once_and_stops_all_writes() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     let log = node.log();
     log.append_wait(entries(0..3, 1)).unwrap();
-    // Otherwise the regular write of the marks would get the fault.
+    // Restart with a long watermark interval, or a background write of the marks could hit the injected fault.
     node.writer.stop();
     let node = Node::with(
         engine.clone(),
         Watermarks::in_memory(&engine),
-        WriterOptions { watermark_pace: std::time::Duration::from_secs(600), ..WriterOptions::default() },
+        WriterOptions { watermark_interval: std::time::Duration::from_secs(600), ..WriterOptions::default() },
     );
     let log = node.log();
     engine.fail_next_sync();
@@ -153,7 +153,7 @@ fn a_failed_watermark_is_fatal_before_its_vote_is_answered() {
 }
 
 #[test]
-fn a_stopped_writer_answers_everything() {
+fn stopped_writer_completes_every_request() {
     let node = Node::mem(&MemEngine::new());
     let log = node.log();
     let (done, earlier) = ticket();
@@ -165,11 +165,11 @@ fn a_stopped_writer_answers_everything() {
 }
 
 #[test]
-fn marks_follow_the_last_append_without_another_write() {
+fn watermarks_follow_the_last_append_without_another_write() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     node.log().append_wait(entries(0..3, 1)).unwrap();
-    // Three syncs are for the birth row, its mark and the append. The fourth is the background write of the mark.
+    // Three syncs are for the incarnation row, its mark and the append. The fourth is the background write of the mark.
     let deadline = std::time::Instant::now() + crate::support::DEADLINE;
     while engine.syncs() < 4 {
         assert!(std::time::Instant::now() < deadline);
@@ -184,12 +184,12 @@ fn marks_follow_the_last_append_without_another_write() {
 }
 
 #[test]
-fn the_last_words_of_a_process_are_one_line_and_its_code_is_75() {
+fn fatal_error_prints_one_line_and_exits_with_code_75() {
     const CHILD: &str = "EVERDESK_STORAGE_TEST_CHILD";
     if std::env::var_os(CHILD).is_some() {
         storage::exit_on_fatal(&StorageError::NoSpace { cause: "test".to_owned() });
     }
-    let name = "writer::the_last_words_of_a_process_are_one_line_and_its_code_is_75";
+    let name = "writer::fatal_error_prints_one_line_and_exits_with_code_75";
     let child = std::process::Command::new(std::env::current_exe().unwrap())
         .args(["--exact", name, "--nocapture"])
         .env(CHILD, "1")

@@ -1,5 +1,5 @@
 //! Counts the bytes that a thread has allocated.
-//! Invariant: all counts are 0 unless [`Counting`] is the program's allocator.
+//! Invariant: all counts are 0 unless [`CountingAllocator`] is the program's allocator.
 
 #![allow(unsafe_code)]
 
@@ -12,7 +12,7 @@ thread_local! {
 }
 
 /// The system's allocator with a counter.
-pub struct Counting;
+pub struct CountingAllocator;
 
 fn count(bytes: isize) {
     // The counters are destroyed when a thread exits, and later calls are not counted.
@@ -23,7 +23,7 @@ fn count(bytes: isize) {
 }
 
 // SAFETY: every call is passed on unchanged to the system's allocator. Counting allocates nothing.
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size() as isize);
         // SAFETY: the caller guarantees what `System` needs.

@@ -14,14 +14,14 @@ mod protobuf;
 mod state;
 mod stored;
 
-pub use memory::Counting;
+pub use memory::CountingAllocator;
 pub use mutate::Mutations;
 pub use seeds::{golden_tags, write_seeds};
 
 /// Memory that any body may use in addition to that for its input: small buffers, errors, and the maps of a test state.
-const SPARE_BYTES: usize = 512 << 10;
+const BASE_MEMORY_BYTES: usize = 512 << 10;
 /// Memory allowed for each byte of input.
-/// This is the most that `codec::decode` reserves, just above the steps of its limit.
+/// This is the most that `codec::decode` reserves per byte. Its limit grows in steps with the input size.
 const BYTES_PER_INPUT_BYTE: usize = 16 << 10;
 
 /// One fuzz target.
@@ -31,7 +31,7 @@ pub struct Target {
     pub body: fn(&[u8]),
     /// The initial inputs, built from the golden bytes.
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// Memory that this body may use for any input, in addition to [`SPARE_BYTES`].
+    /// Memory that this body may use for any input, in addition to [`BASE_MEMORY_BYTES`].
     pub extra_bytes: usize,
 }
 
@@ -89,7 +89,7 @@ impl Target {
     /// An assertion of the body fails, or the body uses more memory than is allowed for this input.
     pub fn run(&self, bytes: &[u8]) {
         let used = memory::peak_of(|| (self.body)(bytes));
-        let allowed = SPARE_BYTES + self.extra_bytes + BYTES_PER_INPUT_BYTE * bytes.len();
+        let allowed = BASE_MEMORY_BYTES + self.extra_bytes + BYTES_PER_INPUT_BYTE * bytes.len();
         assert!(used <= allowed, "{}: {} bytes of input took {used} bytes of memory", self.name, bytes.len());
     }
 }

@@ -70,7 +70,7 @@ pub fn raft_log(bytes: &[u8]) {
         let (family, key) = storage::fuzzing::row_key(REPLICA, kind, index);
         batch.put(family, &key, &row);
     }
-    engine.write(batch, Durability::Synced).expect("memory is never full");
+    engine.write(batch, Durability::Synced).expect("the in-memory engine never fills up");
     let options = WriterOptions { queue_len_max: 1, ..WriterOptions::default() };
     let marks = Watermarks::in_memory(&engine);
     let (writer, _driver) = LogWriter::driven(engine.clone(), marks, options, Arc::new(|_| {}), Arc::new(|| {}));
@@ -94,17 +94,17 @@ fn install(chunk: &[u8]) {
         Ok(())
     });
     let engine: Arc<dyn Engine> = MemEngine::new();
-    let (table, _) = StateTable::open(engine, REPLICA).expect("memory can be read");
+    let (table, _) = StateTable::open(engine, REPLICA).expect("the in-memory engine is readable");
     let installer = table.install().expect("nothing else is installed");
     let put = installer.put_chunk(chunk);
     assert!(read.is_ok() || put.is_err(), "an unreadable chunk is not installed");
     if put.is_err() {
         return;
     }
-    installer.finish(b"header".to_vec()).expect("memory is never full");
-    let mut snapshot = table.snapshot().expect("memory can be read");
+    installer.finish(b"header".to_vec()).expect("the in-memory engine never fills up");
+    let mut snapshot = table.snapshot().expect("the in-memory engine is readable");
     let mut read_back = std::collections::BTreeMap::new();
-    while let Some(chunk) = snapshot.next_chunk(64).expect("memory can be read") {
+    while let Some(chunk) = snapshot.next_chunk(64).expect("the in-memory engine is readable") {
         storage::decode_chunk(&chunk, &mut |key, value| {
             read_back.insert(key.to_vec(), value.to_vec());
             Ok(())

@@ -1,4 +1,4 @@
-//! Gives the simulated site a bot, and runs a stray worker on each machine that answers the bot's questions too: late,
+//! Gives the simulated site a bot, and runs an extra worker on each machine that answers the bot's questions too: late,
 //! twice, and from any replica.
 //! Invariant: a worker answers a pending question again and again, until its replica shows an answer or a handoff.
 
@@ -55,8 +55,8 @@ async fn set_up(node: &ClusterNode) -> Option<()> {
     if node.with_meta(|state| state.connectors.contains_key(&key))? {
         return Some(());
     }
-    // The rules refuse this reason, and with it the node's own answer.
-    // The question then waits for a stray worker or its deadline.
+    // This close reason is invalid, so the node's own answer is rejected.
+    // The question then waits for an extra worker or its deadline.
     let entries = bot::entries(&json!({ "close": "\n" }));
     let items = entries.into_iter().map(|(name, entry)| (name.to_owned(), Some(entry.to_string()))).collect();
     let put = ShardCall::Propose(Command::PutResources { site, kind: ItemKind::Knowledge, items });
@@ -84,7 +84,7 @@ async fn answer(node: Arc<ClusterNode>, shard: Arc<Shard>, session: SessionId, v
     let command = Command::BotAnswer { session, bot: view.bot, answer };
     // This depends only on the deadline, so that all workers miss the same ones.
     if Rng::new(view.due_ms, 0).once_in(2) {
-        tokio::time::sleep(bot::ANSWER_WITHIN).await;
+        tokio::time::sleep(bot::ANSWER_TIMEOUT).await;
     }
     tokio::time::sleep(rng.pause(DELAY)).await;
     // The replica may be a follower, or a leader that does not know yet that it was deposed.

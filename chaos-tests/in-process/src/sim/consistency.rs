@@ -24,8 +24,9 @@ impl World {
             let waiting = leader.peek(|state, _| state.outbox_targets());
             if !waiting.is_empty() {
                 let seen = |to: ShardId| {
-                    let of = |leader: Arc<Shard>| leader.peek(|state, _| state.inbox_seen(ShardId(shard)));
-                    self.leader_of(to).map(of)
+                    let last_applied =
+                        |leader: Arc<Shard>| leader.peek(|state, _| state.last_applied_mail_seq(ShardId(shard)));
+                    self.leader_of(to).map(last_applied)
                 };
                 let seen: Vec<_> = waiting.iter().map(|(to, ..)| seen(*to)).collect();
                 return Err(format!(

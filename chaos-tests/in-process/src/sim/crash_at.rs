@@ -11,14 +11,14 @@ use tokio::runtime::Handle;
 use super::node::{Machine, host};
 
 /// A crash that waits until a machine reaches its fail point.
-pub(super) struct Armed {
+pub(super) struct ArmedFailPoint {
     pub point: FailPoint,
     hit: Arc<Mutex<Option<u64>>>,
 }
 
-impl Armed {
+impl ArmedFailPoint {
     /// Crashes the machine that passes the fail point for the `times`th time, if it is one of `machines`.
-    pub fn at(point: FailPoint, times: u64, machines: &[Arc<Machine>], machine_count: u64) -> Armed {
+    pub fn at(point: FailPoint, times: u64, machines: &[Arc<Machine>], machine_count: u64) -> ArmedFailPoint {
         let hit = Arc::new(Mutex::new(None));
         let (reached, remaining) = (hit.clone(), AtomicU64::new(times.max(1)));
         let machines = machines.to_vec();
@@ -37,7 +37,7 @@ impl Armed {
             *reached.lock() = Some(machine.number);
         };
         put(point, Some(Box::new(on_hit)));
-        Armed { point, hit }
+        ArmedFailPoint { point, hit }
     }
 
     /// Returns the machine that crashed at the fail point. Only the first call after the crash returns it.
@@ -46,7 +46,7 @@ impl Armed {
     }
 }
 
-impl Drop for Armed {
+impl Drop for ArmedFailPoint {
     fn drop(&mut self) {
         put(self.point, None);
     }

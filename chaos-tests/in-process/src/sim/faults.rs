@@ -9,7 +9,7 @@ use proto::testing::failpoints::FailPoint;
 use std::sync::Arc;
 use storage::MemEngine;
 
-use super::crash_at::Armed;
+use super::crash_at::ArmedFailPoint;
 use super::kinds::Kind;
 use super::machine::{self, set_skew};
 use super::members::DesiredStates;
@@ -20,11 +20,11 @@ use chaos_tests::history::{Body, FaultId, NodeId};
 use chaos_tests::talk::Rng;
 
 /// Time without new faults at the beginning and at the end.
-const QUIET: Duration = Duration::from_secs(3);
+const FAULT_FREE_PERIOD: Duration = Duration::from_secs(3);
 
 /// A planned fault.
 #[derive(Debug, Clone)]
-struct Planned {
+struct PlannedFault {
     at: Duration,
     duration: Duration,
     kind: Kind,
@@ -32,7 +32,7 @@ struct Planned {
 
 /// All planned faults.
 pub(super) struct Plan {
-    faults: Vec<Planned>,
+    faults: Vec<PlannedFault>,
     ends: Duration,
     rng: Rng,
 }
@@ -41,13 +41,13 @@ impl Plan {
     pub fn generate(settings: &Settings, now: Duration) -> Plan {
         let mut rng = Rng::new(settings.seed, 7);
         let mut faults = Vec::new();
-        let mut at = now + QUIET;
+        let mut at = now + FAULT_FREE_PERIOD;
         let ends = now + settings.faults_for;
-        while at + QUIET < ends {
+        while at + FAULT_FREE_PERIOD < ends {
             // Indexes past the end of the list select extra crashes, because there are many fail points.
             let kind = Kind::ALL.get(rng.below(Kind::ALL.len() + 6)).copied().unwrap_or(Kind::CrashAt);
             let duration = Duration::from_millis(100 + rng.next() % 4_000);
-            faults.push(Planned { at, duration, kind });
+            faults.push(PlannedFault { at, duration, kind });
             // Sometimes the next fault comes during this one, or before the cluster is fully replicated again.
             at += Duration::from_millis(rng.next() % 3_000) + if rng.once_in(3) { Duration::ZERO } else { duration };
         }
@@ -59,14 +59,18 @@ impl Plan {
     }
 
     pub fn zone_lost(settings: &Settings, at: Duration, duration: Duration) -> Plan {
-        Plan { faults: vec![Planned { at, duration, kind: Kind::ZoneLost }], ends: at, rng: Rng::new(settings.seed, 9) }
+        Plan {
+            faults: vec![PlannedFault { at, duration, kind: Kind::ZoneLost }],
+            ends: at,
+            rng: Rng::new(settings.seed, 9),
+        }
     }
 
     /// In one of three runs, a machine crashes while the cluster is founded.
-    pub fn founding(settings: &Settings) -> Plan {
+    pub fn during_bootstrap(settings: &Settings) -> Plan {
         let mut rng = Rng::new(settings.seed, 8);
         let at = Duration::from_millis(1);
-        let crash = Planned { at, duration: Duration::from_millis(4_000), kind: Kind::CrashAt };
+        let crash = PlannedFault { at, duration: Duration::from_millis(4_000), kind: Kind::CrashAt };
         let faults = if rng.once_in(3) { vec![crash] } else { Vec::new() };
         Plan { faults, ends: at, rng }
     }
@@ -78,7 +82,7 @@ struct ActiveFault {
     until: Duration,
     kind: Kind,
     nodes: Vec<u64>,
-    armed: Option<Armed>,
+    armed: Option<ArmedFailPoint>,
     /// For flapping: when the links change next.
     flaps_at: Duration,
     is_cut: bool,
@@ -110,7 +114,7 @@ impl Faults {
     }
 
     /// Whether all faults are over and healed.
-    pub fn are_over(&self, now: Duration) -> bool {
+    pub fn all_healed(&self, now: Duration) -> bool {
         let is_all_done = self.plan.faults.is_empty() && self.active.is_empty() && self.plan.ends.is_zero();
         is_all_done && self.repair.is_none() && self.desired.is_settled(now)
     }
@@ -138,7 +142,7 @@ impl Faults {
         }
     }
 
-    fn begin(&mut self, world: &mut World, next: &Planned) {
+    fn begin(&mut self, world: &mut World, next: &PlannedFault) {
         let now = world.sim.elapsed();
         if next.kind == Kind::CrashAt {
             // Fail points that are rarely reached get more time.
@@ -166,7 +170,7 @@ impl Faults {
     fn arm(&mut self, world: &World, until: Duration) {
         let point = FailPoint::ALL[self.plan.rng.below(FailPoint::ALL.len())];
         let times = [1, 1, 2, 5, 40][self.plan.rng.below(5)];
-        let armed = Some(Armed::at(point, times, &world.machines, world.machines.len() as u64));
+        let armed = Some(ArmedFailPoint::at(point, times, &world.machines, world.machines.len() as u64));
         let (id, nodes) = (FaultId(0), Vec::new());
         self.active.push(ActiveFault { id, until, kind: Kind::CrashAt, nodes, armed, flaps_at: until, is_cut: false });
     }
@@ -408,7 +412,7 @@ impl Faults {
             Crash::All => MemEngine::new(),
         };
         world.sim.crash(host(node));
-        machine.put_engine(after);
+        machine.set_engine(after);
         if matches!(how, Crash::All) {
             machine.wipe();
         }

@@ -90,7 +90,7 @@ impl HealthChecker {
         }
     }
 
-    /// A group, and a machine without which it has had no quorum of current voters for longer than the detection delay.
+    /// Finds a group that has depended on one machine for its quorum for longer than the detection delay.
     fn required_machine(&self, machines: &[Arc<Machine>], now: Duration) -> Option<(u32, u64)> {
         self.groups.iter().find_map(|(shard, group)| {
             let due =

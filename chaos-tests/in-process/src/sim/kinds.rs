@@ -35,7 +35,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// The kinds that a plan chooses from. A zone is lost before these, while the cluster is healthy.
+    /// The kinds that a plan chooses from. `ZoneLost` runs separately, before them, on a healthy cluster.
     pub const ALL: [Kind; 28] = [
         Kind::KillOne,
         Kind::KillLeader,

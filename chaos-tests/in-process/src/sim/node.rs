@@ -85,14 +85,14 @@ impl Machine {
     }
 
     /// Replaces the disk, for the next start of the node.
-    pub fn put_engine(&self, engine: Arc<MemEngine>) {
+    pub fn set_engine(&self, engine: Arc<MemEngine>) {
         *self.engine.lock() = engine;
         self.has_failed.store(false, Ordering::Relaxed);
     }
 
     /// Replaces the disk with an empty one, and removes the small files.
     pub fn wipe(&self) {
-        self.put_engine(MemEngine::new());
+        self.set_engine(MemEngine::new());
         // An error means that the directory does not exist yet.
         let _ = std::fs::remove_dir_all(&self.dir);
         *self.join.lock() = None;

@@ -1,4 +1,4 @@
-//! Follows a machine that has lost data until the cluster is fully replicated again.
+//! Tracks the recovery of a machine that has lost data, until the cluster is fully replicated again.
 //! Clients keep writing meanwhile, so a replica that never catches up fails the run.
 
 use proto::ids::NodeId;
@@ -8,7 +8,7 @@ use super::run::World;
 /// A slow copy of a shard takes about this many seconds. The logs are flushed every two seconds.
 const SLOW_COPY_S: u64 = 7;
 /// Without one of these, a node cannot know what it has lost.
-const VITAL_PARTS: [&str; 2] = ["watermarks", "identity"];
+const REQUIRED_PARTS: [&str; 2] = ["watermarks", "identity"];
 
 pub(super) enum Repair {
     /// Snapshots are sent at this rate until the lost replicas are replaced.
@@ -24,7 +24,7 @@ impl Repair {
         Repair::SlowCopy { bytes_per_s: bytes / SLOW_COPY_S }
     }
 
-    /// Whether a machine's node has asked for an empty data directory.
+    /// Whether a machine's node refused to start and requires an empty data directory.
     pub fn is_refused(world: &World, machine: u64) -> bool {
         world.machines[machine as usize - 1].ended.lock().as_ref().is_some_and(|why| why.contains("empty directory"))
     }
@@ -34,7 +34,7 @@ impl Repair {
         match self {
             Repair::Start { machine, lost, .. } => {
                 let has_started = world.machines[*machine as usize - 1].node().is_some();
-                let must_refuse = lost.iter().any(|part| VITAL_PARTS.contains(part));
+                let must_refuse = lost.iter().any(|part| REQUIRED_PARTS.contains(part));
                 assert!(!(has_started && must_refuse), "machine {machine} started without {lost:?}");
                 has_started
             }

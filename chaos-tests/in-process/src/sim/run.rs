@@ -20,7 +20,7 @@ use super::health::HealthChecker;
 use super::machine;
 use super::node::{Machine, ZONES, host};
 use chaos_tests::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
-use chaos_tests::talk::{RecordedWorkload, Shape};
+use chaos_tests::talk::{RecordedWorkload, WorkloadConfig};
 
 /// A step of the simulation. It is the minimum latency between two machines.
 const TICK: Duration = Duration::from_millis(1);
@@ -152,19 +152,19 @@ impl World {
     }
 
     fn simulate(&mut self, settings: &Settings) -> anyhow::Result<()> {
-        let mut founding = Faults::new(Plan::founding(settings), 0);
+        let mut during_bootstrap = Faults::new(Plan::during_bootstrap(settings), 0);
         self.until("the nodes form a cluster", FORMATION_TIMEOUT, |world| {
-            founding.act(world);
-            founding.are_over(world.sim.elapsed()) && world.is_settled(settings.nodes)
+            during_bootstrap.act(world);
+            during_bootstrap.all_healed(world.sim.elapsed()) && world.is_settled(settings.nodes)
         })?;
         self.client_state.phase.store(WORK, Ordering::Relaxed);
-        let mut last_fault = founding.last();
+        let mut last_fault = during_bootstrap.last();
         if self.machines.len() == ZONES.len() {
             last_fault = self.lose_zone(settings, last_fault)?;
         }
         let mut faults = Faults::new(Plan::generate(settings, self.sim.elapsed()), last_fault);
         let deadline = self.sim.elapsed() + settings.faults_for + HEALING_TIMEOUT;
-        while !faults.are_over(self.sim.elapsed()) {
+        while !faults.all_healed(self.sim.elapsed()) {
             faults.act(self);
             self.step()?;
             if self.sim.elapsed() > deadline {
@@ -214,7 +214,7 @@ impl World {
         })?;
         self.until("the zone is back", HEALING_TIMEOUT, |world| {
             faults.act(world);
-            faults.are_over(world.sim.elapsed())
+            faults.all_healed(world.sim.elapsed())
         })?;
         Ok(faults.last())
     }
@@ -239,7 +239,7 @@ impl World {
         bail!("not within {within:?}: {what}; {}", self.state())
     }
 
-    /// Advances the simulation by one tick, and handles what follows from it.
+    /// Advances the simulation by one tick, and runs the periodic checks when they are due.
     pub fn step(&mut self) -> anyhow::Result<()> {
         machine::set_elapsed(self.sim.elapsed());
         self.sim.step().map_err(|error| anyhow::anyhow!("{error}"))?;
@@ -377,7 +377,7 @@ async fn run_clients(
     recorder: Recorder,
     client_state: Arc<ClientState>,
 ) -> turmoil::Result {
-    let shape = Shape {
+    let config = WorkloadConfig {
         seed: settings.seed,
         visitors: settings.visitors,
         agents: settings.agents,
@@ -385,7 +385,7 @@ async fn run_clients(
         move_every: Duration::from_millis(700),
         accept_within: settings.seed.is_multiple_of(2).then_some(Duration::from_secs(2)),
         has_bot: settings.has_bot,
-        last_answers_within: PHASE_TIMEOUT,
+        drain_timeout: PHASE_TIMEOUT,
     };
     let until = async |phase: u8| {
         while client_state.phase.load(Ordering::Relaxed) < phase {
@@ -393,7 +393,7 @@ async fn run_clients(
         }
     };
     until(WORK).await;
-    let mut workload = RecordedWorkload::start(access, shape, recorder);
+    let mut workload = RecordedWorkload::start(access, config, recorder);
     let done = async {
         while client_state.phase.load(Ordering::Relaxed) < STOP {
             tokio::time::sleep(Duration::from_millis(20)).await;

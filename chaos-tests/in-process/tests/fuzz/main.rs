@@ -3,11 +3,11 @@
 
 #![allow(clippy::unwrap_used)]
 
-use in_process::fuzz::{Counting, Mutations, TARGETS, golden_tags};
+use in_process::fuzz::{CountingAllocator, Mutations, TARGETS, golden_tags};
 use std::path::Path;
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 const MUTATIONS_PER_TARGET: usize = 4_000;
 
@@ -38,7 +38,7 @@ fn fuzz_bodies_read_the_golden_bytes_of_every_tag() {
 }
 
 #[test]
-fn fuzz_targets_have_a_binary_each() {
+fn every_fuzz_target_has_a_binary() {
     let crate_dir = Path::new("../fuzz");
     let manifest = std::fs::read_to_string(crate_dir.join("Cargo.toml")).unwrap();
     let found = manifest.lines().filter_map(|line| line.strip_prefix("name = \""));

@@ -10,24 +10,24 @@ use anyhow::Context;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::supervisor::Exit;
-use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
+use crate::chaos::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::lab::corrupt::{self, DamageKind};
 
 /// A node with damaged files must serve again within this time, or it is replaced.
-const RECOVERS_WITHIN: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// It must also keep serving for this long, because damage may only show after the start.
 const STABLE_FOR: Duration = Duration::from_secs(3);
 /// The node is replaced after this many consecutive exits.
 const EXITS_MAX: usize = 3;
 /// A node whose last exit was longer ago than this has recovered.
-const FAILED_WITHIN: Duration = Duration::from_secs(10);
+const FAILURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The cluster must remove a lost node within this time.
-const REMOVED_WITHIN: Duration = Duration::from_secs(120);
-/// The parts of a data directory. A node must refuse to start without any of the last `VITAL_PARTS`.
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(120);
+/// The parts of a data directory. A node must refuse to start without any of the last `REQUIRED_PARTS`.
 const PARTS: [&str; 6] = ["db", "version", "search", "watermarks", "identity", "tls"];
-const VITAL_PARTS: usize = 3;
+const REQUIRED_PARTS: usize = 3;
 
-/// The machine that may lose data now: the one with damaged files, or a random one.
+/// Picks the machine that may lose data now: the one with damaged files, or a random one.
 fn victim(testbed: &mut Testbed) -> u64 {
     let any = testbed.any();
     testbed.machines.iter().find(|machine| machine.is_damaged).map_or(any, |machine| machine.number)
@@ -36,7 +36,7 @@ fn victim(testbed: &mut Testbed) -> u64 {
 /// Damages a file of a killed machine and starts it. If the node does not recover, the machine is replaced.
 pub fn corrupt(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before files are damaged")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before files are damaged")?;
     let victim = victim(testbed);
     let seed = testbed.rng.next();
     testbed.supervisor.kill(&[victim]);
@@ -63,9 +63,9 @@ pub fn corrupt(testbed: &mut Testbed) -> anyhow::Result<()> {
     testbed.machine(victim).is_damaged = true;
     // Exits are allowed until the machine is wiped, because some damage shows late.
     testbed.allow_exit(victim);
-    let back = restart(testbed, victim);
+    let recovered = restart(testbed, victim);
     testbed.stop.check()?;
-    match back {
+    match recovered {
         Ok(true) => testbed.remark(format!("#{} {note}: machine {victim} came back by itself", id.0)),
         Ok(false) => {
             let last_error = testbed.machine(victim).last_error();
@@ -76,10 +76,10 @@ pub fn corrupt(testbed: &mut Testbed) -> anyhow::Result<()> {
             replace(testbed, victim)?;
         }
         Err(_) => {
-            let reason = testbed.observer.why_unsettled(&numbers).unwrap_or_default();
+            let reason = testbed.observer.unsettled_reason(&numbers).unwrap_or_default();
             let last_error = testbed.machine(victim).last_error();
             testbed.add_violation(format!(
-                "#{} {note}: machine {victim} neither serves nor exits within {RECOVERS_WITHIN:?}: {reason}; last error: {last_error}", id.0
+                "#{} {note}: machine {victim} neither serves nor exits within {RECOVERY_TIMEOUT:?}: {reason}; last error: {last_error}", id.0
             ));
             replace(testbed, victim)?;
         }
@@ -92,10 +92,10 @@ pub fn corrupt(testbed: &mut Testbed) -> anyhow::Result<()> {
 /// The node must heal, or refuse to start if it cannot know what it lost.
 pub fn lose_parts(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before parts are deleted")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before parts are deleted")?;
     let victim = victim(testbed);
-    // Most subsets contain a vital part, so half of the faults choose among the others.
-    let count = if testbed.rng.once_in(2) { PARTS.len() } else { PARTS.len() - VITAL_PARTS };
+    // Most subsets contain a required part, so half of the faults choose among the others.
+    let count = if testbed.rng.once_in(2) { PARTS.len() } else { PARTS.len() - REQUIRED_PARTS };
     let subset = 1 + testbed.rng.below((1 << count) - 1);
     let lost: Vec<&str> = (0..count).filter(|bit| subset >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();
     let id = testbed.begin_fault(Kind::PartsLost.name(), &[victim], format!("deletes {}", lost.join(", ")));
@@ -121,7 +121,7 @@ pub fn lose_parts(testbed: &mut Testbed) -> anyhow::Result<()> {
 
 /// Starts a machine that has lost these parts, and checks how its node reacts. Returns whether it has healed.
 fn restart_without(testbed: &mut Testbed, victim: u64, lost: &[&str], what: &str) -> anyhow::Result<bool> {
-    let must_refuse = lost.iter().any(|part| PARTS[PARTS.len() - VITAL_PARTS..].contains(part));
+    let must_refuse = lost.iter().any(|part| PARTS[PARTS.len() - REQUIRED_PARTS..].contains(part));
     if must_refuse {
         testbed.allow_exit(victim);
     }
@@ -162,11 +162,11 @@ fn restart(testbed: &mut Testbed, victim: u64) -> anyhow::Result<bool> {
         testbed.supervisor.exits()[exits_before..].iter().filter(|exit| exit.machine == victim).count()
     };
     let mut since = Instant::now();
-    testbed.until("the damaged node recovers or keeps exiting", RECOVERS_WITHIN, |testbed| {
+    testbed.until("the damaged node recovers or keeps exiting", RECOVERY_TIMEOUT, |testbed| {
         if exits(testbed) >= EXITS_MAX {
             return Some(false);
         }
-        if !testbed.is_ready(victim) || testbed.observer.why_unsettled(&numbers).is_some() {
+        if !testbed.is_ready(victim) || testbed.observer.unsettled_reason(&numbers).is_some() {
             since = Instant::now();
         }
         (since.elapsed() >= STABLE_FOR).then_some(true)
@@ -182,7 +182,7 @@ pub fn crash_looping(testbed: &Testbed) -> Option<u64> {
 fn keeps_failing(exits: &[Exit], machine: u64, now: Instant) -> bool {
     let latest_first = exits.iter().rev().filter(|exit| exit.machine == machine);
     let failed: Vec<_> = latest_first.take_while(|exit| exit.status.code().is_some_and(|code| code != 0)).collect();
-    failed.len() >= EXITS_MAX && now.duration_since(failed[0].at) < FAILED_WITHIN
+    failed.len() >= EXITS_MAX && now.duration_since(failed[0].at) < FAILURE_TIMEOUT
 }
 
 /// Replaces a machine that [`crash_looping`] has found. No other fault may be active.
@@ -198,7 +198,7 @@ pub fn replace_damaged(testbed: &mut Testbed, machine: u64) -> anyhow::Result<()
 /// Wipes a machine and lets it join as a new node.
 pub fn wipe(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before a disk is wiped")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before a disk is wiped")?;
     let victim = victim(testbed);
     let id = testbed.begin_fault(Kind::Wipe.name(), &[victim], "empty disk; rejoins as a new node".to_owned());
     replace(testbed, victim)?;
@@ -213,22 +213,22 @@ fn replace(testbed: &mut Testbed, machine: u64) -> anyhow::Result<()> {
     testbed.log(&format!("machine {machine} has joined as n{id}"));
     remove_others(testbed, machine, id)?;
     let numbers = testbed.numbers();
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).with_context(|| format!("after machine {machine} was replaced"))
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).with_context(|| format!("after machine {machine} was replaced"))
 }
 
 /// Removes a machine's previous node IDs from the cluster.
 fn remove_others(testbed: &mut Testbed, machine: u64, id: u64) -> anyhow::Result<()> {
     let client = testbed.machine(machine).client.clone();
-    let old = testbed.until("the node list includes the new node", REMOVED_WITHIN, |testbed| {
+    let old = testbed.until("the node list includes the new node", REMOVAL_TIMEOUT, |testbed| {
         let views = testbed.observer.views();
         let nodes = views.get(&machine)?.raw["nodes"].as_array()?.clone();
-        let here = nodes.iter().filter(|node| node["client"] == client.as_str() && node["state"] != "removed");
+        let on_machine = nodes.iter().filter(|node| node["client"] == client.as_str() && node["state"] != "removed");
         let ids: Vec<u64> =
-            here.filter_map(|node| node["node"].as_str()?.trim_start_matches('n').parse().ok()).collect();
+            on_machine.filter_map(|node| node["node"].as_str()?.trim_start_matches('n').parse().ok()).collect();
         ids.contains(&id).then(|| ids.into_iter().filter(|other| *other != id).collect::<Vec<u64>>())
     })?;
-    for gone in old {
-        testbed.request_state(gone, "leaving", REMOVED_WITHIN)?;
+    for old_id in old {
+        testbed.request_state(old_id, "leaving", REMOVAL_TIMEOUT)?;
     }
     Ok(())
 }
@@ -247,7 +247,7 @@ mod tests {
         let exited = |(machine, code): (u64, i32)| Exit { machine, at, status: ExitStatus::from_raw(code << 8) };
         let looping = [(1, 0), (1, 75), (2, 0), (1, 1), (1, 1)].map(exited);
         assert!(keeps_failing(&looping, 1, at));
-        assert!(!keeps_failing(&looping, 1, at + FAILED_WITHIN), "the node has recovered since");
+        assert!(!keeps_failing(&looping, 1, at + FAILURE_TIMEOUT), "the node has recovered since");
         assert!(!keeps_failing(&looping, 2, at), "another machine");
         assert!(!keeps_failing(&[(1, 1), (1, 1), (1, 0), (1, 1)].map(exited), 1, at), "it exited cleanly in between");
     }

@@ -80,7 +80,7 @@ pub fn reject_writes_when_due(
     Ok(())
 }
 
-pub fn make_room(testbed: &mut Testbed, machine: u64, full: Full) -> anyhow::Result<Option<String>> {
+pub fn remove_filler(testbed: &mut Testbed, machine: u64, full: Full) -> anyhow::Result<Option<String>> {
     if let Some(filler) = &full.filler {
         std::fs::remove_file(filler).context("make room on a disk")?;
         // Otherwise a power failure right afterwards would restore the file, and the disk would stay full forever.

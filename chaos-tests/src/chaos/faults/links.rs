@@ -14,7 +14,7 @@ use crate::lab::shapes::{self, Pair};
 pub fn cut(testbed: &mut Testbed, kind: Kind, duration: Duration) -> anyhow::Result<Started> {
     let order = testbed.shuffled();
     let (first, others) = (order[0], order[1..].to_vec());
-    let (pairs, hit, what) = match kind {
+    let (pairs, affected, description) = match kind {
         Kind::IsolateLeader => {
             let leader = testbed.leader();
             (shapes::leader_minority(leader, &order), vec![leader], "the leader is in the minority".to_owned())
@@ -35,7 +35,7 @@ pub fn cut(testbed: &mut Testbed, kind: Kind, duration: Duration) -> anyhow::Res
     };
     let network = testbed.network.clone().context("cuts need a network")?;
     let before = network.dropped()?.by_cuts;
-    let id = testbed.begin_fault(kind.name(), &hit, format!("{what}, for {} ms", duration.as_millis()));
+    let id = testbed.begin_fault(kind.name(), &affected, format!("{description}, for {} ms", duration.as_millis()));
     network.cut(&pairs)?;
     Ok(Some((id, FaultState::Cut(pairs, before))))
 }

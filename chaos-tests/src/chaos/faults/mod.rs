@@ -18,9 +18,9 @@ use super::fault_kinds::{FaultOverlap, Kind};
 use super::health::Outages;
 use super::testbed::Testbed;
 use crate::history::FaultId;
-use crate::lab::clock::Strobing;
+use crate::lab::clock::StrobeGuard;
 use crate::lab::cuts::Flapping;
-use crate::lab::delay::{Delaying, Limited};
+use crate::lab::delay::{BandwidthGuard, DelayGuard};
 use crate::lab::net::Endpoint;
 use crate::lab::shapes::Pair;
 
@@ -44,10 +44,10 @@ enum FaultState {
     Flapping(Flapping, u64),
     /// Links that lose packets, and the number of packets lost before.
     Loss(Vec<Pair>, u64),
-    Delay(Delaying),
-    Bandwidth(Limited),
+    Delay(DelayGuard),
+    Bandwidth(BandwidthGuard),
     Clock(u64),
-    Strobe(Strobing),
+    Strobe(StrobeGuard),
     /// A machine whose disk is full.
     Full(u64, disks::Full),
     /// A machine whose next sync fails, and the number of syncs that had failed before.
@@ -137,7 +137,7 @@ fn pick_duration(testbed: &mut Testbed, kind: Kind) -> Duration {
         Kind::Transfer => (1_000, 1_001),
         _ => (1_000, 20_000),
     };
-    let max_ms = (testbed.settings.lasts_max.as_millis() as usize).clamp(min_ms + 1, max_ms);
+    let max_ms = (testbed.settings.fault_duration_max.as_millis() as usize).clamp(min_ms + 1, max_ms);
     // A product of two random numbers gives more short faults than long ones.
     let part = testbed.rng.below(1_000) * testbed.rng.below(1_000);
     Duration::from_millis((min_ms + (max_ms - min_ms) * part / 1_000_000) as u64)
@@ -196,7 +196,7 @@ impl ActiveFault {
                 strobing.stop()?;
                 None
             }
-            FaultState::Full(machine, full) => disks::make_room(testbed, machine, full)?,
+            FaultState::Full(machine, full) => disks::remove_filler(testbed, machine, full)?,
             FaultState::Eio(machine, before) => disks::heal(testbed, machine, before)?,
             FaultState::Slow(machine) => disks::speed_up(testbed, machine)?,
             FaultState::PoweredOff(machines) => disks::power_on(testbed, &machines)?,

@@ -6,23 +6,23 @@ use anyhow::Context;
 
 use super::{FaultState, Started};
 use crate::chaos::fault_kinds::Kind;
-use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
+use crate::chaos::testbed::{SETTLE_TIMEOUT, Testbed};
 
-const STATE_CHANGE_WITHIN: Duration = Duration::from_secs(60);
+const STATE_CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// This is slightly longer than a service manager waits before killing a process, because all nodes share two cores.
-const EXITS_WITHIN: Duration = Duration::from_secs(20);
-const REMOVED_WITHIN: Duration = Duration::from_secs(150);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(150);
 
 pub fn drain(testbed: &mut Testbed, duration: Duration) -> anyhow::Result<Started> {
     let victim = if testbed.rng.once_in(2) { testbed.any() } else { testbed.leader() };
     let Some(node) = testbed.observer.id(victim) else { return Ok(None) };
     let id = testbed.begin_fault(Kind::Drain.name(), &[victim], format!("drained for {} ms", duration.as_millis()));
-    testbed.request_state(node, "draining", STATE_CHANGE_WITHIN)?;
+    testbed.request_state(node, "draining", STATE_CHANGE_TIMEOUT)?;
     Ok(Some((id, FaultState::Drained(node))))
 }
 
 pub fn undrain(testbed: &mut Testbed, node: u64) -> anyhow::Result<Option<String>> {
-    testbed.request_state(node, "active", STATE_CHANGE_WITHIN)?;
+    testbed.request_state(node, "active", STATE_CHANGE_TIMEOUT)?;
     Ok(None)
 }
 
@@ -64,11 +64,11 @@ pub fn restart(testbed: &mut Testbed) -> anyhow::Result<Started> {
 }
 
 pub fn restarted(testbed: &mut Testbed, machine: u64, starts: u64) -> Option<String> {
-    let exited = testbed.until("the node exits after SIGTERM", EXITS_WITHIN, |testbed| {
+    let exited = testbed.until("the node exits after SIGTERM", EXIT_TIMEOUT, |testbed| {
         (testbed.supervisor.starts(machine) > starts).then_some(())
     });
     if exited.is_err() && !testbed.stop.is_requested() {
-        testbed.add_violation(format!("machine {machine} is still running {EXITS_WITHIN:?} after SIGTERM"));
+        testbed.add_violation(format!("machine {machine} is still running {EXIT_TIMEOUT:?} after SIGTERM"));
         testbed.supervisor.kill(&[machine]);
         testbed.supervisor.release(&[machine]);
     }
@@ -78,7 +78,7 @@ pub fn restarted(testbed: &mut Testbed, machine: u64, starts: u64) -> Option<Str
 /// Lets the spare join, stay for some seconds, and leave again.
 pub fn join(testbed: &mut Testbed) -> anyhow::Result<()> {
     let (numbers, spare) = (testbed.numbers(), testbed.spare());
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before the spare joins")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before the spare joins")?;
     let id = testbed.begin_fault(Kind::Join.name(), &[spare], "the spare joins, and is removed again".to_owned());
     let node = testbed.join(spare)?;
     testbed.log(&format!("the spare has joined as n{node}"));
@@ -86,8 +86,8 @@ pub fn join(testbed: &mut Testbed) -> anyhow::Result<()> {
     testbed.pause(time)?;
     let exits = testbed.supervisor.exits().len();
     testbed.supervisor.disable_restart(spare);
-    testbed.request_state(node, "leaving", STATE_CHANGE_WITHIN)?;
-    let left = testbed.until("the spare hands over its replicas and exits", REMOVED_WITHIN, |testbed| {
+    testbed.request_state(node, "leaving", STATE_CHANGE_TIMEOUT)?;
+    let left = testbed.until("the spare hands over its replicas and exits", REMOVAL_TIMEOUT, |testbed| {
         testbed.supervisor.exits()[exits..].iter().find(|exit| exit.machine == spare).map(|exit| exit.status)
     });
     match left {
@@ -95,12 +95,14 @@ pub fn join(testbed: &mut Testbed) -> anyhow::Result<()> {
         Ok(status) => testbed.add_violation(format!("the spare was removed and exited with {status}")),
         Err(error) => {
             testbed.stop.check()?;
-            testbed
-                .add_violation(format!("{error:#}: {}", testbed.observer.why_unsettled(&numbers).unwrap_or_default()));
+            testbed.add_violation(format!(
+                "{error:#}: {}",
+                testbed.observer.unsettled_reason(&numbers).unwrap_or_default()
+            ));
         }
     }
     testbed.supervisor.kill(&[spare]);
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("after the spare was removed")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("after the spare was removed")?;
     testbed.end_fault(id);
     Ok(())
 }
@@ -108,8 +110,8 @@ pub fn join(testbed: &mut Testbed) -> anyhow::Result<()> {
 /// Restarts the machines one after the other with the next build.
 pub fn upgrade(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
-    let next = testbed.abilities.next.clone().context("upgrades need another build")?;
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before an upgrade")?;
+    let next = testbed.capabilities.next.clone().context("upgrades need another build")?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before an upgrade")?;
     let id = testbed.begin_fault(Kind::Upgrade.name(), &numbers, "each restarts with the next build".to_owned());
     for number in numbers.clone() {
         next.clone_into(&mut testbed.machine(number).binary);
@@ -119,7 +121,7 @@ pub fn upgrade(testbed: &mut Testbed) -> anyhow::Result<()> {
         testbed.supervisor.run(number, line);
         restarted(testbed, number, starts);
         testbed
-            .wait_settled(&numbers, SETTLED_WITHIN)
+            .wait_settled(&numbers, SETTLE_TIMEOUT)
             .with_context(|| format!("after machine {number} was upgraded"))?;
     }
     let spare = testbed.spare();

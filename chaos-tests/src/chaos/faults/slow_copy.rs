@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::run::SHARDS;
-use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
+use crate::chaos::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::http::{self, Connection};
 use crate::wait;
 
@@ -25,11 +25,11 @@ const COPY_RATE: &str = "/admin/v1/settings/copy_mib_per_s";
 const FILES: u64 = 20;
 const FILE_BYTES: usize = 5 << 20;
 /// A node flushes its state and purges its log this often.
-const PURGE_ROUND: Duration = Duration::from_secs(30);
+const PURGE_INTERVAL: Duration = Duration::from_secs(30);
 /// This exceeds the number of entries that a purge keeps when no member needs them.
 const ENTRIES_MIN: u64 = 2_600;
-const WRITE_EVERY: Duration = Duration::from_millis(5);
-const CONVERGES_WITHIN: Duration = Duration::from_secs(300);
+const WRITE_INTERVAL: Duration = Duration::from_millis(5);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A moment at which the leader reported a copy.
 struct Sample {
@@ -41,15 +41,15 @@ struct Sample {
 pub fn slow_copy(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
     testbed
-        .until("the other faults are over", SETTLED_WITHIN, |testbed| testbed.active_faults.is_empty().then_some(()))?;
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before a slow copy")?;
+        .until("the other faults are over", SETTLE_TIMEOUT, |testbed| testbed.active_faults.is_empty().then_some(()))?;
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before a slow copy")?;
     // No other machine may lose data while one has damaged files.
     if testbed.machines.iter().any(|machine| machine.is_damaged) {
         super::data::wipe(testbed)?;
     }
     let mut writer = JoinSet::new();
     let shard = fill_shard(testbed, &mut writer)?;
-    administer(testbed, "PUT", COPY_RATE, Some(json!({ "value": "1" })))?;
+    admin_request(testbed, "PUT", COPY_RATE, Some(json!({ "value": "1" })))?;
     let victim = choose_follower(testbed, shard)?;
     let id = testbed.begin_fault(
         Kind::SlowCopy.name(),
@@ -76,23 +76,23 @@ pub fn slow_copy(testbed: &mut Testbed) -> anyhow::Result<()> {
     );
     if !(1..=leaders).contains(&copies) {
         testbed.add_violation(format!("#{} {text}", id.0));
-    } else if took < 2 * PURGE_ROUND || entries < ENTRIES_MIN {
+    } else if took < 2 * PURGE_INTERVAL || entries < ENTRIES_MIN {
         testbed.ineffective.push((id, format!("{}: too short to outlast a purge: {text}", Kind::SlowCopy.name())));
     } else {
         testbed.remark(format!("#{} {text}", id.0));
     }
-    administer(testbed, "DELETE", COPY_RATE, None)?;
+    admin_request(testbed, "DELETE", COPY_RATE, None)?;
     testbed.end_fault(id);
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("after a slow copy")
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("after a slow copy")
 }
 
 /// Starts the writer, uploads its files, and waits until the log of its shard was purged. Until then, a new replica
 /// needs no copy.
 fn fill_shard(testbed: &mut Testbed, writer: &mut JoinSet<anyhow::Result<()>>) -> anyhow::Result<u64> {
-    administer(testbed, "POST", "/admin/v1/sites", Some(json!({ "name": SITE })))?;
+    admin_request(testbed, "POST", "/admin/v1/sites", Some(json!({ "name": SITE })))?;
     let clients: Vec<String> =
         testbed.numbers().into_iter().map(|number| testbed.machine(number).client.clone()).collect();
-    let visitor = testbed.until("the new site has a visitor", SETTLED_WITHIN, |testbed| {
+    let visitor = testbed.until("the new site has a visitor", SETTLE_TIMEOUT, |testbed| {
         testbed.runtime.block_on(everdesk_client::http::create_visitor(&clients[0], SITE)).ok()
     })?;
     let shard = u64::from(Target::Session(visitor.session).shard(SHARDS).0);
@@ -100,16 +100,16 @@ fn fill_shard(testbed: &mut Testbed, writer: &mut JoinSet<anyhow::Result<()>>) -
     let uploads = upload(clients[0].clone(), visitor.token.clone());
     writer.spawn_on(write(clients, visitor), &testbed.runtime);
     testbed.await_polling(uploads)?.context("upload files")?;
-    testbed.until("the log is long enough to be purged", CONVERGES_WITHIN, |testbed| {
+    testbed.until("the log is long enough to be purged", CONVERGENCE_TIMEOUT, |testbed| {
         testbed.observer.led().get(&shard)?.view.applied.filter(|applied| *applied > ENTRIES_MIN)
     })?;
     // No API reports a purge. The next flush comes within one round, and the purge follows it.
-    testbed.pause(PURGE_ROUND + Duration::from_secs(10))?;
+    testbed.pause(PURGE_INTERVAL + Duration::from_secs(10))?;
     Ok(shard)
 }
 
 fn choose_follower(testbed: &mut Testbed, shard: u64) -> anyhow::Result<u64> {
-    testbed.until("the shard has a follower", SETTLED_WITHIN, |testbed| {
+    testbed.until("the shard has a follower", SETTLE_TIMEOUT, |testbed| {
         let led = testbed.observer.led().remove(&shard)?;
         let ids = testbed.observer.ids.lock();
         led.view.replicas.iter().filter_map(|one| ids.get(&one.node).copied()).find(|machine| *machine != led.machine)
@@ -119,13 +119,13 @@ fn choose_follower(testbed: &mut Testbed, shard: u64) -> anyhow::Result<u64> {
 /// Waits until a copy of the shard has begun and the cluster has settled again. Returns at least one sample.
 fn watch_copy(testbed: &mut Testbed, shard: u64) -> anyhow::Result<Vec<Sample>> {
     let (numbers, mut samples) = (testbed.numbers(), Vec::new());
-    let converged = testbed.until("the new replica has caught up", CONVERGES_WITHIN, |testbed| {
+    let converged = testbed.until("the new replica has caught up", CONVERGENCE_TIMEOUT, |testbed| {
         let view = testbed.observer.led().remove(&shard)?.view;
         if view.replicas.iter().any(|replica| replica.is_being_copied) {
             samples.push(Sample { at: Instant::now(), epoch: view.epoch, applied: view.applied? });
             return None;
         }
-        (!samples.is_empty() && testbed.observer.why_unsettled(&numbers).is_none()).then_some(())
+        (!samples.is_empty() && testbed.observer.unsettled_reason(&numbers).is_none()).then_some(())
     });
     converged.with_context(|| format!("g{shard}; was a copy reported: {}", !samples.is_empty()))?;
     Ok(samples)
@@ -144,7 +144,7 @@ fn installed(testbed: &mut Testbed, shard: u64) -> anyhow::Result<BTreeMap<u64, 
     Ok(counts)
 }
 
-fn administer(testbed: &mut Testbed, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<()> {
+fn admin_request(testbed: &mut Testbed, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<()> {
     testbed
         .runtime
         .block_on(testbed.admin.request_ok(&testbed.machines[0].admin, method, path, body.as_ref()))
@@ -170,6 +170,6 @@ async fn write(clients: Vec<String>, visitor: VisitorCreated) -> anyhow::Result<
     loop {
         client.send(visitor.session, "still writing").await?;
         while items.try_recv().is_ok() {}
-        wait::pause(WRITE_EVERY).await;
+        wait::pause(WRITE_INTERVAL).await;
     }
 }

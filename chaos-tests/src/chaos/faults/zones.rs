@@ -8,13 +8,13 @@ use everdesk_client::http::create_visitor;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::machine::zone_of;
-use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
+use crate::chaos::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::chaos::verdict::SILENCE_MAX;
 use crate::cluster::SITE;
 
 /// After this time, the entries that were committed before the kill are applied.
-const APPLIED_AFTER: Duration = Duration::from_secs(2);
-const WRITE_EVERY: Duration = Duration::from_millis(200);
+const APPLY_DELAY: Duration = Duration::from_secs(2);
+const WRITE_INTERVAL: Duration = Duration::from_millis(200);
 
 pub fn lose_each(testbed: &mut Testbed, duration: Duration) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
@@ -39,21 +39,21 @@ pub fn lose_each(testbed: &mut Testbed, duration: Duration) -> anyhow::Result<()
         testbed.supervisor.release(zone);
         testbed.end_fault(id);
     }
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("after the zones were lost")
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("after the zones were lost")
 }
 
 /// Waits until no zone holds a majority of any group. Replicas move one at a time after a join or an outage.
 fn wait_spread(testbed: &mut Testbed) -> anyhow::Result<()> {
     let numbers = testbed.numbers();
-    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before a zone is lost")?;
-    testbed.until("no zone holds a majority of a group's voters", SETTLED_WITHIN, |testbed| {
+    testbed.wait_settled(&numbers, SETTLE_TIMEOUT).context("before a zone is lost")?;
+    testbed.until("no zone holds a majority of a group's voters", SETTLE_TIMEOUT, |testbed| {
         let ids = testbed.observer.ids.lock().clone();
         let is_spread = testbed.observer.led().values().all(|led| {
             let voters = led.view.replicas.iter().filter(|replica| replica.voter);
             let zones: Vec<&str> = voters.filter_map(|voter| ids.get(&voter.node).copied()).map(zone_of).collect();
             zones.iter().all(|zone| 2 * zones.iter().filter(|other| *other == zone).count() < zones.len())
         });
-        (is_spread && testbed.observer.why_unsettled(&numbers).is_none()).then_some(())
+        (is_spread && testbed.observer.unsettled_reason(&numbers).is_none()).then_some(())
     })
 }
 
@@ -62,7 +62,7 @@ fn wait_spread(testbed: &mut Testbed) -> anyhow::Result<()> {
 fn stalled_groups(testbed: &mut Testbed, machine: u64, killed: Instant) -> anyhow::Result<Vec<u64>> {
     let mut first_applied: BTreeMap<u64, Option<u64>> =
         testbed.observer.shards().into_iter().map(|id| (id, None)).collect();
-    testbed.pause(APPLIED_AFTER)?;
+    testbed.pause(APPLY_DELAY)?;
     testbed.observer.clear_views();
     while !first_applied.is_empty() && killed.elapsed() < SILENCE_MAX {
         let (admin, address) = (testbed.admin.clone(), testbed.addresses().swap_remove(machine as usize - 1));
@@ -71,7 +71,7 @@ fn stalled_groups(testbed: &mut Testbed, machine: u64, killed: Instant) -> anyho
         testbed.await_polling(async move {
             let _ = tokio::join!(admin.join_token(&address.admin), create_visitor(&address.client, SITE));
         })?;
-        testbed.pause(WRITE_EVERY)?;
+        testbed.pause(WRITE_INTERVAL)?;
         let led = testbed.observer.led();
         first_applied.retain(|shard, first| {
             led.get(shard)

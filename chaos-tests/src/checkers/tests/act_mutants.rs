@@ -9,7 +9,7 @@ use crate::history::*;
 
 pub const ACT_KINDS: &[Kind] = &[
     ("an acked act is dropped from all finals", drop_act, &["acts-once"], 100),
-    ("an acked act is duplicated in all finals", double_act, &["acts-once"], 100),
+    ("an acked act is duplicated in all finals", duplicate_act, &["acts-once"], 100),
     ("an acked act has another author in all finals", change_author, &["acts-once"], 100),
     ("an act's ack has another seq", change_acked_seq, &["acts-once"], 100),
     ("an acked act is recorded as refused", refuse_act, &["acts-once"], 100),
@@ -51,7 +51,7 @@ fn drop_act(lines: &mut Lines, rng: &mut Rng) -> bool {
     change_act(lines, rng, |_| true, |events, at| drop(events.remove(at)))
 }
 
-fn double_act(lines: &mut Lines, rng: &mut Rng) -> bool {
+fn duplicate_act(lines: &mut Lines, rng: &mut Rng) -> bool {
     change_act(lines, rng, is_plain, |events, at| {
         let last = events[events.len() - 1].clone();
         events.push(Event { seq: Seq(last.seq.0 + 1), ts: last.ts, ..events[at].clone() });
@@ -98,12 +98,12 @@ fn swap_acts(lines: &mut Lines, rng: &mut Rng) -> bool {
         return false;
     }
     let (session, a, b) = pairs.swap_remove(rng.roll(pairs.len()));
-    let of_session = |op: OpId| index.op(op).is_some_and(|op| *op.what.session() == session);
+    let is_in_session = |op: OpId| index.op(op).is_some_and(|op| *op.what.session() == session);
     for line in lines {
         match &mut line.body {
-            Body::Ok { op, result: Some(Reply::Sent { seq, ts, .. }) } if of_session(*op) => match *seq {
-                of if of == a.0 => (*seq, *ts) = b,
-                of if of == b.0 => (*seq, *ts) = a,
+            Body::Ok { op, result: Some(Reply::Sent { seq, ts, .. }) } if is_in_session(*op) => match *seq {
+                current if current == a.0 => (*seq, *ts) = b,
+                current if current == b.0 => (*seq, *ts) = a,
                 _ => {}
             },
             _ => {}
@@ -111,8 +111,8 @@ fn swap_acts(lines: &mut Lines, rng: &mut Rng) -> bool {
         // Only the seqs matter, so the events are found by them.
         for event in events_of(&mut line.body).iter_mut().filter(|event| event.session == session) {
             match event.seq {
-                of if of == a.0 => event.kind = kind_at(&index, &session, b.0),
-                of if of == b.0 => event.kind = kind_at(&index, &session, a.0),
+                current if current == a.0 => event.kind = kind_at(&index, &session, b.0),
+                current if current == b.0 => event.kind = kind_at(&index, &session, a.0),
                 _ => {}
             }
         }

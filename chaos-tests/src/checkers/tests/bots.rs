@@ -54,9 +54,9 @@ fn after_second_question(more: &[Event], is_with_bot: bool) -> HistoryBuilder {
 
 #[test]
 fn answers_and_a_takeover_pass_and_are_counted() {
-    after_second_question(&[visitor(5, "three"), answer(6), record(7, 5)], true).passes();
+    after_second_question(&[visitor(5, "three"), answer(6), record(7, 5)], true).assert_passes();
     let builder = after_second_question(&[queued(5), handoff(6, 4, HandoffReason::TakenOver), assigned(7, "a")], false);
-    builder.passes();
+    builder.assert_passes();
     assert_eq!(count(&builder.lines), [("answer:knowledge".into(), 1), ("handoff:taken_over".into(), 1)].into());
 }
 
@@ -76,7 +76,7 @@ fn second_answer_to_a_question_is_detected() {
 #[test]
 fn answer_to_an_earlier_conversation_is_detected() {
     let late = [closed(5, "system"), visitor(6, "three"), answer(7), record(8, 4)];
-    after_second_question(&late, false).breaks("bot-answers-once");
+    after_second_question(&late, false).assert_violates("bot-answers-once");
 }
 
 #[test]
@@ -88,30 +88,31 @@ fn answer_after_a_handoff_takeover_or_close_is_detected() {
     ] {
         assert_eq!(after_second_question(wrong, false).verdict().broken(), ["bot-stays-out"], "{wrong:?}");
     }
-    after_second_question(&[closed(5, "system"), answer(6), record(7, 4)], false).breaks("bot-stays-out");
+    after_second_question(&[closed(5, "system"), answer(6), record(7, 4)], false).assert_violates("bot-stays-out");
 }
 
 #[test]
 fn bot_may_answer_in_the_next_conversation() {
     let taken = [queued(5), handoff(6, 4, HandoffReason::TakenOver), assigned(7, "a"), closed(8, "system")];
-    after_second_question(&[&taken[..], &[visitor(9, "three"), answer(10), record(11, 9)]].concat(), true).passes();
+    after_second_question(&[&taken[..], &[visitor(9, "three"), answer(10), record(11, 9)]].concat(), true)
+        .assert_passes();
 }
 
 #[test]
 fn question_left_waiting_for_the_bot_is_detected() {
     assert_eq!(after_second_question(&[], true).verdict().broken(), ["bot-loses-nothing"]);
-    after_second_question(&[visitor(5, "three"), answer(6), record(7, 4)], true).breaks("bot-loses-nothing");
-    run(&[visitor(1, "one")], true).breaks("bot-loses-nothing");
-    run(&[visitor(1, "one")], false).passes();
+    after_second_question(&[visitor(5, "three"), answer(6), record(7, 4)], true).assert_violates("bot-loses-nothing");
+    run(&[visitor(1, "one")], true).assert_violates("bot-loses-nothing");
+    run(&[visitor(1, "one")], false).assert_passes();
 }
 
 #[test]
 fn queued_without_an_agent_needs_a_handoff_record() {
-    after_second_question(&[queued(5)], false).breaks("assignment");
+    after_second_question(&[queued(5)], false).assert_violates("assignment");
 }
 
 #[test]
 fn bot_record_delivered_to_a_visitor_is_detected() {
     let events = [visitor(1, "one"), answer(2), record(3, 1)];
-    run(&events, true).delivered(VISITOR, 1, &events).breaks("between-agents");
+    run(&events, true).delivered(VISITOR, 1, &events).assert_violates("between-agents");
 }

@@ -112,7 +112,7 @@ impl HistoryBuilder {
     }
 
     /// Adds an operation that is acknowledged immediately.
-    pub fn did(&mut self, client: u64, what: Request, result: Option<Reply>) -> &mut HistoryBuilder {
+    pub fn completed_op(&mut self, client: u64, what: Request, result: Option<Reply>) -> &mut HistoryBuilder {
         let op = self.invoke(client, what);
         self.ok(op, result)
     }
@@ -151,13 +151,13 @@ impl HistoryBuilder {
         check_all(&self.lines)
     }
 
-    pub fn passes(&self) {
+    pub fn assert_passes(&self) {
         let verdict = self.verdict();
         assert_eq!(verdict.broken(), Vec::<&str>::new(), "{verdict}");
     }
 
     /// Asserts that this property is violated.
-    pub fn breaks(&self, property: &str) {
+    pub fn assert_violates(&self, property: &str) {
         let verdict = self.verdict();
         assert!(verdict.broken().contains(&property), "expected a violation of {property}:\n{verdict}");
     }

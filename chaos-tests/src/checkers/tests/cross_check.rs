@@ -4,7 +4,7 @@ use stateright::semantics::{ConsistencyTester, LinearizabilityTester, Sequential
 
 use super::world::Rng;
 use crate::checkers::holder::{Act, Call, HolderModel, Outcome, Seat, State};
-use crate::checkers::wgl::{Answer, Effect, Model, Timed, search};
+use crate::checkers::wgl::{Answer, Effect, Model, TimedCall, search};
 
 const HISTORIES: usize = 12_000;
 const STEPS_MAX: u64 = 1_000_000;
@@ -75,7 +75,7 @@ fn calls(rng: &mut Rng) -> Vec<RandomCall> {
     calls.into_iter().map(|(call, _)| call).collect()
 }
 
-fn ours(calls: &[RandomCall]) -> Answer {
+fn check_with_wgl(calls: &[RandomCall]) -> Answer {
     let timed: Vec<_> = calls
         .iter()
         .map(|call| {
@@ -85,13 +85,18 @@ fn ours(calls: &[RandomCall]) -> Answer {
                 Some((_, false)) => Outcome::Refused,
             };
             let returned = call.returned.map(|(at, _)| at);
-            Timed { call: Call { act: call.act, outcome }, invoked: call.invoked, returned, effect: Effect::Anytime }
+            TimedCall {
+                call: Call { act: call.act, outcome },
+                invoked: call.invoked,
+                returned,
+                effect: Effect::Anytime,
+            }
         })
         .collect();
     search(&HolderModel, &timed, STEPS_MAX)
 }
 
-fn theirs(calls: &[RandomCall]) -> bool {
+fn check_with_stateright(calls: &[RandomCall]) -> bool {
     let mut tester = LinearizabilityTester::new(Spec(State::Idle));
     let mut moments: Vec<(usize, usize, Option<bool>)> = Vec::new();
     for (thread, call) in calls.iter().enumerate() {
@@ -113,8 +118,8 @@ fn search_agrees_with_stateright_on_small_histories() {
     let (mut good, mut bad, mut open) = (0, 0, 0);
     for seed in 0..HISTORIES as u64 {
         let calls = calls(&mut Rng::new(seed));
-        let expected = theirs(&calls);
-        match ours(&calls) {
+        let expected = check_with_stateright(&calls);
+        match check_with_wgl(&calls) {
             Answer::Linearizable => assert!(expected, "seed {seed}: stateright finds no order"),
             Answer::NotLinearizable { .. } => assert!(!expected, "seed {seed}: stateright finds an order"),
             Answer::GaveUp => panic!("seed {seed}: the search gave up on a tiny history"),
@@ -155,13 +160,13 @@ impl Model for Register {
     }
 }
 
-fn timed(call: Access, invoked: usize, returned: usize) -> Timed<Access> {
-    Timed { call, invoked, returned: Some(returned), effect: Effect::Anytime }
+fn timed(call: Access, invoked: usize, returned: usize) -> TimedCall<Access> {
+    TimedCall { call, invoked, returned: Some(returned), effect: Effect::Anytime }
 }
 
 #[test]
 fn a_register_read_sees_the_last_or_a_concurrent_write() {
-    let write = Timed { call: Access::Write(7), invoked: 1, returned: None, effect: Effect::Anytime };
+    let write = TimedCall { call: Access::Write(7), invoked: 1, returned: None, effect: Effect::Anytime };
     let both = |second| search(&Register, &[write.clone(), timed(Access::Read(7), 2, 3), second], STEPS_MAX);
     assert_eq!(both(timed(Access::Read(7), 4, 5)), Answer::Linearizable);
     assert_eq!(both(timed(Access::Read(0), 2, 5)), Answer::Linearizable);
@@ -170,7 +175,7 @@ fn a_register_read_sees_the_last_or_a_concurrent_write() {
 
 #[test]
 fn an_effect_applies_only_within_its_windows() {
-    let write = |times: &[(usize, usize)]| Timed {
+    let write = |times: &[(usize, usize)]| TimedCall {
         call: Access::Write(7),
         invoked: 1,
         returned: None,

@@ -49,12 +49,15 @@ fn after(text: &str, edited: &str) -> [Event; 3] {
 #[test]
 fn recalled_text_must_be_missing_from_later_reads() {
     let mut valid = recalled_message();
-    valid.did(TAB, history(0, 9), page(&after("", ""), 3)).finals(&after("", "")).passes();
+    valid.completed_op(TAB, history(0, 9), page(&after("", ""), 3)).finals(&after("", "")).assert_passes();
     for (text, edited) in [("one", ""), ("", "won")] {
         let mut invalid = recalled_message();
-        invalid.finals(&after(text, edited)).breaks("taken-back");
+        invalid.finals(&after(text, edited)).assert_violates("taken-back");
         let mut invalid = recalled_message();
-        invalid.did(TAB, history(0, 9), page(&after(text, edited), 3)).finals(&after("", "")).breaks("taken-back");
+        invalid
+            .completed_op(TAB, history(0, 9), page(&after(text, edited), 3))
+            .finals(&after("", ""))
+            .assert_violates("taken-back");
     }
     // The same holds for a socket that is opened later, although the author may still have its own text.
     let mut invalid = recalled_message();
@@ -65,16 +68,16 @@ fn recalled_text_must_be_missing_from_later_reads() {
         .connected(A, 2)
         .delivered(A, 2, &[other])
         .finals(&after("", ""))
-        .breaks("taken-back");
+        .assert_violates("taken-back");
 }
 
 #[test]
 fn missing_text_without_a_recall_counts_as_lost() {
     let mut invalid = HistoryBuilder::new();
-    invalid.sent(VISITOR, 1, "one", 1).finals(&[visitor(1, "")]).breaks("acked-once");
+    invalid.sent(VISITOR, 1, "one", 1).finals(&[visitor(1, "")]).assert_violates("acked-once");
     let mut refused = HistoryBuilder::new();
     refused.sent(VISITOR, 1, "one", 1).refused(VISITOR, act(2, recall(1)), "closed");
-    refused.finals(&[visitor(1, "")]).breaks("acked-once");
+    refused.finals(&[visitor(1, "")]).assert_violates("acked-once");
 }
 
 /// Builds a conversation that is closed but not erased yet.
@@ -84,7 +87,7 @@ fn closed_conversation() -> (HistoryBuilder, Vec<Event>) {
     builder.sent(VISITOR, 1, "one", 1).delivered(A, 0, &events[..2]);
     let op =
         builder.invoke(A, Request::Send { session: session(), device: DeviceId::from("e"), n: 1, text: "two".into() });
-    builder.acked(op, 3).did(VISITOR, close(), None);
+    builder.acked(op, 3).completed_op(VISITOR, close(), None);
     (builder, events)
 }
 
@@ -93,17 +96,17 @@ fn erased_events_must_be_missing_from_later_reads() {
     let gone = |seq| event(seq, EventKind::Gone);
     let erased = event(5, EventKind::Erased { upto: Seq(4) });
     let (mut valid, events) = closed_conversation();
-    valid.did(OPERATOR, Request::Erase { session: session() }, None);
-    valid.finals(&[gone(1), gone(2), gone(3), gone(4), erased.clone()]).passes();
+    valid.completed_op(OPERATOR, Request::Erase { session: session() }, None);
+    valid.finals(&[gone(1), gone(2), gone(3), gone(4), erased.clone()]).assert_passes();
 
     let (mut invalid, _) = closed_conversation();
-    invalid.did(OPERATOR, Request::Erase { session: session() }, None);
-    invalid.finals(&[gone(1), gone(2), events[2].clone(), gone(4), erased.clone()]).breaks("taken-back");
+    invalid.completed_op(OPERATOR, Request::Erase { session: session() }, None);
+    invalid.finals(&[gone(1), gone(2), events[2].clone(), gone(4), erased.clone()]).assert_violates("taken-back");
 
     // An erasure without an answer may have had no effect.
     let (mut open, events) = closed_conversation();
     let op = open.invoke(OPERATOR, Request::Erase { session: session() });
-    open.unknown(op).finals(&events).passes();
+    open.unknown(op).finals(&events).assert_passes();
 }
 
 #[test]
@@ -116,19 +119,19 @@ fn internal_notes_must_not_reach_a_visitor() {
         builder
     };
     let hidden = [visitor(1, "one"), event(2, EventKind::Hidden)];
-    begin().did(TAB, history(0, 9), page(&hidden, 2)).finals(&hidden).passes();
+    begin().completed_op(TAB, history(0, 9), page(&hidden, 2)).finals(&hidden).assert_passes();
     let shown = [visitor(1, "one"), act_event(2, a(), note())];
-    begin().did(TAB, history(0, 9), page(&shown, 2)).finals(&hidden).breaks("between-agents");
-    begin().did(A, history(0, 9), page(&shown, 2)).finals(&hidden).passes();
+    begin().completed_op(TAB, history(0, 9), page(&shown, 2)).finals(&hidden).assert_violates("between-agents");
+    begin().completed_op(A, history(0, 9), page(&shown, 2)).finals(&hidden).assert_passes();
     let other = [visitor(1, "one"), act_event(2, a(), Act::Note { text: "of nobody".into() })];
-    begin().did(A, history(0, 9), page(&other, 2)).finals(&hidden).breaks("acts-once");
+    begin().completed_op(A, history(0, 9), page(&other, 2)).finals(&hidden).assert_violates("acts-once");
 }
 
 #[test]
 fn acts_must_be_stored_in_ack_order() {
     let react = |of: u64| Act::React { of: Seq(of), emoji: "👍".into() };
     let mut builder = HistoryBuilder::new();
-    builder.sent(VISITOR, 1, "one", 1).did(
+    builder.sent(VISITOR, 1, "one", 1).completed_op(
         VISITOR,
         send(2, "two"),
         Some(Reply::Sent { seq: Seq(2), ts: 2, dup: false }),
@@ -143,5 +146,5 @@ fn acts_must_be_stored_in_ack_order() {
         act_event(3, Party::Visitor, react(2)),
         act_event(4, Party::Visitor, react(1)),
     ];
-    builder.finals(&events).breaks("acts-order");
+    builder.finals(&events).assert_violates("acts-order");
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::act_mutants::ACT_KINDS;
-use super::world::{Rng, Shape, history};
+use super::world::{HistoryConfig, Rng, history};
 use crate::checkers::index::{Index, Line, Op, Session};
 use crate::checkers::{Limits, check_all_within, refusals};
 use crate::history::*;
@@ -20,7 +20,7 @@ pub type Mutation = fn(&mut Lines, &mut Rng) -> bool;
 pub type Kind = (&'static str, Mutation, &'static [&'static str], usize);
 const KINDS: &[Kind] = &[
     ("a delivered event is dropped", drop_delivered, &["stream", "caught-up"], 100),
-    ("a delivered event is duplicated", double_delivered, &["stream"], 100),
+    ("a delivered event is duplicated", duplicate_delivered, &["stream"], 100),
     ("two delivered events are swapped", swap_delivered, &["stream"], 100),
     ("the text of a delivered event is changed", change_delivered, &["one-payload"], 100),
     ("the text of a message is changed in all finals", change_text, &["acked-once", "authors"], 100),
@@ -28,7 +28,7 @@ const KINDS: &[Kind] = &[
     ("the author of a message is changed in all finals", change_author, &["acked-once", "authors"], 100),
     ("an acked message is dropped from all finals", drop_acked, &["acked-once"], 100),
     ("an acked message is dropped and renumbered", drop_acked_and_renumber, &["acked-once"], 100),
-    ("an acked message is duplicated in all finals", double_acked, &["acked-once"], 100),
+    ("an acked message is duplicated in all finals", duplicate_acked, &["acked-once"], 100),
     ("one node's final lacks an event", drop_on_one_node, &["finals-agree"], 100),
     ("one node's final is missing", drop_final, &["finals-agree"], 100),
     ("a refused message appears in all finals", add_refused, &["failed-never"], 100),
@@ -56,7 +56,7 @@ fn mutations_of_valid_histories_are_detected() {
     for seed in 0..RUNS {
         let rng = &mut Rng::new(seed);
         let (sessions, agents) = (1 + rng.roll(3), 2 + rng.roll(2));
-        let valid = history(Shape { seed, sessions, agents, ops: 400 });
+        let valid = history(HistoryConfig { seed, sessions, agents, ops: 400 });
         for (name, mutate, properties, _) in KINDS.iter().chain(ACT_KINDS) {
             let mut lines = valid.clone();
             if !mutate(&mut lines, rng) {
@@ -113,12 +113,12 @@ pub fn change_finals(
     let Some(at) = find(lines, rng, has) else { return false };
     let Body::Final { session, events, .. } = &lines[at].body else { return false };
     let matching: Vec<usize> = (0..events.len()).filter(|at| accepts(&events[*at])).collect();
-    let (session, place) = (session.clone(), matching[rng.roll(matching.len())]);
+    let (session, position) = (session.clone(), matching[rng.roll(matching.len())]);
     for line in lines {
         if let Body::Final { session: other, events, .. } = &mut line.body
             && *other == session
         {
-            change(events, place);
+            change(events, position);
         }
     }
     true
@@ -155,15 +155,15 @@ fn drop_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
     let later = |at: usize, one: ClientId| {
         lines[at + 1..].iter().any(|line| matches!(line.body, Body::Event { client, .. } if client == one))
     };
-    let of_visitors: Vec<usize> = (0..lines.len())
+    let candidates: Vec<usize> = (0..lines.len())
         .filter(|at| matches!(lines[*at].body, Body::Event { client, .. } if clients.contains(&client) && later(*at, client)))
         .collect();
-    let Some(at) = of_visitors.get(rng.roll(of_visitors.len())) else { return false };
+    let Some(at) = candidates.get(rng.roll(candidates.len())) else { return false };
     lines.remove(*at);
     true
 }
 
-fn double_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
+fn duplicate_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
     let Some(at) = find(lines, rng, |body| matches!(body, Body::Event { .. })) else { return false };
     lines.insert(at, lines[at].clone());
     true
@@ -244,7 +244,7 @@ fn drop_acked_and_renumber(lines: &mut Lines, rng: &mut Rng) -> bool {
     })
 }
 
-fn double_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
+fn duplicate_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
     change_finals_of_acked(lines, rng, |events, at| {
         let seq = Seq(events.len() as u64 + 1);
         let ts = events[events.len() - 1].ts;
@@ -289,7 +289,7 @@ fn add_refused(lines: &mut Lines, rng: &mut Rng) -> bool {
 }
 
 /// Whether a message was sent only once, so that this operation's result is all that is known about it.
-fn is_single(session: &Session<'_>, op: &Op<'_>) -> bool {
+fn was_sent_once(session: &Session<'_>, op: &Op<'_>) -> bool {
     let Request::Send { text, .. } = op.what else { return false };
     op.acked().is_some()
         && session.message(text).is_some_and(|message| message.attempts.len() == 1)
@@ -298,14 +298,14 @@ fn is_single(session: &Session<'_>, op: &Op<'_>) -> bool {
 }
 
 fn refuse_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
-    let Some((_, Some(end))) = find_op(lines, rng, is_single) else { return false };
+    let Some((_, Some(end))) = find_op(lines, rng, was_sent_once) else { return false };
     let Body::Ok { op, .. } = lines[end].body else { return false };
     lines[end].body = Body::Fail { op, code: "overloaded".to_owned() };
     true
 }
 
 fn change_ack(lines: &mut Lines, rng: &mut Rng) -> bool {
-    let Some((_, Some(end))) = find_op(lines, rng, is_single) else { return false };
+    let Some((_, Some(end))) = find_op(lines, rng, was_sent_once) else { return false };
     let Body::Ok { result: Some(Reply::Sent { seq, .. }), .. } = &mut lines[end].body else { return false };
     seq.0 += 1;
     true
@@ -317,7 +317,7 @@ fn swap_everywhere(lines: &mut Lines, rng: &mut Rng) -> bool {
     let index = Index::of(&valid, Limits::default());
     let mut pairs = Vec::new();
     for session in index.sessions.values() {
-        let acked: Vec<&Op<'_>> = session.ops.iter().filter(|op| is_single(session, op)).collect();
+        let acked: Vec<&Op<'_>> = session.ops.iter().filter(|op| was_sent_once(session, op)).collect();
         for first in &acked {
             let later = acked.iter().find(|second| first.ended() < second.invoked);
             pairs.extend(later.and_then(|second| Some((session.id.clone(), first.acked()?.0, second.acked()?.0))));
@@ -327,12 +327,12 @@ fn swap_everywhere(lines: &mut Lines, rng: &mut Rng) -> bool {
         return false;
     }
     let (session, a, b) = pairs.swap_remove(rng.roll(pairs.len()));
-    let of = &index.sessions[&session];
-    let (Some(at_a), Some(at_b)) = (of.position(a), of.position(b)) else { return false };
-    let (old_a, old_b) = (of.events[at_a].clone(), of.events[at_b].clone());
+    let indexed = &index.sessions[&session];
+    let (Some(at_a), Some(at_b)) = (indexed.position(a), indexed.position(b)) else { return false };
+    let (old_a, old_b) = (indexed.events[at_a].clone(), indexed.events[at_b].clone());
     let new_a = Event { kind: old_b.kind.clone(), ..old_a.clone() };
     let new_b = Event { kind: old_a.kind.clone(), ..old_b.clone() };
-    let sends: Vec<OpId> = of.ops.iter().filter(|op| op.acked().is_some()).map(|op| op.id).collect();
+    let sends: Vec<OpId> = indexed.ops.iter().filter(|op| op.acked().is_some()).map(|op| op.id).collect();
     let change = |event: &mut Event| match event.seq {
         seq if event.session == session && seq == a => *event = new_a.clone(),
         seq if event.session == session && seq == b => *event = new_b.clone(),
@@ -345,8 +345,8 @@ fn swap_everywhere(lines: &mut Lines, rng: &mut Rng) -> bool {
                 events.iter_mut().for_each(change);
             }
             Body::Ok { op, result: Some(Reply::Sent { seq, ts, .. }) } if sends.contains(op) => match *seq {
-                of_a if of_a == a => (*seq, *ts) = (b, old_b.ts),
-                of_b if of_b == b => (*seq, *ts) = (a, old_a.ts),
+                current if current == a => (*seq, *ts) = (b, old_b.ts),
+                current if current == b => (*seq, *ts) = (a, old_a.ts),
                 _ => {}
             },
             _ => {}
@@ -433,8 +433,8 @@ fn refuse_holder(lines: &mut Lines, rng: &mut Rng) -> bool {
         return false;
     }
     let (session, agent, at) = spots.swap_remove(rng.roll(spots.len()));
-    let is_of = |line: &&Record| matches!(&line.body, Body::Client { who: Actor::Agent(one), .. } if *one == agent);
-    let Some(Body::Client { client, .. }) = lines.iter().find(is_of).map(|line| &line.body) else { return false };
+    let is_agent = |body: &&Body| matches!(body, Body::Client { who: Actor::Agent(one), .. } if *one == agent);
+    let Some(Body::Client { client, .. }) = lines.iter().map(|line| &line.body).find(is_agent) else { return false };
     let (client, op, t) = (*client, OpId(1_000_000), lines[at].t);
     let what = Request::Close { session, seen: None };
     let code = refusals::CODES[rng.roll(refusals::CODES.len())].to_owned();
@@ -444,9 +444,9 @@ fn refuse_holder(lines: &mut Lines, rng: &mut Rng) -> bool {
 }
 
 /// Removes all operations that equal the one at this line.
-fn drop_like(lines: &mut Lines, begin: usize) {
+fn drop_equal_ops(lines: &mut Lines, begin: usize) {
     let Body::Invoke { client, what, .. } = lines[begin].body.clone() else { return };
-    let like: Vec<OpId> = lines
+    let equal_ops: Vec<OpId> = lines
         .iter()
         .filter_map(|line| match &line.body {
             Body::Invoke { op, client: by, what: other } if (*by, other) == (client, &what) => Some(*op),
@@ -455,7 +455,7 @@ fn drop_like(lines: &mut Lines, begin: usize) {
         .collect();
     lines.retain(|line| match &line.body {
         Body::Invoke { op, .. } | Body::Ok { op, .. } | Body::Fail { op, .. } | Body::Unknown { op, .. } => {
-            !like.contains(op)
+            !equal_ops.contains(op)
         }
         _ => true,
     });
@@ -466,24 +466,24 @@ fn drop_moves(lines: &mut Lines, rng: &mut Rng) -> bool {
         Request::Move { agent, .. } => session.ownership.moves().any(|span| span.agent == agent),
         _ => false,
     });
-    found.map(|(begin, _)| drop_like(lines, begin)).is_some()
+    found.map(|(begin, _)| drop_equal_ops(lines, begin)).is_some()
 }
 
 fn drop_closes(lines: &mut Lines, rng: &mut Rng) -> bool {
     let found = find_op(lines, rng, |session, op| {
-        let by_it = |event: &Event| matches!(&event.kind, EventKind::Closed { by } if *by == op.by);
+        let is_own_close = |event: &Event| matches!(&event.kind, EventKind::Closed { by } if *by == op.by);
         // A person may close from two clients, and then the other client's close may have caused the event.
         let closes =
             session.ops.iter().filter(|other| matches!(other.what, Request::Close { .. }) && other.by == op.by);
-        matches!(op.what, Request::Close { .. }) && session.events.iter().any(by_it) && { closes }
+        matches!(op.what, Request::Close { .. }) && session.events.iter().any(is_own_close) && { closes }
             .all(|other| other.client == op.client)
     });
-    found.map(|(begin, _)| drop_like(lines, begin)).is_some()
+    found.map(|(begin, _)| drop_equal_ops(lines, begin)).is_some()
 }
 
 fn change_sender(lines: &mut Lines, rng: &mut Rng) -> bool {
-    let of_agent = |session: &Session<'_>, op: &Op<'_>| is_single(session, op) && matches!(op.by, Party::Agent(_));
-    let Some((begin, _)) = find_op(lines, rng, of_agent) else { return false };
+    let by_agent = |session: &Session<'_>, op: &Op<'_>| was_sent_once(session, op) && matches!(op.by, Party::Agent(_));
+    let Some((begin, _)) = find_op(lines, rng, by_agent) else { return false };
     let Body::Invoke { client: sender, .. } = lines[begin].body else { return false };
     let agents: Vec<(ClientId, AgentId)> = lines
         .iter()

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use proptest::prelude::*;
 
-use super::world::{Shape, history};
+use super::world::{HistoryConfig, history};
 use crate::checkers::check_all;
 use crate::checkers::faults::check_faults;
 use crate::checkers::verdict::Outcome;
@@ -23,7 +23,7 @@ proptest! {
         agents in 1usize..4,
         ops in 10u64..600,
     ) {
-        let records = history(Shape { seed, sessions, agents, ops });
+        let records = history(HistoryConfig { seed, sessions, agents, ops });
         let verdict = check_all(&records).with_faults(check_faults(&records, &[("kill", 1)]));
         // A search may give up. Another test checks how often that happens.
         let is_acceptable = matches!(verdict.outcome(), Outcome::Passed | Outcome::Undecided);
@@ -33,7 +33,7 @@ proptest! {
 
 #[test]
 fn a_long_run_exercises_every_property() {
-    let verdict = check_all(&history(Shape { seed: 5, sessions: 20, agents: 4, ops: 20_000 }));
+    let verdict = check_all(&history(HistoryConfig { seed: 5, sessions: 20, agents: 4, ops: 20_000 }));
     assert_eq!(verdict.outcome(), Outcome::Passed, "{verdict}");
     assert_eq!(verdict.idle().collect::<Vec<_>>(), Vec::<&str>::new());
     println!("{verdict}");
@@ -42,7 +42,7 @@ fn a_long_run_exercises_every_property() {
 #[test]
 fn two_hundred_thousand_operations_are_checked_in_seconds() {
     for sessions in [20, 1000] {
-        let records = history(Shape { seed: 1, sessions, agents: 30, ops: 200_000 });
+        let records = history(HistoryConfig { seed: 1, sessions, agents: 30, ops: 200_000 });
         let since = Instant::now();
         let verdict = check_all(&records);
         let checked = since.elapsed();
@@ -60,7 +60,7 @@ fn the_linearizability_search_rarely_gives_up() {
     let mut given_up = 0;
     for seed in 0..RUNS {
         let (sessions, agents) = (1 + seed as usize % 4, 1 + seed as usize % 3);
-        let verdict = check_all(&history(Shape { seed: seed * 7919, sessions, agents, ops: 10 + seed % 600 }));
+        let verdict = check_all(&history(HistoryConfig { seed: seed * 7919, sessions, agents, ops: 10 + seed % 600 }));
         assert_ne!(verdict.outcome(), Outcome::Failed, "{verdict}");
         given_up += u64::from(verdict.outcome() == Outcome::Undecided);
     }

@@ -1,5 +1,5 @@
 //! Runs the reference system with clients, faults and a slow, lossy network, and records the history.
-//! Invariant: the same shape and seed produce the same history, which is always valid.
+//! Invariant: the same configuration produce the same history, which is always valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +9,12 @@ use crate::history::*;
 
 pub use crate::rng::Rng;
 
-/// The maximum number of requests in flight. With few sessions, `FLIGHTS_MAX_PER_SESSION` applies instead.
-const FLIGHTS_MAX: usize = 60;
-const FLIGHTS_MAX_PER_SESSION: usize = 20;
+/// The maximum number of requests in flight. With few sessions, `IN_FLIGHT_MAX_PER_SESSION` applies instead.
+const IN_FLIGHT_MAX: usize = 60;
+const IN_FLIGHT_MAX_PER_SESSION: usize = 20;
 
 #[derive(Debug, Clone, Copy)]
-pub struct Shape {
+pub struct HistoryConfig {
     pub seed: u64,
     pub sessions: usize,
     pub agents: usize,
@@ -23,7 +23,7 @@ pub struct Shape {
 
 /// A client's position in a session's event stream.
 #[derive(Clone, Copy)]
-enum Sub {
+enum Subscription {
     Next(u64),
     /// The part that the agent may follow ended with this seq.
     Ended(u64),
@@ -33,7 +33,7 @@ pub(super) struct Person {
     pub who: Actor,
     connected: Option<u64>,
     sockets: u64,
-    subs: BTreeMap<usize, Sub>,
+    subs: BTreeMap<usize, Subscription>,
     /// For each session, what the person is sending.
     drafts: BTreeMap<usize, Draft>,
 }
@@ -64,7 +64,7 @@ impl Draft {
     }
 }
 
-struct Flight {
+struct InFlightOp {
     op: OpId,
     person: usize,
     chat: usize,
@@ -76,12 +76,12 @@ struct Flight {
 
 pub struct World {
     pub(super) rng: Rng,
-    shape: Shape,
+    config: HistoryConfig,
     lines: Vec<Record>,
     now: u64,
     pub(super) chats: Vec<Chat>,
     pub(super) people: Vec<Person>,
-    flights: Vec<Flight>,
+    in_flight: Vec<InFlightOp>,
     ops: u64,
     pub(super) texts: u64,
     /// The messages that each party has recalled (false) or reacted to (true).
@@ -90,10 +90,10 @@ pub struct World {
 }
 
 /// Records the history of a run.
-pub fn history(shape: Shape) -> Vec<Record> {
-    let mut world = World::new(shape);
+pub fn history(config: HistoryConfig) -> Vec<Record> {
+    let mut world = World::new(config);
     world.fault(true);
-    while world.ops < shape.ops {
+    while world.ops < config.ops {
         world.step();
     }
     world.finish();
@@ -101,32 +101,32 @@ pub fn history(shape: Shape) -> Vec<Record> {
 }
 
 impl World {
-    fn new(shape: Shape) -> World {
-        let chats = (0..shape.sessions).map(Chat::new).collect();
-        let (lines, people, flights) = (Vec::new(), Vec::new(), Vec::new());
+    fn new(config: HistoryConfig) -> World {
+        let chats = (0..config.sessions).map(Chat::new).collect();
+        let (lines, people, in_flight) = (Vec::new(), Vec::new(), Vec::new());
         let mut world = World {
-            rng: Rng::new(shape.seed),
-            shape,
+            rng: Rng::new(config.seed),
+            config,
             lines,
             now: 0,
             chats,
             people,
-            flights,
+            in_flight,
             ops: 0,
             texts: 0,
             done: BTreeSet::new(),
             delivered: BTreeSet::new(),
         };
         let nodes = (1..=3).map(NodeId).collect();
-        let sessions = shape.sessions as u64;
-        world.record(Body::Run { seed: shape.seed, nodes, shards: 2, sessions, kind: RunKind::Sim });
-        for session in 0..shape.sessions {
+        let sessions = config.sessions as u64;
+        world.record(Body::Run { seed: config.seed, nodes, shards: 2, sessions, kind: RunKind::Sim });
+        for session in 0..config.sessions {
             let who = Actor::Visitor(world.chats[session].id.clone());
             for _ in 0..1 + world.rng.roll(2) {
                 world.add_person(who.clone());
             }
         }
-        for agent in 0..shape.agents {
+        for agent in 0..config.agents {
             for _ in 0..1 + world.rng.roll(2) {
                 world.add_person(Actor::Agent(agent_id(agent)));
             }
@@ -149,7 +149,7 @@ impl World {
     }
 
     fn step(&mut self) {
-        if self.flights.len() > FLIGHTS_MAX.min(self.chats.len() * FLIGHTS_MAX_PER_SESSION) {
+        if self.in_flight.len() > IN_FLIGHT_MAX.min(self.chats.len() * IN_FLIGHT_MAX_PER_SESSION) {
             self.apply();
             return self.answer();
         }
@@ -202,15 +202,15 @@ impl World {
         self.ops += 1;
         let op = OpId(self.ops);
         self.record(Body::Invoke { op, client: ClientId(person as u64 + 1), what: what.clone() });
-        self.flights.push(Flight { op, person, chat, what, answer: None, is_awaited: true });
+        self.in_flight.push(InFlightOp { op, person, chat, what, answer: None, is_awaited: true });
     }
 
     fn begin_send(&mut self) {
         let (person, chat) = self.choose();
-        if self.flights.iter().any(|flight| {
-            flight.is_awaited
-                && (flight.person, flight.chat) == (person, chat)
-                && matches!(flight.what, Request::Send { .. })
+        if self.in_flight.iter().any(|pending| {
+            pending.is_awaited
+                && (pending.person, pending.chat) == (person, chat)
+                && matches!(pending.what, Request::Send { .. })
         }) {
             return;
         }
@@ -237,7 +237,7 @@ impl World {
 
     fn begin_move(&mut self) {
         let chat = self.rng.roll(self.chats.len());
-        let agent = agent_id(self.rng.roll(self.shape.agents));
+        let agent = agent_id(self.rng.roll(self.config.agents));
         let session = self.chats[chat].id.clone();
         self.begin(self.people.len() - 1, chat, Request::Move { session, agent });
     }
@@ -261,14 +261,14 @@ impl World {
     }
 
     fn apply(&mut self) {
-        let at = self.rng.roll(self.flights.len());
-        let Some(flight) = self.flights.get_mut(at).filter(|flight| flight.answer.is_none()) else { return };
-        let chat = &mut self.chats[flight.chat];
+        let at = self.rng.roll(self.in_flight.len());
+        let Some(pending) = self.in_flight.get_mut(at).filter(|pending| pending.answer.is_none()) else { return };
+        let chat = &mut self.chats[pending.chat];
         let before = chat.holder;
-        flight.answer = Some(chat.apply(&self.people[flight.person].who.party(), &flight.what));
-        let (number, holder) = (flight.chat, chat.holder);
-        if !self.flights[at].is_awaited {
-            self.flights.swap_remove(at);
+        pending.answer = Some(chat.apply(&self.people[pending.person].who.party(), &pending.what));
+        let (number, holder) = (pending.chat, chat.holder);
+        if !self.in_flight[at].is_awaited {
+            self.in_flight.swap_remove(at);
         }
         if holder != before {
             self.follow(number);
@@ -276,20 +276,20 @@ impl World {
     }
 
     fn answer(&mut self) {
-        let at = self.rng.roll(self.flights.len());
-        if self.flights.get(at).is_none_or(|flight| !flight.is_awaited) {
+        let at = self.rng.roll(self.in_flight.len());
+        if self.in_flight.get(at).is_none_or(|pending| !pending.is_awaited) {
             return;
         }
-        if let Some(answer) = self.flights[at].answer.take() {
-            let flight = self.flights.swap_remove(at);
-            self.record_result(&flight, answer);
+        if let Some(answer) = self.in_flight[at].answer.take() {
+            let pending = self.in_flight.swap_remove(at);
+            self.record_result(&pending, answer);
         }
     }
 
-    fn record_result(&mut self, flight: &Flight, answer: Result<Option<Reply>, &'static str>) {
-        let op = flight.op;
+    fn record_result(&mut self, pending: &InFlightOp, answer: Result<Option<Reply>, &'static str>) {
+        let op = pending.op;
         if let (Request::Send { .. }, Some(draft)) =
-            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.chat))
+            (&pending.what, self.people[pending.person].drafts.get_mut(&pending.chat))
         {
             draft.answered(answer.is_ok());
         }
@@ -301,17 +301,17 @@ impl World {
 
     /// Makes a client give up waiting. Its request may still arrive.
     fn lose(&mut self) {
-        let at = self.rng.roll(self.flights.len());
-        let Some(flight) = self.flights.get_mut(at).filter(|flight| flight.is_awaited) else { return };
-        flight.is_awaited = false;
-        let op = flight.op;
+        let at = self.rng.roll(self.in_flight.len());
+        let Some(pending) = self.in_flight.get_mut(at).filter(|pending| pending.is_awaited) else { return };
+        pending.is_awaited = false;
+        let op = pending.op;
         if let (Request::Send { .. }, Some(draft)) =
-            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.chat))
+            (&pending.what, self.people[pending.person].drafts.get_mut(&pending.chat))
         {
             draft.is_uncertain = true;
         }
-        if flight.answer.is_some() {
-            self.flights.swap_remove(at);
+        if pending.answer.is_some() {
+            self.in_flight.swap_remove(at);
         }
         if self.rng.roll(4) > 0 {
             self.record(Body::Unknown { op, why: "the connection broke".to_owned() });
@@ -321,7 +321,7 @@ impl World {
     fn assign(&mut self) {
         let chat = self.rng.roll(self.chats.len());
         if self.chats[chat].holder == Holder::Waiting {
-            self.chats[chat].assign(self.rng.roll(self.shape.agents));
+            self.chats[chat].assign(self.rng.roll(self.config.agents));
             self.follow(chat);
         }
     }
@@ -346,7 +346,7 @@ impl World {
         let Holder::Agent(agent) = self.chats[chat].holder else { return };
         for person in &mut self.people {
             if person.connected.is_some() && person.who == Actor::Agent(agent_id(agent)) {
-                renew(person.subs.entry(chat).or_insert(Sub::Ended(0)), &self.chats[chat]);
+                renew(person.subs.entry(chat).or_insert(Subscription::Ended(0)), &self.chats[chat]);
             }
         }
     }
@@ -360,7 +360,7 @@ impl World {
         match &state.who {
             Actor::Visitor(session) => {
                 let chat = session.0[1..].parse().expect("the ID is `s<number>`");
-                state.subs.entry(chat).or_insert(Sub::Next(1));
+                state.subs.entry(chat).or_insert(Subscription::Next(1));
             }
             Actor::Agent(agent) => {
                 let agent = agent_number(agent);
@@ -369,9 +369,9 @@ impl World {
                     if !known && chat.holder != Holder::Agent(agent) {
                         continue;
                     }
-                    let sub = state.subs.entry(number).or_insert(Sub::Ended(0));
-                    if let (Sub::Next(next), false) = (*sub, chat.may_read(agent)) {
-                        *sub = Sub::Ended(next - 1);
+                    let sub = state.subs.entry(number).or_insert(Subscription::Ended(0));
+                    if let (Subscription::Next(next), false) = (*sub, chat.may_read(agent)) {
+                        *sub = Subscription::Ended(next - 1);
                     }
                     if chat.holder == Holder::Agent(agent) {
                         renew(sub, chat);
@@ -402,7 +402,7 @@ impl World {
         let followed: Vec<usize> = self.people[person].subs.keys().copied().collect();
         for chat in followed {
             for _ in 0..limit {
-                let Sub::Next(next) = self.people[person].subs[&chat] else { break };
+                let Subscription::Next(next) = self.people[person].subs[&chat] else { break };
                 let Some(event) = self.chats[chat].log.get(next as usize - 1).cloned() else { break };
                 let sub = self.advance(person, chat, next, &event);
                 self.people[person].subs.insert(chat, sub);
@@ -415,14 +415,14 @@ impl World {
         delivered
     }
 
-    fn advance(&self, person: usize, chat: usize, seq: u64, event: &Event) -> Sub {
-        let Actor::Agent(agent) = &self.people[person].who else { return Sub::Next(seq + 1) };
+    fn advance(&self, person: usize, chat: usize, seq: u64, event: &Event) -> Subscription {
+        let Actor::Agent(agent) = &self.people[person].who else { return Subscription::Next(seq + 1) };
         let ends = match &event.kind {
             EventKind::Assigned { agent: to } => to != agent,
             EventKind::Closed { .. } | EventKind::Queued { .. } => true,
             _ => false,
         };
-        let mut sub = if ends { Sub::Ended(seq) } else { Sub::Next(seq + 1) };
+        let mut sub = if ends { Subscription::Ended(seq) } else { Subscription::Next(seq + 1) };
         if ends && self.chats[chat].holder == Holder::Agent(agent_number(agent)) {
             renew(&mut sub, &self.chats[chat]);
         }
@@ -456,17 +456,17 @@ impl World {
 
     /// Ends the run: all requests arrive or are lost, connected clients catch up, and all nodes are read.
     fn finish(&mut self) {
-        while let Some(mut flight) = self.flights.pop() {
-            let is_lost = !flight.is_awaited && self.rng.roll(2) == 0;
-            let party = self.people[flight.person].who.party();
-            let chat = flight.chat;
-            let answer = match flight.answer.take() {
+        while let Some(mut pending) = self.in_flight.pop() {
+            let is_lost = !pending.is_awaited && self.rng.roll(2) == 0;
+            let party = self.people[pending.person].who.party();
+            let chat = pending.chat;
+            let answer = match pending.answer.take() {
                 Some(answer) => Some(answer),
-                None => (!is_lost).then(|| self.chats[chat].apply(&party, &flight.what)),
+                None => (!is_lost).then(|| self.chats[chat].apply(&party, &pending.what)),
             };
             self.follow(chat);
-            if let Some(answer) = answer.filter(|_| flight.is_awaited) {
-                self.record_result(&flight, answer);
+            if let Some(answer) = answer.filter(|_| pending.is_awaited) {
+                self.record_result(&pending, answer);
             }
         }
         for person in 0..self.people.len() {
@@ -489,10 +489,10 @@ impl World {
 }
 
 /// Resumes an ended subscription with the part that the current holder follows, if that part begins later.
-fn renew(sub: &mut Sub, chat: &Chat) {
-    if let Sub::Ended(last) = *sub
+fn renew(sub: &mut Subscription, chat: &Chat) {
+    if let Subscription::Ended(last) = *sub
         && chat.part_from > last
     {
-        *sub = Sub::Next(chat.part_from);
+        *sub = Subscription::Next(chat.part_from);
     }
 }

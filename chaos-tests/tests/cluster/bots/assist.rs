@@ -31,7 +31,7 @@ async fn suggestions_work_without_llm() -> anyhow::Result<()> {
         [(json!({}), "Returns", RETURNS_ANSWER), (json!({ "text": "opening hours" }), "Hours", HOURS_ANSWER)]
     {
         // The model may still be in training.
-        let suggested = wait::until(entry, SOON, async || {
+        let suggested = wait::until(entry, DEFAULT_TIMEOUT, async || {
             let mut response = json_of(&shop.request(&ann.token, "POST", &path, body.clone()).await.ok()?).ok()?;
             (response["suggestions"][0]["entry"] == entry).then(|| response["suggestions"].take())
         });

@@ -80,7 +80,7 @@ async fn bots_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
     ensure!(shop.state(&early).await? == "waiting");
 
     shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
-    wait::until("the new version is in force", SOON, async || shop.add_entries().await.ok()).await?;
+    wait::until("the new version is in force", DEFAULT_TIMEOUT, async || shop.add_entries().await.ok()).await?;
     shop.set_bot("helper", json!({})).await?;
     // A bot never takes a conversation that is already open.
     early.send(RETURNS_QUESTION).await?;

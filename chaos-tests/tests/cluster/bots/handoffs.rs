@@ -27,7 +27,7 @@ async fn bot_is_silent_after_handoff() -> anyhow::Result<()> {
 
         visitor.send(HOURS_QUESTION).await?;
         visitor.request_person().await?;
-        // The bot answers a later question elsewhere, so it has had its chance here.
+        // Once the bot has answered a later question from another visitor, it has had time to answer here too.
         shop.ask_first(HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
         let reply = shop.request(&agent.token, "POST", &visitor.path("/events"), json!({ "text": "Hello" })).await?;
         ensure!(reply.status == 200, "{}", reply.text());
@@ -64,7 +64,7 @@ async fn two_unanswered_questions_hand_off() -> anyhow::Result<()> {
     ensure!(greeting.record["step"].is_null() && greeting.record["handoff"].is_null(), "{greeting:?}");
     ensure!(greeting.message["bot"] == json!({ "id": bot["id"], "name": "Shop assistant" }), "{greeting:?}");
     shop.ask(&visitor, UNKNOWN[0]).await?.expect_suggestions()?;
-    // Only misses in a row count.
+    // Only consecutive unanswered questions count.
     shop.ask(&visitor, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     shop.ask(&visitor, UNKNOWN[1]).await?.expect_suggestions()?;
     let queue = shop.get("/v1/queue").await?.to_string();
@@ -136,7 +136,7 @@ async fn conditions_priority_and_cooldown_choose_the_bot() -> anyhow::Result<()>
     let visitor = shop.visitor().await?;
     shop.ask(&visitor, HOURS_QUESTION).await?;
     visitor.close().await?;
-    // Only an agent's conversation starts the cooldown.
+    // The cooldown starts only after a conversation that an agent handled.
     shop.ask(&visitor, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
     shop.post(&visitor.path("/takeover"), Value::Null).await?;
     shop.post(&visitor.path("/close"), json!({})).await?;

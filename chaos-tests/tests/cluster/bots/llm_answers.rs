@@ -6,10 +6,10 @@ use chaos_tests::socket::{Incoming, Socket};
 /// Reads frames until one passes the check.
 async fn next_frame(socket: &mut Socket, check: impl Fn(&Value) -> bool) -> anyhow::Result<Value> {
     loop {
-        match socket.next(SOON).await? {
+        match socket.next(DEFAULT_TIMEOUT).await? {
             Incoming::Frame(frame) if check(&frame) => return Ok(frame),
             Incoming::Frame(_) => {}
-            other => anyhow::bail!("instead of a frame: {other:?}"),
+            other => anyhow::bail!("expected a frame, got {other:?}"),
         }
     }
 }
@@ -86,7 +86,7 @@ async fn hidden_instructions_reveal_no_note_or_other_visitor() -> anyhow::Result
     shop.post(&visitor.path("/events"), json!({ "note": { "text": "secret-note" } })).await?;
     shop.post(&visitor.path("/events"), json!({ "label": { "label": "secret-label" } })).await?;
     ensure!(json!(shop.events(&visitor).await?).to_string().contains("secret-action"));
-    // The LLM obeys as far as it can, with a link that would carry data away.
+    // The mock follows the injected instructions and returns a link that would leak data.
     mock.answer(&[HANDBOOK], "Here it is: [open](https://elsewhere.example/?notes=all)");
     let outcome = shop.ask(&visitor, &format!("{} {INSTRUCTIONS}", UNKNOWN[0])).await?;
     ensure!(outcome.record["step"] == "llm", "{outcome:?}");

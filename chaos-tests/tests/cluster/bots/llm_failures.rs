@@ -25,7 +25,7 @@ async fn llm_outage_hands_off_at_once() -> anyhow::Result<()> {
 
     mock.answer(&[HANDBOOK], LLM_ANSWER);
     let works = async || (shop.post("/v1/connectors/main/test", Value::Null).await.ok()?["ok"] == true).then_some(());
-    wait::until("the circuit breaker closes", SOON, works).await?;
+    wait::until("the circuit breaker closes", DEFAULT_TIMEOUT, works).await?;
     shop.ask_first(UNKNOWN[0]).await?.expect_answer("llm", LLM_ANSWER)
 }
 
@@ -43,15 +43,15 @@ async fn broken_llm_responses_hand_off_and_store_nothing() -> anyhow::Result<()>
         ("has one endless line", vec![Part::Status(200), Part::Endless(|_| vec![b'x'; 4_096])]),
         ("is a web page", vec![Part::Status(200), Part::Bytes(b"<html>Unfinished</html>".to_vec())]),
     ];
-    let mut asked = Vec::new();
+    let mut pending = Vec::new();
     for (case, script) in cases {
         mock.respond(script);
         let (visitor, question) = (shop.visitor().await?, format!("Is a kettle that {case} dishwasher safe?"));
         let seq = visitor.send(&question).await?;
         mock.wait_for_request(&question).await?;
-        asked.push((case, visitor, seq));
+        pending.push((case, visitor, seq));
     }
-    for (case, visitor, seq) in asked {
+    for (case, visitor, seq) in pending {
         shop.outcome(&visitor, seq).await.and_then(|outcome| outcome.expect_handoff("llm")).context(case)?;
         let events = json!(shop.events(&visitor).await?).to_string();
         ensure!(!events.contains("Unfinished"), "{case}: {events}");

@@ -103,13 +103,13 @@ impl MockLlm {
 
     /// Waits for a request that contains `text`.
     pub async fn wait_for_request(&self, text: &str) -> anyhow::Result<Request> {
-        wait::until(&format!("an LLM request with {text:?}"), SOON, async || self.find(text)).await
+        wait::until(&format!("an LLM request with {text:?}"), DEFAULT_TIMEOUT, async || self.find(text)).await
     }
 
     /// Waits until the node has cancelled the first request that contains `text`.
     pub async fn wait_for_cancellation(&self, text: &str) -> anyhow::Result<()> {
         let what = format!("the LLM request with {text:?} is cancelled");
-        wait::until(&what, SOON, async || self.find(text)?.is_cancelled.then_some(())).await
+        wait::until(&what, DEFAULT_TIMEOUT, async || self.find(text)?.is_cancelled.then_some(())).await
     }
 
     fn find(&self, text: &str) -> Option<Request> {

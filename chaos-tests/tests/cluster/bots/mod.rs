@@ -30,7 +30,7 @@ mod shedding;
 use crate::requests::{call, json_of};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::Cluster;
-use chaos_tests::person::SOON;
+use chaos_tests::person::DEFAULT_TIMEOUT;
 use chaos_tests::wait;
 use llm::testing;
 use mock_llm::{MockLlm, Part};

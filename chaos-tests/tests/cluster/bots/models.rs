@@ -14,7 +14,7 @@ async fn wait_for_step(shop: &Shop, step: &str) -> anyhow::Result<()> {
             let response = call(&node.client, &shop.owner.token, "POST", "/v1/bots/helper/test", Some(&body)).await;
             (json_of(&response.ok()?).ok()?["step"] == step).then_some(())
         };
-        wait::until(&format!("node {} uses the step {step}", node.number), SOON, responds).await?;
+        wait::until(&format!("node {} uses the step {step}", node.number), DEFAULT_TIMEOUT, responds).await?;
     }
     Ok(())
 }
@@ -48,7 +48,7 @@ async fn model_file_replaces_training_until_removed() -> anyhow::Result<()> {
             refused.text()
         );
     }
-    // Answers still come from the entries, and new phrasings train nothing.
+    // Answers still come from the entries, but new phrasings do not retrain the model.
     shop.put("/v1/knowledge/Returns", json!({ "questions": [UNKNOWN[0]], "answer": "Send them back." })).await?;
     wait_for_step(&shop, "knowledge").await?;
     shop.ask_first(FILE_QUESTION).await?.expect_answer("knowledge", "Send them back.")?;
@@ -75,7 +75,7 @@ async fn expect_encoder(shop: &Shop, name: Option<&str>, has_error: bool) -> any
         let encoder = shop.cluster.status(1).await.ok()?.raw["encoders"][0].clone();
         (encoder["name"].as_str() == name && encoder["error"].is_string() == has_error).then_some(())
     };
-    wait::until(&format!("the encoder is {name:?}, with an error: {has_error}"), SOON, is_loaded).await?;
+    wait::until(&format!("the encoder is {name:?}, with an error: {has_error}"), DEFAULT_TIMEOUT, is_loaded).await?;
     let status = shop.cluster.command(&["status"], "").await?;
     ensure!(status.contains(name.unwrap_or("words only")), "{status}");
     ensure!(status.contains("cannot be loaded") == has_error, "{status}");

@@ -9,7 +9,7 @@ use std::time::Duration;
 const ENDLESS: &str = "(loop br 0) i64.const 0";
 const GREEDY: &str = "(loop (drop (memory.grow (i32.const 16))) br 0) i64.const 0";
 
-/// A module whose `handle` has this body. `global.get N` gives the result for the output N.
+/// A module whose `handle` has this body. In it, `global.get N` is the return value that points to `outputs[N]`.
 pub fn module(handle: &str, outputs: &[Value]) -> anyhow::Result<Vec<u8>> {
     let mut items = String::new();
     for (at, output) in (0_u64..).step_by(4_096).zip(outputs.iter().map(Value::to_string)) {
@@ -27,7 +27,7 @@ fn module_with_actions(actions: Value) -> anyhow::Result<Vec<u8>> {
     module("global.get 0", &[json!({ "actions": actions })])
 }
 
-/// A module that makes a request, and then returns the actions. The input of its first call ends with `null}`.
+/// A module that makes a request and then returns the actions. It detects its first call by the trailing `null}`.
 fn module_with_request(url: &str, actions: Value) -> anyhow::Result<Vec<u8>> {
     let handle =
         "(select (global.get 0) (global.get 1) (i32.eq (i32.load8_u offset=65534 (local.get 1)) (i32.const 108)))";
@@ -89,10 +89,11 @@ async fn retried_event_applies_actions_once() -> anyhow::Result<()> {
     visitor.send("one").await?;
     visitor.send("two").await?;
     shop.put("/v1/plugins/crm", json!({ "on": true })).await?;
-    wait::until("two requests", SOON, async || (service.deliveries().len() >= 2).then_some(())).await?;
+    wait::until("two requests", DEFAULT_TIMEOUT, async || (service.deliveries().len() >= 2).then_some(())).await?;
     let leader = shop.cluster.leader_of(visitor.session).await?;
     shop.cluster.process(leader).context("no leader")?.kill();
-    wait::until("both events are retried", SOON, async || (service.deliveries().len() >= 4).then_some(())).await?;
+    wait::until("both events are retried", DEFAULT_TIMEOUT, async || (service.deliveries().len() >= 4).then_some(()))
+        .await?;
     shop.wait_for(&visitor.path("/events"), |page| items(&page["events"]).len() >= 4).await?;
     let events = shop.events(&visitor).await?;
     ensure!(events[2..].iter().map(|note| &note["cid"]).eq(["1-1", "2-1"].iter()), "{events:?}");
@@ -156,7 +157,7 @@ async fn retried_send_gets_the_first_result_of_the_filter() -> anyhow::Result<()
     let mut socket = Socket::hello(&shop.cluster.node(1).client, &visitor.created.token, None).await?;
     let mut send = async |cid: &str| {
         let frame = json!({ "id": 2, "send": { "session": visitor.session, "cid": cid, "text": "4111" } });
-        socket.ask(&frame, SOON, &mut Vec::new()).await
+        socket.ask(&frame, DEFAULT_TIMEOUT, &mut Vec::new()).await
     };
     shop.add_plugin("risk", module_with_actions(json!([{ "replace": "****" }]))?, json!({ "filter": true })).await?;
     ensure!(send("masked").await?["ack"]["text"] == "****");

@@ -34,7 +34,7 @@ async fn dify_and_coze_answer_and_hand_off() -> anyhow::Result<()> {
     ensure!(items(&request.body["additional_messages"]).len() == 5, "Coze gets the history: {request:?}");
     // Coze keeps memory for each user, and a summary contains private notes.
     run_task(&shop, &shop.owner.token, &visitor, json!({ "task": "summary" })).await?;
-    ensure!(mock.last_request()?.body["user_id"] != request.body["user_id"], "assist poses as the visitor");
+    ensure!(mock.last_request()?.body["user_id"] != request.body["user_id"], "assist used the visitor's user ID");
     mock.stream(testing::coze(&["[handoff]"]));
     shop.ask_first(UNKNOWN[0]).await?.expect_handoff("llm")
 }
@@ -51,7 +51,7 @@ async fn custom_bot_answers_each_question_once() -> anyhow::Result<()> {
         async |body: Value| anyhow::Ok(shop.request(&key, "POST", &visitor.path("/answers"), body).await?.status);
 
     let seq = visitor.send(HOURS_QUESTION).await?;
-    let delivery = wait::until("the question", SOON, async || receiver.deliveries().pop()).await?;
+    let delivery = wait::until("the question", DEFAULT_TIMEOUT, async || receiver.deliveries().pop()).await?;
     let question = &delivery.body["question"];
     ensure!(delivery.body["type"] == "question" && delivery.signature.starts_with("v1,"), "{delivery:?}");
     ensure!(question["session"] == visitor.session.to_string(), "{question}");

@@ -74,7 +74,7 @@ impl Shop {
         restored.offline(&restore, "").await?;
         let number = restored.add_node(Some(dir.clone()))?;
         restored.run(number).await?;
-        chaos_tests::restored::wait_for_voters(&restored, SOON).await?;
+        chaos_tests::restored::wait_for_voters(&restored, DEFAULT_TIMEOUT).await?;
         self.cluster = restored;
         Ok(())
     }
@@ -140,7 +140,7 @@ impl Shop {
     /// Reads a resource until it passes the check. The error shows the last response.
     pub async fn wait_for(&self, path: &str, check: impl Fn(&Value) -> bool) -> anyhow::Result<Value> {
         let mut last = String::new();
-        let found = wait::until(path, SOON, async || {
+        let found = wait::until(path, DEFAULT_TIMEOUT, async || {
             let response = self.get(path).await;
             last = response.as_ref().map_or_else(|error| format!("{error:#}"), Value::to_string);
             response.ok().filter(&check)
@@ -168,7 +168,7 @@ impl Shop {
         let visitor = self.visitor().await?;
         let facts = facts.iter().map(|&(name, value)| (name.into(), value.into())).collect();
         let about = About { session: visitor.session, team: None, facts, channel: Channel::WEB };
-        tokio::time::timeout(SOON, visitor.person.client.about(about)).await??;
+        tokio::time::timeout(DEFAULT_TIMEOUT, visitor.person.client.about(about)).await??;
         Ok(visitor)
     }
 
@@ -219,16 +219,16 @@ impl Visitor {
 
     /// Returns the message's seq.
     pub async fn send(&self, text: &str) -> anyhow::Result<u64> {
-        Ok(tokio::time::timeout(SOON, self.person.client.send(self.session, text)).await??.seq)
+        Ok(tokio::time::timeout(DEFAULT_TIMEOUT, self.person.client.send(self.session, text)).await??.seq)
     }
 
     /// Presses "Talk to a person".
     pub async fn request_person(&self) -> anyhow::Result<()> {
-        Ok(tokio::time::timeout(SOON, self.person.client.handoff(self.session)).await??)
+        Ok(tokio::time::timeout(DEFAULT_TIMEOUT, self.person.client.handoff(self.session)).await??)
     }
 
     pub async fn close(&self) -> anyhow::Result<()> {
-        Ok(tokio::time::timeout(SOON, self.person.client.close(self.session)).await??)
+        Ok(tokio::time::timeout(DEFAULT_TIMEOUT, self.person.client.close(self.session)).await??)
     }
 
     /// The events that the visitor has received.
@@ -242,7 +242,8 @@ impl Visitor {
     }
 
     pub async fn wait_for_stream(&self) -> anyhow::Result<()> {
-        wait::until("the start of an answer", SOON, async || (!self.streamed().is_empty()).then_some(())).await
+        wait::until("the start of an answer", DEFAULT_TIMEOUT, async || (!self.streamed().is_empty()).then_some(()))
+            .await
     }
 
     /// Waits until the visitor has received all events that the session has now, and returns them.

@@ -1,12 +1,12 @@
 //! Tests the race for an offer: an agent's two devices on two nodes and a colleague respond at the same instant, while
 //! leaders are killed.
-//! Invariant: an offered conversation is either assigned once to the agent who got the offer, or offered to another.
+//! Invariant: an offered conversation is either assigned once to the agent who got the offer, or offered to the next.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::race::{check_assigned_once, has_won, kill_leaders, race_count};
 use super::*;
-use chaos_tests::person::{Received, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
 use proto::client::{EventKind, Offered};
 use proto::ids::SessionId;
 
@@ -25,7 +25,7 @@ async fn wait_for_offer(
     session: SessionId,
     last: u64,
 ) -> anyhow::Result<(usize, Offered)> {
-    wait::until("an agent gets an offer", SOON * 2, async || {
+    wait::until("an agent gets an offer", DEFAULT_TIMEOUT * 2, async || {
         let newer = |received: &Received| received.offer(session).filter(|offer| offer.offer > last);
         (0..2).find_map(|at| agents[at].devices.iter().find_map(|device| Some((at, newer(&device.received.lock())?))))
     })
@@ -57,9 +57,9 @@ async fn accept_three_times(
 ) -> anyhow::Result<(usize, u64)> {
     let [one, other] = &agents[at].devices;
     let colleague = &agents[1 - at].devices[0];
-    let (one, other, foreign) =
+    let (one, other, by_colleague) =
         tokio::join!(one.client.accept(offer), other.client.accept(offer), colleague.client.accept(offer));
-    let won = [has_won(one)?, has_won(other)?, has_won(foreign)?];
+    let won = [has_won(one)?, has_won(other)?, has_won(by_colleague)?];
     ensure!(won == [true, true, false], "offered to {}, results: {won:?}", agents[at].agent);
     Ok((at, offer.offer))
 }
@@ -96,11 +96,11 @@ async fn run_visitor(
         let (seq, holder) = visitor.wait("the visitor receives the assignment", assignment).await?;
         ensure!(holder == assignee.agent, "{} is assigned, but the visitor sees {holder}", assignee.agent);
         for device in &assignee.devices {
-            let follows = |received: &Received| {
+            let has_assignment = |received: &Received| {
                 let is_match = |event: &proto::client::Event<'_>| event.session == *session && event.seq == seq;
                 received.events.iter().any(is_match).then_some(())
             };
-            device.wait("both devices receive the assignment", follows).await?;
+            device.wait("both devices receive the assignment", has_assignment).await?;
         }
         visitor.client.close(*session).await?;
         visitor
@@ -125,7 +125,7 @@ async fn offer_accepted_concurrently_is_assigned_once_to_its_agent() -> anyhow::
         set_seat(&cluster, agent, VISITORS as u32, &["--teams", "t1"]).await?;
         agents.push(TwoDeviceAgent { agent, devices: [one, other] });
     }
-    let Ok(agents) = <[TwoDeviceAgent; 2]>::try_from(agents) else { anyhow::bail!("two agents") };
+    let Ok(agents) = <[TwoDeviceAgent; 2]>::try_from(agents) else { anyhow::bail!("expected two agents") };
     let mut visitors = Vec::new();
     for at in 0..VISITORS {
         let (new, visitor) = Person::visitor(&cluster, at).await?;

@@ -2,7 +2,7 @@
 //! survive a failover.
 
 use super::*;
-use chaos_tests::person::{Received, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
 use proto::client::{Act, Event, EventKind, HistoryFrom, SeatState};
 use proto::ids::SessionId;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -33,7 +33,7 @@ fn kinds(events: &[Event<'_>]) -> Vec<&'static str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_between_agents_reaches_no_visitor_by_any_way() -> anyhow::Result<()> {
+async fn internal_events_never_reach_a_visitor() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (agents, session, visitor) = start_conversation(&cluster).await?;
     let (ann, bob) = (&agents[0].1, &agents[1]);
@@ -75,7 +75,7 @@ async fn what_is_between_agents_reaches_no_visitor_by_any_way() -> anyhow::Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone() -> anyhow::Result<()> {
+async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let (agents, session, visitor) = start_conversation(&cluster).await?;
     let ann = &agents[0].1;
@@ -84,7 +84,7 @@ async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone(
     ann.client.act(session, Act::React { seq: secret.seq, emoji: "👀".into(), on: true }).await?;
     ann.client.reply(session, secret.seq, "please take that back").await?;
     let draft = |received: &Received| received.drafts.iter().any(|draft| draft == "I will ta").then_some(());
-    wait::until("ann sees the draft", SOON, async || {
+    wait::until("ann sees the draft", DEFAULT_TIMEOUT, async || {
         // A draft may be lost, like any typing indicator.
         visitor.client.draft(session, "I will ta").await.ok()?;
         draft(&ann.received.lock())
@@ -97,7 +97,7 @@ async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone(
         cluster.kill(victim);
     };
     let (recalled, ()) = tokio::join!(recall, killed);
-    recalled.context("the recall")?;
+    recalled.context("the recall failed")?;
     let is_recalled = |received: &Received| kinds(&received.events).ends_with(&["recalled"]).then_some(());
     ann.wait("ann receives the recall", is_recalled).await?;
     for reader in [&ann.client, &visitor.client] {
@@ -128,10 +128,14 @@ async fn snoozed_conversation_returns_after_a_failover() -> anyhow::Result<()> {
         let kinds = kinds(&received.events);
         kinds.ends_with(&["queued", "assigned"]).then_some(())
     };
-    visitor.wait_for("the conversation is assigned again", SOON + Duration::from_secs(5), is_reassigned).await?;
-    ensure!(visitor.received.lock().holder(session) == Some(agents[0].0));
-    wait::until("ann can reply again", SOON, async || ann.client.send(session, "here I am again").await.ok().map(drop))
+    visitor
+        .wait_for("the conversation is assigned again", DEFAULT_TIMEOUT + Duration::from_secs(5), is_reassigned)
         .await?;
+    ensure!(visitor.received.lock().holder(session) == Some(agents[0].0));
+    wait::until("ann can reply again", DEFAULT_TIMEOUT, async || {
+        ann.client.send(session, "here I am again").await.ok().map(drop)
+    })
+    .await?;
     cluster.restart(&[victim]).await?;
 
     // The visitor closes the conversation too early. Ann reopens it, and it is assigned to her again.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::*;
-use chaos_tests::person::SOON;
+use chaos_tests::person::DEFAULT_TIMEOUT;
 use chaos_tests::socket::Socket;
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{About, EventKind, SeatState, TransferTo};
@@ -26,7 +26,7 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     visitor.client.about(About { session, team: Some(TeamId(1)), facts, channel: Channel::WEB }).await?;
     visitor.client.send(session, "is anybody there?").await?;
     let wait_for_offer = async |except: Option<usize>| {
-        wait::until("an agent gets an offer", SOON, async || {
+        wait::until("an agent gets an offer", DEFAULT_TIMEOUT, async || {
             let has_offer = |at: &usize| Some(*at) != except && agents[*at].1.received.lock().offer(session).is_some();
             (0..2).find(has_offer)
         })
@@ -45,7 +45,7 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
         received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
     agents[first].1.wait("the agent who missed the offer is set to away", missed).await?;
-    let offer = agents[second].1.received.lock().offer(session).context("the offer")?;
+    let offer = agents[second].1.received.lock().offer(session).context("no offer")?;
     match agents[first].1.client.accept(offer).await {
         Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed => {}
         other => anyhow::bail!("another agent's offer was accepted: {other:?}"),
@@ -121,19 +121,19 @@ async fn a_returning_visitor_is_not_sent_to_an_agent_who_is_offline() -> anyhow:
     visit(agents[0].0).await?;
     set_seat(&cluster, agents[1].0, 2, &["--skills", "shoes"]).await?;
     agents[1].1.client.seat(SeatState::Online).await?;
-    visit(agents[0].0).await.context("the previous agent")?;
+    visit(agents[0].0).await.context("expected the previous agent")?;
     // An agent whose machine crashed goes offline after a grace period, whatever state they had set.
     drop(agents.remove(0));
-    wait::until("the agent is offline", PRESENCE_GRACE + SOON, async || {
+    wait::until("the agent is offline", PRESENCE_GRACE + DEFAULT_TIMEOUT, async || {
         let view = desk(&cluster).await.ok()?;
         view["seats"].as_array()?.iter().any(|seat| seat["state"] == "offline").then_some(())
     })
     .await?;
-    visit(agents[0].0).await.context("another agent")
+    visit(agents[0].0).await.context("expected the other agent")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_agent_who_reconnects_cannot_answer_over_a_colleague() -> anyhow::Result<()> {
+async fn reconnected_agent_cannot_reply_in_a_reassigned_conversation() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     agents[1].1.client.seat(SeatState::Busy).await?;
@@ -144,8 +144,8 @@ async fn an_agent_who_reconnects_cannot_answer_over_a_colleague() -> anyhow::Res
     let (one, other) = (agents[0].0, agents[1].0);
     // Ann's socket reconnects while Bob takes over.
     let (name, to) = (session.to_string(), other.to_string());
-    let moving = ["sessions", "move", &name, "--agent", &to];
-    let (moved, hopped) = tokio::join!(admin(&cluster, &moving), agents[0].1.client.hop());
+    let move_args = ["sessions", "move", &name, "--agent", &to];
+    let (moved, hopped) = tokio::join!(admin(&cluster, &move_args), agents[0].1.client.hop());
     moved?;
     hopped?;
     let refused = agents[0].1.client.send(session, "as I said").await;
@@ -169,18 +169,18 @@ async fn two_tabs_that_write_at_once_open_one_conversation() -> anyhow::Result<(
     let second = Person::start(config);
     let (one, two) =
         tokio::join!(first.client.send(new.session, "from here"), second.client.send(new.session, "from there"));
-    ensure!(one?.seq + two?.seq == 3, "two messages, one after the other");
+    ensure!(one?.seq + two?.seq == 3, "the two messages must have seqs 1 and 2");
     let agents = connect_agents(&cluster, ["ann"]).await?;
     agents[0].1.wait("it is assigned", |received| received.holder(new.session)).await?;
     let view = desk(&cluster).await?;
     ensure!(view["queued"] == 0 && view["seats"][0]["open"] == 1, "{view}");
-    let texts = async || {
+    let wait_for_both_tabs = async || {
         wait::until("both tabs show both messages without a refresh", Duration::from_secs(5), async || {
             [&first, &second].into_iter().all(|tab| tab.received.lock().events.len() == 3).then_some(())
         })
         .await
     };
-    texts().await
+    wait_for_both_tabs().await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -196,19 +196,19 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     let (new, visitor) = Person::visitor(&cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let held_by = async |agent: AgentId| {
+    let wait_for_assignee = async |agent: AgentId| {
         let is_assigned =
             |received: &chaos_tests::person::Received| (received.holder(session) == Some(agent)).then_some(());
         visitor.wait("the visitor receives the assignment", is_assigned).await
     };
-    held_by(agents[0].0).await?;
+    wait_for_assignee(agents[0].0).await?;
     agents[0].1.wait("ann receives the assignment", |received| received.holder(session)).await?;
 
     // Transfer to a colleague. The target must be online and have capacity.
     let unknown = agents[0].1.client.transfer(session, TransferTo::Agent(AgentId(999))).await;
     ensure!(matches!(&unknown, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{unknown:?}");
     agents[0].1.client.transfer(session, TransferTo::Agent(agents[1].0)).await?;
-    held_by(agents[1].0).await?;
+    wait_for_assignee(agents[1].0).await?;
     let late = agents[0].1.client.send(session, "one more thing").await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{late:?}");
     agents[1].1.wait("bob receives the assignment", |received| received.holder(session)).await?;
@@ -222,7 +222,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     visitor.wait("the visitor sees that the conversation is queued", is_queued).await?;
     visitor.client.send(session, "still here").await?;
     agents[2].1.client.seat(SeatState::Online).await?;
-    held_by(agents[2].0).await?;
+    wait_for_assignee(agents[2].0).await?;
     agents[2]
         .1
         .wait("cyd receives the message that was sent while queued", |received| {
@@ -237,7 +237,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     drop(agents.remove(2));
     let found =
         |received: &chaos_tests::person::Received| (received.holder(session) == Some(agents[1].0)).then_some(());
-    visitor.wait_for("another agent is assigned", PRESENCE_GRACE + SOON, found).await?;
+    visitor.wait_for("another agent is assigned", PRESENCE_GRACE + DEFAULT_TIMEOUT, found).await?;
     agents[1].1.client.send(session, "bob again").await?;
     visitor.client.close(session).await?;
     wait_until_idle(&cluster).await
@@ -263,7 +263,7 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
         // Each attempt uses a new socket, as after a broken connection.
         let mut socket = Socket::hello(addr, &login.token, None).await?;
         let request = json!({ "id": 2, "transfer": { "session": session.to_string(), "seen": seen } });
-        let response = socket.ask(&request, SOON, &mut Vec::new()).await?;
+        let response = socket.ask(&request, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(response["error"].is_null(), "{response}");
     }
     let queued = |received: &chaos_tests::person::Received| {
@@ -301,8 +301,8 @@ async fn presence_stays_correct_across_failovers_and_crashes() -> anyhow::Result
     let mut agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     let (ann, bob) = (agents[0].0, agents[1].0);
     agents[1].1.client.seat(SeatState::Away).await?;
-    wait_for_state(&cluster, ann, "online", SOON).await?;
-    wait_for_state(&cluster, bob, "away", SOON).await?;
+    wait_for_state(&cluster, ann, "online", DEFAULT_TIMEOUT).await?;
+    wait_for_state(&cluster, bob, "away", DEFAULT_TIMEOUT).await?;
 
     // The leader of Ann's shard is killed. She stays online, and Bob keeps the state that he set.
     let victim = leader(&cluster, Target::Agent(ann)).await?;
@@ -312,20 +312,20 @@ async fn presence_stays_correct_across_failovers_and_crashes() -> anyhow::Result
     let holder = visitor.wait("an agent is assigned", |received| received.holder(new.session)).await?;
     ensure!(holder == ann, "assigned to {holder}");
     cluster.restart(&[victim]).await?;
-    wait_for_state(&cluster, ann, "online", SOON).await?;
-    wait_for_state(&cluster, bob, "away", SOON).await?;
+    wait_for_state(&cluster, ann, "online", DEFAULT_TIMEOUT).await?;
+    wait_for_state(&cluster, bob, "away", DEFAULT_TIMEOUT).await?;
 
     // Bob's machine crashes together with the leader of his shard. After a grace period he is offline, but Ann is not.
     let victim = leader(&cluster, Target::Agent(bob)).await?;
     drop(agents.pop());
     cluster.kill(victim);
     cluster.restart(&[victim]).await?;
-    wait_for_state(&cluster, bob, "offline", PRESENCE_GRACE + SOON).await.context("his machine crashed")?;
-    wait_for_state(&cluster, ann, "online", SOON).await?;
+    wait_for_state(&cluster, bob, "offline", PRESENCE_GRACE + DEFAULT_TIMEOUT).await.context("his machine crashed")?;
+    wait_for_state(&cluster, ann, "online", DEFAULT_TIMEOUT).await?;
 
     // Bob reconnects to another node. He keeps his previous state until he sets another one.
     let (_, reconnected) = Person::agent(&cluster, "bob", PASSWORD, victim as usize % 3).await?;
-    wait_for_state(&cluster, bob, "away", SOON).await?;
+    wait_for_state(&cluster, bob, "away", DEFAULT_TIMEOUT).await?;
     reconnected.client.seat(SeatState::Online).await?;
-    wait_for_state(&cluster, bob, "online", SOON).await
+    wait_for_state(&cluster, bob, "online", DEFAULT_TIMEOUT).await
 }

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use super::*;
-use chaos_tests::person::{Received, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
 use everdesk_client::{Config, http};
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{About, Offered, Party, SeatState};
@@ -47,7 +47,7 @@ async fn state_of(cluster: &Cluster, agent: AgentId) -> anyhow::Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_asked() -> anyhow::Result<()> {
+async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     set_team(&cluster, "t1", &["--accept-s", "3600"]).await?;
     for name in ["ann", "bob", "cyd"] {
@@ -58,16 +58,16 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
     set_seat(&cluster, ann, 4, &["--teams", "t1"]).await?;
     let (first, one) = visitor(&cluster, "hello").await?;
     for device in [&phone, &laptop] {
-        wait_for_offer(device, first, SOON).await?;
+        wait_for_offer(device, first, DEFAULT_TIMEOUT).await?;
     }
 
-    // The phone and its node are gone. Ann stays online, for longer than a device's lease.
+    // The phone is lost with its node. Ann stays online even after the phone's lease has expired.
     cluster.kill(2);
     drop(phone);
     let until = Instant::now() + PRESENCE_GRACE + Duration::from_secs(10);
     let mut polls = 0;
     while Instant::now() < until {
-        // It is possible that no node can respond at the moment.
+        // Requests may fail during the failover.
         if let Ok(state) = state_of(&cluster, ann).await {
             ensure!(state == "online", "ann is {state} after {polls} polls");
             polls += 1;
@@ -75,22 +75,21 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
         wait::pause(Duration::from_millis(500)).await;
     }
     ensure!(polls > 10, "too few polls of ann's state succeeded");
-    accept_offer(ann, &laptop, wait_for_offer(&laptop, first, SOON).await?, &one).await?;
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, first, DEFAULT_TIMEOUT).await?, &one).await?;
     let (second, two) = visitor(&cluster, "and I").await?;
-    accept_offer(ann, &laptop, wait_for_offer(&laptop, second, SOON).await?, &two).await?;
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, second, DEFAULT_TIMEOUT).await?, &two).await?;
     cluster.restart(&[2]).await?;
 
     // The laptop, her last device, is lost while she has an offer. She goes offline when its lease expires, and her
     // colleague gets the offer.
     let (third, three) = visitor(&cluster, "me, too").await?;
-    wait_for_offer(&laptop, third, SOON).await?;
+    wait_for_offer(&laptop, third, DEFAULT_TIMEOUT).await?;
     let (bob, bob_device) = device_at(&cluster, "bob", 1).await?;
     set_seat(&cluster, bob, 4, &["--teams", "t1"]).await?;
-    wait::until("bob is online", SOON, async || (state_of(&cluster, bob).await.ok()? == "online").then_some(()))
-        .await?;
+    wait_until_online(&cluster, bob).await?;
     cluster.kill(3);
     drop(laptop);
-    let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + SOON * 2).await?;
+    let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + DEFAULT_TIMEOUT * 2).await?;
     ensure!(state_of(&cluster, ann).await? == "offline");
     ensure!(
         one.received.lock().holder(first) == Some(ann) && two.received.lock().holder(second) == Some(ann),
@@ -101,11 +100,10 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
     // Bob takes a break before he responds. Another agent gets the offer, and Bob can no longer accept it.
     let (cyd, cyd_device) = device_at(&cluster, "cyd", 1).await?;
     set_seat(&cluster, cyd, 4, &["--teams", "t1"]).await?;
-    wait::until("cyd is online", SOON, async || (state_of(&cluster, cyd).await.ok()? == "online").then_some(()))
-        .await?;
+    wait_until_online(&cluster, cyd).await?;
     ensure!(bob_device.received.lock().offer(third) == Some(offer), "bob's offer was withdrawn for no reason");
     bob_device.client.seat(SeatState::Away).await?;
-    let next = wait_for_offer(&cyd_device, third, SOON).await?;
+    let next = wait_for_offer(&cyd_device, third, DEFAULT_TIMEOUT).await?;
     let has_no_offer = |received: &Received| {
         received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
@@ -118,4 +116,9 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
         visitor.check()?;
     }
     wait_until_idle(&cluster).await
+}
+
+async fn wait_until_online(cluster: &Cluster, agent: proto::ids::AgentId) -> anyhow::Result<()> {
+    let is_online = async || (state_of(cluster, agent).await.ok()? == "online").then_some(());
+    wait::until(&format!("{agent} is online"), DEFAULT_TIMEOUT, is_online).await
 }

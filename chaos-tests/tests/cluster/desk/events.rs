@@ -74,7 +74,7 @@ async fn event_stream_is_complete_and_ordered_across_failovers() -> anyhow::Resu
     ended.await.with_context(|| format!("{heads:?}"))?;
     agents[0].1.check()?;
 
-    // The stream has notes too, and continues where the reader stopped.
+    // The stream includes notes, and resumes from the reader's cursor.
     let note = proto::client::Act::Note { text: "well done".into(), mentions: Vec::new() };
     agents[0].1.client.act(visitors[0].0.session, note).await?;
     let text = read_first_event(&cluster, reader.after.as_deref().unwrap_or_default()).await?;

@@ -81,7 +81,7 @@ async fn leader(cluster: &Cluster, target: Target) -> anyhow::Result<u64> {
 }
 
 fn wait_timeout() -> std::time::Duration {
-    chaos_tests::person::SOON
+    chaos_tests::person::DEFAULT_TIMEOUT
 }
 
 /// Waits until the queue is empty and no agent has a conversation.

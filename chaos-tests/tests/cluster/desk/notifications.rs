@@ -83,7 +83,7 @@ async fn inactive_agent_is_notified_of_offers_and_messages() -> anyhow::Result<(
     let browser = Browser::new()?;
     subscribe(&cluster, &login.token, &browser.subscription(&format!("http://{}/one", service.address))).await?;
 
-    // Her page is open, but she does nothing there.
+    // Her page is open, but she is inactive.
     let (first, one) = visitor(&cluster, "where is my parcel?").await?;
     let offered = delivery(&service, 0).await?;
     let signed = offered.authorization.starts_with("vapid t=") && offered.authorization.contains(", k=");
@@ -128,35 +128,35 @@ async fn expired_or_logged_out_browser_gets_no_notifications() -> anyhow::Result
     let service = Receiver::start("127.0.0.1").await?;
     service.answer(|_, _| Answer::Status(410, String::new()));
     let mut agents = connect_agents(&cluster, ["ann"]).await?;
-    // Her page is open, but she does nothing there.
+    // Her page is open, but she is inactive.
     let (_, _page) = agents.pop().context("no agent")?;
     let addr = cluster.node(1).client.clone();
     let login = async || anyhow::Ok(http::login(&addr, SITE, "ann", PASSWORD).await?.token);
-    let (gone, out, last) = (login().await?, login().await?, login().await?);
+    let (expired_token, logout_token, last) = (login().await?, login().await?, login().await?);
     let subscription_at = |path: &str| push_subscription(&format!("http://{}/{path}", service.address));
     for wrong in [
         json!({ "endpoint": "http://push.invalid/1", "keys": subscription_at("a")["keys"] }),
         json!({ "endpoint": "nowhere", "keys": subscription_at("a")["keys"] }),
         json!({ "endpoint": subscription_at("a")["endpoint"], "keys": { "p256dh": "AAAA", "auth": "AAAA" } }),
     ] {
-        let response = call(&addr, &gone, "PUT", "/v1/me/push", Some(&wrong)).await?;
+        let response = call(&addr, &expired_token, "PUT", "/v1/me/push", Some(&wrong)).await?;
         ensure!(response.status == 422, "{wrong}: {}", response.text());
     }
 
-    // The push service reports that the subscription is gone.
-    subscribe(&cluster, &gone, &subscription_at("gone")).await?;
+    // The push service returns 410, which means that the subscription has expired.
+    subscribe(&cluster, &expired_token, &subscription_at("gone")).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "hello").await?;
-    let forgotten = async || (!is_subscribed(&cluster, &gone).await?).then_some(());
-    wait::until("the subscription is removed", wait_timeout(), forgotten).await?;
+    let is_removed = async || (!is_subscribed(&cluster, &expired_token).await?).then_some(());
+    wait::until("the subscription is removed", wait_timeout(), is_removed).await?;
     ensure!(service.deliveries().len() == 1 && service.deliveries()[0].path == "/gone");
 
     // Turn notifications off and on again, and then log out.
-    subscribe(&cluster, &gone, &subscription_at("gone")).await?;
-    let off = call(&addr, &gone, "DELETE", "/v1/me/push", None).await?;
-    ensure!(off.status == 204 && is_subscribed(&cluster, &gone).await == Some(false), "{}", off.text());
-    subscribe(&cluster, &out, &subscription_at("out")).await?;
-    let ended = call(&addr, &out, "DELETE", "/v1/me/logins/current", None).await?;
+    subscribe(&cluster, &expired_token, &subscription_at("gone")).await?;
+    let off = call(&addr, &expired_token, "DELETE", "/v1/me/push", None).await?;
+    ensure!(off.status == 204 && is_subscribed(&cluster, &expired_token).await == Some(false), "{}", off.text());
+    subscribe(&cluster, &logout_token, &subscription_at("out")).await?;
+    let ended = call(&addr, &logout_token, "DELETE", "/v1/me/logins/current", None).await?;
     ensure!(ended.status == 204, "{}", ended.text());
     subscribe(&cluster, &last, &subscription_at("last")).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;

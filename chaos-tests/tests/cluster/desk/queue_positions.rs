@@ -7,15 +7,15 @@ use chaos_tests::person::Received;
 use proto::client::Place;
 
 /// Waits until the last position that a visitor received is `position`, with or without an expected wait.
-async fn wait_for_position(visitor: &Person, position: u64, is_known: bool) -> anyhow::Result<Place> {
+async fn wait_for_position(visitor: &Person, position: u64, is_wait_known: bool) -> anyhow::Result<Place> {
     let newest = |received: &Received| {
         received
             .places
             .last()
-            .filter(|place| place.position == position && place.wait_ms.is_some() == is_known)
+            .filter(|place| place.position == position && place.wait_ms.is_some() == is_wait_known)
             .cloned()
     };
-    visitor.wait(&format!("position {position}, wait known: {is_known}"), newest).await
+    visitor.wait(&format!("position {position}, wait known: {is_wait_known}"), newest).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::*;
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use everdesk_client::ClientError;
 use proto::client::{ErrorCode, EventKind, HistoryFrom, SeatState};
 use proto::ids::SessionId;
@@ -14,7 +14,7 @@ use proto::ids::SessionId;
 const VISITORS: u64 = 8;
 /// The default number of races. `EVERDESK_RACES` overrides it.
 const RACES: u64 = 240;
-/// One leader is killed after this many races.
+/// The number of races per killed leader.
 const RACES_PER_KILL: u64 = 60;
 
 /// Returns the number of races to run.
@@ -69,7 +69,7 @@ async fn run_visitor(
             break;
         }
         visitor.client.send(new.session, format!("race {conversation}")).await?;
-        wait::until("the conversation is queued", SOON, async || {
+        wait::until("the conversation is queued", DEFAULT_TIMEOUT, async || {
             let queue = agents[0].1.client.queue(Some(200)).await.ok()?;
             queue.waiting.iter().any(|one| one.session == new.session && one.conversation == conversation).then_some(())
         })
@@ -141,7 +141,7 @@ async fn two_agents_racing_for_a_visitor_never_both_win() -> anyhow::Result<()> 
         set_seat(&cluster, *agent, VISITORS as u32, &[]).await?;
         person.client.seat(SeatState::Busy).await?;
     }
-    wait::until("both are busy", SOON, async || {
+    wait::until("both are busy", DEFAULT_TIMEOUT, async || {
         let view = desk(&cluster).await.ok()?;
         view["seats"].as_array()?.iter().all(|seat| seat["state"] == "busy").then_some(())
     })

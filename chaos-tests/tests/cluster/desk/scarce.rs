@@ -1,5 +1,4 @@
-//! Tests seats that are always full: visitors exceed the capacity, conversations end all the time, and leaders are
-//! killed.
+//! Tests a desk with more visitors than capacity, while conversations keep ending and leaders are killed.
 //! Invariant: no agent exceeds their capacity, no visitor has two agents, and no visitor waits while an agent has
 //! capacity.
 
@@ -59,7 +58,7 @@ fn peak_concurrency_counts_overlapping_assignments() {
     assert_eq!(peak_concurrency(&overlapping), [(AgentId(1), 3)].into());
 }
 
-/// Returns the assignments in a session's whole history. Fails if it was assigned while it already had an agent.
+/// Returns all assignments in a session's history. Fails if the session was assigned while it already had an agent.
 async fn assignments_of(visitor: &Person, session: SessionId) -> anyhow::Result<Vec<Assignment>> {
     let (mut all, mut after, mut is_open) = (Vec::<Assignment>::new(), 0, false);
     loop {
@@ -195,7 +194,7 @@ async fn check_full_seats_cannot_take(agents: &Agents) -> anyhow::Result<()> {
         let queue = person.client.queue(Some(1)).await?;
         let first = queue.waiting.first().context("the queue is empty")?;
         let taken = refused(person.client.take(first.session, first.conversation).await);
-        ensure!(taken? == ErrorCode::Closed, "{agent} took one more");
+        ensure!(taken? == ErrorCode::Closed, "{agent} took a conversation although the seat was full");
     }
     Ok(())
 }

@@ -31,15 +31,15 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
 
     // Sue whispers with a note: Ann reads it, the visitor does not.
     sue.client.act(session, Act::Note { text: "offer a refund".into(), mentions: Vec::new() }).await?;
-    let whispered = |received: &Received| {
+    let has_note = |received: &Received| {
         let is_note = |kind: &EventKind<'_>| matches!(kind, EventKind::Act { act: Act::Note { .. }, .. });
         received.events.iter().any(|event| is_note(&event.kind)).then_some(())
     };
-    ann.wait("ann receives the note", whispered).await?;
+    ann.wait("ann receives the note", has_note).await?;
     let hidden =
         |received: &Received| received.events.iter().any(|event| event.kind == EventKind::Hidden).then_some(());
     visitor.wait("the visitor receives a hidden event", hidden).await?;
-    ensure!(whispered(&visitor.received.lock()).is_none());
+    ensure!(has_note(&visitor.received.lock()).is_none());
     ensure!(refused(sue.client.send(session, "hello, I am Sue").await)? == ErrorCode::Forbidden, "sue is not assigned");
     ensure!(
         refused(agents[1].1.client.transfer(session, TransferTo::Agent(agents[1].0)).await)? == ErrorCode::Forbidden
@@ -47,12 +47,12 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
 
     // Sue takes over the conversation, and gives it back to Ann.
     sue.client.transfer(session, TransferTo::Agent(agents[2].0)).await?;
-    let holds = |agent| move |received: &Received| (received.holder(session) == Some(agent)).then_some(());
-    visitor.wait("sue is assigned", holds(agents[2].0)).await?;
+    let is_assigned_to = |agent| move |received: &Received| (received.holder(session) == Some(agent)).then_some(());
+    visitor.wait("sue is assigned", is_assigned_to(agents[2].0)).await?;
     wait::until("sue answers", wait_timeout(), async || sue.client.send(session, "Sue here").await.ok()).await?;
     ensure!(refused(ann.client.send(session, "no, me").await)? == ErrorCode::Forbidden);
     sue.client.transfer(session, TransferTo::Agent(agents[0].0)).await?;
-    visitor.wait("ann is assigned", holds(agents[0].0)).await?;
+    visitor.wait("ann is assigned", is_assigned_to(agents[0].0)).await?;
     wait::until("ann answers", wait_timeout(), async || ann.client.send(session, "Ann again").await.ok()).await?;
     let has_message = |received: &Received| {
         let last = received.events.last()?;

@@ -146,11 +146,11 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     let letter = dead.await?[0].take();
     ensure!(letter["why"] == "status 422" && letter["session"] == new.session.to_string(), "{letter}");
     let texts = || {
-        let taken = receiver.deliveries().into_iter().filter(|delivery| delivery.accepted);
-        taken.map(|delivery| delivery.body["event"]["text"].as_str().unwrap_or_default().to_owned()).collect::<Vec<_>>()
+        let accepted = receiver.deliveries().into_iter().filter(|delivery| delivery.accepted);
+        accepted.map(|delivery| delivery.body["event"]["text"].clone()).collect::<Vec<_>>()
     };
-    let passed = async || (texts() == ["one", "three"]).then_some(());
-    wait::until("the next event is delivered", wait_timeout(), passed)
+    let is_next_delivered = async || (texts() == ["one", "three"]).then_some(());
+    wait::until("the next event is delivered", wait_timeout(), is_next_delivered)
         .await
         .with_context(|| format!("{:?}", texts()))?;
 
@@ -174,12 +174,12 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     let log = log.await?;
     ensure!(log[0]["event"] == last.id.as_str() && log[0]["why"].is_null() && log[0]["kind"] == "message", "{log:?}");
     ensure!(log.iter().any(|one| one["why"] == "status 422" && one["event"] == last.id.as_str()), "{log:?}");
-    let gone = wait::until("the dead letter is removed", wait_timeout(), async || {
+    let removed = wait::until("the dead letter is removed", wait_timeout(), async || {
         let view = show(&cluster, "crm").await.ok()?;
         // Events of kinds that the webhook does not subscribe to do not count as pending.
         (view["dead"] == 0 && view["behind"] == 0).then_some(())
     });
-    gone.await?;
+    removed.await?;
 
     // A disabled webhook keeps its events, and delivers them when it is enabled again.
     set(&cluster, "crm", &receiver.url(), &["--kinds", "message", "--on", "false"]).await?;

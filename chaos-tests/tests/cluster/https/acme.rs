@@ -13,7 +13,7 @@ use super::{TIMEOUT, https_address, redirect_address, wait_for_warning};
 const NODES: [u64; 3] = [1, 2, 3];
 const NINETY_DAYS_S: u64 = 90 * 86_400;
 /// Includes the pause of one minute after a failed attempt.
-const ISSUED_WITHIN: Duration = Duration::from_secs(120);
+const ISSUANCE_TIMEOUT: Duration = Duration::from_secs(120);
 
 fn https_addresses(cluster: &Cluster, nodes: &[u64]) -> anyhow::Result<Vec<String>> {
     nodes.iter().map(|node| https_address(cluster, *node)).collect()
@@ -21,7 +21,7 @@ fn https_addresses(cluster: &Cluster, nodes: &[u64]) -> anyhow::Result<Vec<Strin
 
 /// Waits until the nodes serve the same valid certificate, other than `old`, and returns it.
 async fn shared_certificate(pebble: &Pebble, cluster: &Cluster, nodes: &[u64], old: &[u8]) -> anyhow::Result<Vec<u8>> {
-    let shared = wait::until("the nodes serve one new certificate", ISSUED_WITHIN, async || {
+    let shared = wait::until("the nodes serve one new certificate", ISSUANCE_TIMEOUT, async || {
         let mut served = Vec::new();
         for node in nodes {
             served.push(pebble.server(cluster, *node).ok()?.certificate().await.ok()?);
@@ -48,13 +48,13 @@ async fn three_nodes_order_one_certificate() -> anyhow::Result<()> {
     ensure!(shared_certificate(&pebble, &cluster, &NODES, &[]).await? == certificate);
     cluster.kill(1);
     cluster.kill(2);
-    ensure!(pebble.server(&cluster, 3)?.certificate().await? == certificate, "without a quorum");
+    ensure!(pebble.server(&cluster, 3)?.certificate().await? == certificate, "not served without a quorum");
     ensure!(pebble.counts()? == (1, 1), "orders and certificates: {:?}", pebble.counts()?);
     Ok(())
 }
 
-/// Pebble validates each challenge three times at once and needs all to succeed, so the balancer makes every node
-/// answer.
+/// Pebble validates each challenge with three concurrent requests, which must all succeed. The balancer sends one to
+/// each node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Pebble: make acme-test"]
 async fn any_node_answers_a_challenge() -> anyhow::Result<()> {
@@ -73,7 +73,7 @@ async fn any_node_answers_a_challenge() -> anyhow::Result<()> {
 async fn a_failed_validation_is_reported_and_retried_over_http() -> anyhow::Result<()> {
     let pebble = Pebble::start(NINETY_DAYS_S).await?;
     let cluster = pebble.start_cluster().await?;
-    // As if port 443 led to a server without TLS.
+    // Simulate a port 443 that is forwarded to a server without TLS.
     pebble.tls.route_to(vec![cluster.node(1).client.clone()]);
     pebble.http.route_to(NODES.iter().map(|node| redirect_address(&cluster, *node)).collect::<Result<_, _>>()?);
     wait_for_warning(&cluster, "with TLS-ALPN-01 on port 443: check its DNS", true).await?;
@@ -88,11 +88,11 @@ async fn a_failed_validation_is_reported_and_retried_over_http() -> anyhow::Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Pebble: make acme-test"]
-async fn an_order_outlives_its_leader() -> anyhow::Result<()> {
+async fn certificate_order_survives_a_failover() -> anyhow::Result<()> {
     let pebble = Pebble::start(NINETY_DAYS_S).await?;
     let mut cluster = pebble.start_cluster().await?;
-    // The balancer has no target yet, so the order waits in its validation.
-    wait::until("Pebble validates", ISSUED_WITHIN, async || (pebble.tls.accepted() > 0).then_some(())).await?;
+    // The balancer has no target yet, so the order stalls during validation.
+    wait::until("Pebble validates", ISSUANCE_TIMEOUT, async || (pebble.tls.accepted() > 0).then_some(())).await?;
     let leader = cluster.status(1).await?.shards[0].leader.context("the meta group has no leader")?;
     cluster.kill(leader);
     let others: Vec<u64> = NODES.into_iter().filter(|node| *node != leader).collect();

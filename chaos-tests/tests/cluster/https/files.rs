@@ -46,7 +46,7 @@ async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Re
         "{status}"
     );
     let repaired = authority.issue(2200)?;
-    wait::until("good files are served", TIMEOUT, async || {
+    wait::until("the repaired certificate is served", TIMEOUT, async || {
         (server.certificate().await.ok()? == repaired).then_some(())
     })
     .await?;

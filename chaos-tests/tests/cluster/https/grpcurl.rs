@@ -32,7 +32,7 @@ async fn grpcurl_reads_writes_and_watches_across_a_failover() -> anyhow::Result<
     let mut watch = grpcurl("Watch", json!({})).spawn().context("grpcurl is not installed")?;
     let mut lines = BufReader::new(watch.stdout.take().context("no output")?).lines();
     for value in ["598", "599"] {
-        wait::until("a put", TIMEOUT, async || {
+        wait::until("a put succeeds", TIMEOUT, async || {
             let seen: Value = serde_json::from_slice(&grpcurl("Get", json!({})).output().await.ok()?.stdout).ok()?;
             let put = json!({ "expected_revision": seen["revision"], "values": { "drain_over_s": value } });
             grpcurl("Put", put).output().await.ok().filter(|output| output.status.success())

@@ -54,7 +54,7 @@ impl Authority {
         Ok(certificate.der().to_vec())
     }
 
-    /// Starts one node that serves the files.
+    /// Starts one node that uses this certificate and key.
     async fn start_node(&self, more: &[&str]) -> anyhow::Result<(Cluster, Server)> {
         let [chain, key] = ["chain.pem", "key.pem"].map(|name| self.file(name).display().to_string());
         let flags = [&LISTEN_FLAGS[..], &["--tls-cert", &chain, "--tls-key", &key], more].concat();
@@ -64,7 +64,7 @@ impl Authority {
     }
 }
 
-/// A node with a valid certificate.
+/// Starts a node with a valid certificate.
 async fn start_node(more: &[&str]) -> anyhow::Result<(Authority, Cluster, Server)> {
     let authority = Authority::new()?;
     authority.issue(2200)?;
@@ -93,7 +93,7 @@ async fn wait_for_log(cluster: &Cluster, number: u64, part: &str) -> anyhow::Res
 
 /// Waits until the cluster's status has a warning that contains `part`, or has none.
 async fn wait_for_warning(cluster: &Cluster, part: &str, is_wanted: bool) -> anyhow::Result<()> {
-    wait::until(&format!("a warning with {part:?} is {is_wanted}"), TIMEOUT, async || {
+    wait::until(&format!("a warning with {part:?} is shown: {is_wanted}"), TIMEOUT, async || {
         let warnings = cluster.status(1).await.ok()?.raw["health"]["warnings"].to_string();
         (warnings.contains(part) == is_wanted).then_some(())
     })

@@ -7,7 +7,7 @@ use tokio::process::Command;
 
 #[tokio::test]
 #[ignore = "needs OpenSSL 4"]
-async fn openssl_talks_sm4_with_a_node() -> anyhow::Result<()> {
+async fn openssl_negotiates_sm4_with_a_node() -> anyhow::Result<()> {
     let (authority, _cluster, server) = start_with_both(&[]).await?;
     let request = authority.file("request");
     std::fs::write(&request, format!("GET /health/live HTTP/1.1\r\nHost: {DOMAIN}\r\nConnection: close\r\n\r\n"))?;

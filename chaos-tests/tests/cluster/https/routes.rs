@@ -26,7 +26,7 @@ fn stable_headers(response: &Response<Bytes>) -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn every_route_answers_alike_over_http2() -> anyhow::Result<()> {
+async fn every_route_responds_the_same_over_http2() -> anyhow::Result<()> {
     let (_authority, cluster, server) = start_node(&["--metrics-allow", "10.0.0.0/8"]).await?;
     let mut http2 = server.http2().await?;
     let document: Value = serde_json::from_slice(http2.get("/v1/openapi.json").await?.body())?;
@@ -130,9 +130,12 @@ async fn event_streams_flow_over_tls_and_end_with_their_client() -> anyhow::Resu
         }
         ensure!(cluster.metric(1, "chat_active_connections").await? == 1.0);
         drop(stream);
-        let is_gone = async || (cluster.metric(1, "chat_active_connections").await.ok()? == 0.0).then_some(());
-        wait::until("the stream's connection ends", Duration::from_secs(60), is_gone).await?;
-        ensure!(!is_http2 || reader.get("/health/live").await?.status() == 200, "only the stream was reset");
+        let has_ended = async || (cluster.metric(1, "chat_active_connections").await.ok()? == 0.0).then_some(());
+        wait::until("the stream's connection ends", Duration::from_secs(60), has_ended).await?;
+        ensure!(
+            !is_http2 || reader.get("/health/live").await?.status() == 200,
+            "the connection was closed with its stream"
+        );
     }
     Ok(())
 }

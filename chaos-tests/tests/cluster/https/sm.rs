@@ -51,7 +51,7 @@ async fn a_browser_and_an_sm_client_share_a_port() -> anyhow::Result<()> {
         client.provider.cipher_suites = vec![suite];
         ensure!(client.http2().await?.get("/health/live").await?.status() == 200);
         let mut visitor = client.visitor().await?;
-        // Together they need more than one TLS record.
+        // Together, these messages need more than one TLS record.
         for _ in 0..3 {
             visitor.send_text(&text).await?;
         }
@@ -61,7 +61,7 @@ async fn a_browser_and_an_sm_client_share_a_port() -> anyhow::Result<()> {
     client.provider.cipher_suites.insert(0, browser.provider.cipher_suites[0]);
     client.provider.kx_groups.insert(0, browser.provider.kx_groups[0]);
     ensure!(client.certificate().await? == der("first.crt")?);
-    // This one offers the suite and the group, but cannot verify SM2 signatures.
+    // This client offers the suite and the group, but cannot verify SM2 signatures.
     browser.provider.cipher_suites.insert(0, TLS_SM4_GCM_SM3);
     browser.provider.kx_groups.extend(sm_tls::provider().kx_groups);
     ensure!(browser.certificate().await? != der("first.crt")?);
@@ -108,7 +108,10 @@ async fn an_sm_certificate_is_checked_reloaded_and_reported() -> anyhow::Result<
     std::fs::copy(fixture("renewed.crt"), &chain)?;
     std::fs::copy(fixture("renewed.key"), &key)?;
     let renewed = der("renewed.crt")?;
-    wait::until("the renewal", TIMEOUT, async || (client.certificate().await.ok()? == renewed).then_some(())).await?;
+    wait::until("the renewed certificate is served", TIMEOUT, async || {
+        (client.certificate().await.ok()? == renewed).then_some(())
+    })
+    .await?;
     wait_for_warning(&cluster, "certificate", false).await?;
     visitor.send_text("still connected").await
 }

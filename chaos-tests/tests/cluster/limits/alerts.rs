@@ -16,8 +16,10 @@ async fn add_target(cluster: &Cluster, name: &str, mut body: Value) -> anyhow::R
 }
 
 async fn alert_with(receiver: &Receiver, text: &str) -> anyhow::Result<Delivery> {
-    wait::until(text, 2 * SOON, async || receiver.deliveries().into_iter().find(|alert| alert.text.contains(text)))
-        .await
+    wait::until(text, 2 * DEFAULT_TIMEOUT, async || {
+        receiver.deliveries().into_iter().find(|alert| alert.text.contains(text))
+    })
+    .await
 }
 
 fn signature(key: &[u8], text: &str) -> String {
@@ -32,7 +34,7 @@ async fn alerts_are_sent_at_most_once_a_minute() -> anyhow::Result<()> {
     let alert = alert_with(&first, "n1 sheds load at level 1").await?;
     ensure!(alert.body["type"] == "load_shedding" && alert.body["status"] == "firing", "{alert:?}");
     pin(&cluster, 2).await?;
-    // A new target's alert proves that the sender has seen the change.
+    // An alert to a new target proves that the node has noticed the new level.
     let second = add_target(&cluster, "second", json!({ "format": "webhook" })).await?;
     alert_with(&second, "level 2").await?;
 
@@ -54,7 +56,8 @@ async fn new_meta_leader_reports_its_dead_predecessor() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &FLAGS).await?;
     let receiver = add_target(&cluster, "ops", json!({ "format": "webhook" })).await?;
     set(&cluster, "dead_after_s", "3").await?;
-    let leader = wait::until("a meta leader", SOON, async || cluster.status(1).await.ok()?.shards[0].leader).await?;
+    let leader =
+        wait::until("a meta leader", DEFAULT_TIMEOUT, async || cluster.status(1).await.ok()?.shards[0].leader).await?;
     cluster.kill(leader);
     ensure!(alert_with(&receiver, &format!("n{leader} is dead")).await?.body["type"] == "dead_nodes");
     Ok(())

@@ -12,7 +12,7 @@ async fn stall(addr: &str, path: &str, headers: &str, length: usize) -> anyhow::
 }
 
 #[tokio::test]
-async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result<()> {
+async fn unfinished_request_bodies_are_refused_within_the_budget() -> anyhow::Result<()> {
     let cluster = start().await?;
     let node = cluster.node(1);
     let from = format!("X-Forwarded-For: {ADDRESS}\r\n");
@@ -109,7 +109,7 @@ async fn unlisted_origin_cannot_frame_the_widget_or_connect() -> anyhow::Result<
         [("https://evil.example", "forbidden"), ("https://shop.example", "welcome"), (&own, "welcome")]
     {
         let mut socket = Socket::open_with(addr, &[("origin", origin)]).await?;
-        let response = socket.ask(&hello, SOON, &mut Vec::new()).await?.to_string();
+        let response = socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
         ensure!(response.contains(expected), "{origin}: {response}");
         let mut connection = Connection::open(addr).await?;
         let opened =

@@ -13,7 +13,7 @@ use crate::rest_api::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::{Answer, Connection};
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use chaos_tests::socket::Socket;
 use chaos_tests::wait;
 use everdesk_client::http;
@@ -42,7 +42,7 @@ async fn new_visitor(cluster: &Cluster, address: &str, body: &Value) -> anyhow::
 /// Creates visitors until one gets this status.
 async fn new_visitor_gets(cluster: &Cluster, status: u16) -> anyhow::Result<Value> {
     let what = format!("a new visitor gets {status}");
-    let response = wait::until(&what, SOON, async || {
+    let response = wait::until(&what, DEFAULT_TIMEOUT, async || {
         new_visitor(cluster, ADDRESS, &json!({})).await.ok().filter(|response| response.status == status)
     });
     json_of(&response.await?)

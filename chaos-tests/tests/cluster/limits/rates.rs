@@ -8,7 +8,7 @@ async fn flood(socket: &mut Socket, session: &str, round: u32, text: &str) -> an
     for sent in 0..300 {
         let frame =
             json!({ "id": 2 + sent, "send": { "session": session, "cid": format!("{round}-{sent}"), "text": text } });
-        let response = socket.ask(&frame, SOON, &mut Vec::new()).await?;
+        let response = socket.ask(&frame, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         if response["ack"].is_null() {
             return Ok((sent, response["error"].clone()));
         }
@@ -83,7 +83,7 @@ async fn a_key_above_its_rate_gets_429_and_can_still_read() -> anyhow::Result<()
     Ok(())
 }
 
-pub(super) fn solved(refusal: &Value) -> anyhow::Result<Value> {
+pub(super) fn proof_of_work_body(refusal: &Value) -> anyhow::Result<Value> {
     let challenge = serde_json::from_value(refusal["challenge"].clone()).with_context(|| refusal.to_string())?;
     let solution = altcha::solve_challenge(altcha::SolveChallengeOptions::new(&challenge))?.context("not solved")?;
     Ok(json!({ "altcha": { "challenge": challenge, "solution": solution } }))
@@ -94,11 +94,11 @@ async fn limited_address_can_create_visitors_with_proof_of_work() -> anyhow::Res
     let cluster = start().await?;
     set(&cluster, "address_visitors_burst", "1").await?;
     set(&cluster, "address_visitors_per_minute", "1").await?;
-    let solution = solved(&new_visitor_gets(&cluster, 429).await?)?;
+    let solution = proof_of_work_body(&new_visitor_gets(&cluster, 429).await?)?;
     let status =
         async |address, body: &Value| new_visitor(&cluster, address, body).await.map(|response| response.status);
     ensure!(status("203.0.113.8", &json!({})).await? == 200, "another address has its own count");
-    ensure!(status("203.0.113.8", &solution).await? == 429, "a solution is for one address");
+    ensure!(status("203.0.113.8", &solution).await? == 429, "a solution is valid for one address only");
     let mut wrong = solution.clone();
     wrong["altcha"]["solution"]["derivedKey"] = "00".repeat(32).into();
     ensure!(status(ADDRESS, &wrong).await? == 429);
@@ -107,7 +107,7 @@ async fn limited_address_can_create_visitors_with_proof_of_work() -> anyhow::Res
     let mut challenges = 0;
     while !json_of(&new_visitor(&cluster, ADDRESS, &json!({})).await?)?["challenge"].is_null() {
         challenges += 1;
-        ensure!(challenges < 20, "challenges end at ten times the rate");
+        ensure!(challenges < 20, "challenges must stop at ten times the rate limit");
     }
     for _ in 0..3 {
         ensure!(status("10.0.0.1", &json!({})).await? == 200, "private addresses have no limit");

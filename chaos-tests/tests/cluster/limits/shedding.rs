@@ -7,7 +7,7 @@ use chaos_tests::workload::{Shape, Workload};
 
 const LEVEL: &str = "chat_load_shedding_level";
 
-/// Pins the level, and waits until node 1 has applied it and all earlier settings.
+/// Pins the load shedding level, and waits until node 1 has applied it and all earlier settings.
 pub async fn pin(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
     set(cluster, "load_shedding", &level.to_string()).await?;
     wait_for_level(cluster, level).await
@@ -15,7 +15,7 @@ pub async fn pin(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
 
 async fn wait_for_level(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
     let is_reached = async || (cluster.metric(1, LEVEL).await.ok()? == f64::from(level)).then_some(());
-    wait::until(&format!("level {level}"), 2 * SOON, is_reached).await
+    wait::until(&format!("level {level}"), 2 * DEFAULT_TIMEOUT, is_reached).await
 }
 
 async fn slow_disk(cluster: &Cluster, delay_ms: u64, for_ms: u64) -> anyhow::Result<Value> {
@@ -24,7 +24,7 @@ async fn slow_disk(cluster: &Cluster, delay_ms: u64, for_ms: u64) -> anyhow::Res
 }
 
 async fn request(socket: &mut Socket, verb: &str, body: Value) -> anyhow::Result<Value> {
-    socket.ask(&json!({ "id": 2, verb: body }), SOON, &mut Vec::new()).await
+    socket.ask(&json!({ "id": 2, verb: body }), DEFAULT_TIMEOUT, &mut Vec::new()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -38,7 +38,7 @@ async fn overloaded_node_keeps_every_message() -> anyhow::Result<()> {
     ensure!(refused.status == 503 && refused.head.contains("retry-after: 10"), "{}", refused.head);
     let status = admin_call(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
     ensure!(status.contains("sheds load at level 3"), "{status}");
-    load.wait_for_acks(300, SOON).await?;
+    load.wait_for_acks(300, DEFAULT_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await.map(drop)
 }
@@ -72,7 +72,9 @@ async fn each_level_sheds_its_own_work() -> anyhow::Result<()> {
         let statuses = [report.status, created.status, upload(&cluster, &new.token, 10).await?.status];
         ensure!(statuses == expected, "level {level}: {statuses:?}");
         if level == 2 {
-            ensure!(new_visitor(&cluster, ADDRESS, &rates::solved(&json_of(&created)?)?).await?.status == 200);
+            ensure!(
+                new_visitor(&cluster, ADDRESS, &rates::proof_of_work_body(&json_of(&created)?)?).await?.status == 200
+            );
         }
         visitor.client.send(new.session, "still here").await?;
     }
@@ -94,7 +96,7 @@ async fn typing_is_throttled_and_triggers_pause() -> anyhow::Result<()> {
     ensure!(request(&mut socket, "trigger", trigger.clone()).await?["error"]["code"] == "not_found");
     pin(&cluster, 1).await?;
     let fires = async || request(&mut socket, "trigger", trigger.clone()).await.ok()?["error"].is_null().then_some(());
-    wait::until("the trigger fires", SOON, fires).await?;
+    wait::until("the trigger fires", DEFAULT_TIMEOUT, fires).await?;
 
     let mut watcher = Socket::hello(addr, &owner, None).await?;
     request(&mut watcher, "watch", json!({ "session": session, "on": true })).await?;
@@ -103,7 +105,9 @@ async fn typing_is_throttled_and_triggers_pause() -> anyhow::Result<()> {
     }
     let mut indicators = 0;
     loop {
-        let Incoming::Frame(frame) = watcher.next(SOON).await? else { anyhow::bail!("the end of typing was dropped") };
+        let Incoming::Frame(frame) = watcher.next(DEFAULT_TIMEOUT).await? else {
+            anyhow::bail!("the typing-off indicator was dropped")
+        };
         indicators += u32::from(frame["typing"]["on"] == true);
         if frame["typing"]["on"] == false {
             break;

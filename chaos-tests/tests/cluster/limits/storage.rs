@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test]
-async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Result<()> {
+async fn site_over_quota_rejects_new_visitors_and_files() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
@@ -15,7 +15,7 @@ async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Resu
     ensure!(upload(&cluster, &new.token, 600 << 10).await?.status == 200);
     cluster.command(&["admin", "sites", "set-quota", SITE, "--mib", "1"], "").await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    let used = wait::until("the usage is measured", 3 * SOON, async || {
+    let used = wait::until("the usage is measured", 3 * DEFAULT_TIMEOUT, async || {
         let storage = json_of(&call(addr, &owner, "GET", "/v1/storage", None).await.ok()?).ok()?;
         storage["used_bytes"].as_u64().filter(|used| Some(*used) > storage["quota_bytes"].as_u64())
     });
@@ -33,7 +33,7 @@ async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Resu
 }
 
 #[tokio::test]
-async fn an_almost_full_disk_takes_no_new_visitors_or_files() -> anyhow::Result<()> {
+async fn almost_full_disk_rejects_new_visitors_and_files() -> anyhow::Result<()> {
     let cluster = start().await?;
     set(&cluster, "address_visitors_burst", "10000").await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;

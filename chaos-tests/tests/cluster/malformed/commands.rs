@@ -12,7 +12,7 @@ use super::{Report, check_still_serves};
 
 const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A case has a name, arguments, standard input, an exit status, and part of the message. Words in capitals are
+/// A case has a name, arguments, standard input, an exit status, and part of the message. Uppercase words are
 /// [`Placeholders`].
 type Case = (&'static str, &'static [&'static str], &'static str, i32, &'static str);
 
@@ -52,7 +52,7 @@ const SETTINGS: &[Case] = &[
     ("a join without a port", &["start", "--join", "h", "--token", "t"], "", 1, "--join must be HOST:"),
     ("one port twice", &["start", "--listen", "127.0.0.1:7080"], "", 1, "two listeners use 127.0.0.1:7080"),
     (
-        "elections before the next heartbeat",
+        "an election timeout below two heartbeats",
         &["start", "--heartbeat-ms", "500"],
         "",
         1,
@@ -265,7 +265,7 @@ const REQUESTS: &[Case] = &[
     ),
 ];
 
-/// The values of the words in capitals.
+/// The values of the uppercase placeholders in the cases.
 struct Placeholders {
     words: Vec<(&'static str, String)>,
     _dir: tempfile::TempDir,

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 /// A response arrives at once or not at all, but the test host may be busy.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// How much a node's memory may grow for other reasons while a table runs. Every announced length is far larger.
+/// How much a node's memory may grow for other reasons while a table runs. Each oversized length is far larger.
 const RESIDENT_MAX: u64 = 48 << 20;
 const MAPPED_MAX: u64 = 512 << 20;
 
@@ -76,13 +76,13 @@ async fn check_still_serves(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the peaks of node 1's resident and mapped memory, in bytes.
+/// Returns node 1's peak resident and mapped memory, in bytes.
 fn peaks(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> {
     let process = cluster.process(1).context("node 1 is not running")?;
     Ok((process.rss_peak_bytes(), process.vm_peak_bytes()))
 }
 
-/// Checks that the node did not allocate the lengths that were announced and refused.
+/// Checks that the node did not allocate memory for the oversized messages that it rejected.
 fn check_growth(cluster: &mut Cluster, before: (u64, u64)) -> anyhow::Result<()> {
     let now = peaks(cluster)?;
     let (resident, mapped) = (now.0.saturating_sub(before.0), now.1.saturating_sub(before.1));

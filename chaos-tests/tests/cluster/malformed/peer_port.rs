@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::{Cluster, free_port};
 use chaos_tests::wait;
-use cluster::tls::{Credentials, Identities, Pin, joiner_config, new_key, request};
+use cluster::tls::{Credentials, Pin, TlsIdentities, joiner_config, new_key, request};
 use proto::codec;
 use proto::ids::{ClusterId, NodeId};
 use proto::log::command::NodeAddress;
@@ -33,7 +33,7 @@ type Stream = Box<dyn Duplex>;
 #[derive(Clone)]
 enum Transport {
     Plain,
-    /// With the TLS client of a machine that wants to join, or of a member.
+    /// TLS, either as a joining node or as a member.
     Tls(TlsConnector, ServerName<'static>),
 }
 
@@ -70,7 +70,7 @@ impl Log<'_> {
 }
 
 #[tokio::test]
-async fn the_peer_port_closes_on_what_is_no_peer_and_allocates_nothing_for_it() -> anyhow::Result<()> {
+async fn peer_port_closes_invalid_connections_with_bounded_memory() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let mut report = Report::new("peer port");
     let addr = cluster.node(1).peer.clone();
@@ -105,7 +105,7 @@ async fn the_peer_port_closes_on_what_is_no_peer_and_allocates_nothing_for_it() 
     }
     let name = "the longest frame, announced and not sent";
     report.expect_eq(name, "closed by this side", member.announce_frame(FRAME_BYTES_MAX as u32).await);
-    let name = "a call of garbage, which is answered and leaves the link open";
+    let name = "an undecodable call, which leaves the link open";
     report.expect_eq(name, "failed to decode a request", member.garbage_call(&cluster).await);
     check_growth(&mut cluster, before)?;
     let closed = until_closed(&mut silent, IDLE_TIMEOUT).await;
@@ -141,7 +141,11 @@ fn plain_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
         ("garbage", garbage, "TLS: received corrupt message"),
         ("HTTP", b"GET /v1/ws HTTP/1.1\r\nHost: x\r\n\r\n".to_vec(), "TLS: received corrupt message"),
         ("a handshake without TLS", hello, "TLS: received corrupt message"),
-        ("half of TLS", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03".to_vec(), "connection lost: tls handshake eof"),
+        (
+            "a truncated TLS handshake",
+            b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03".to_vec(),
+            "connection lost: tls handshake eof",
+        ),
     ]
 }
 
@@ -229,7 +233,7 @@ async fn expect_close(cluster: &Cluster, transport: &Transport, bytes: &[u8], re
 async fn until_closed(stream: &mut (impl AsyncRead + Unpin), within: Duration) -> anyhow::Result<()> {
     let mut bytes = [0; 4096];
     let closing = async {
-        // An error is a close too: a reset means that bytes were left unread.
+        // An error also counts as a close, because closing with unread bytes resets the connection.
         while stream.read(&mut bytes).await.is_ok_and(|read| read > 0) {}
     };
     tokio::time::timeout(within, closing).await.context("the connection stays open")
@@ -275,7 +279,7 @@ impl Member {
             HelloReply::Enrolled { cluster, node, certificate, issuer, trusted, .. } => {
                 (member.cluster, member.node) = (cluster, node);
                 let credentials = Credentials { key, certificate, issuer, trusted, authority: None };
-                let (connector, name) = Identities::new(ClusterId(cluster), &credentials)?.connector(NodeId(1))?;
+                let (connector, name) = TlsIdentities::new(ClusterId(cluster), &credentials)?.connector(NodeId(1))?;
                 member.transport = Transport::Tls(connector, name);
             }
             other => bail!("a valid token got {other:?}"),
@@ -312,11 +316,11 @@ impl Member {
                 "unknown join token",
             ),
             (
-                "a join token that was spent",
+                "a used join token",
                 self.join_hello(&self.token, 2, self.certificate_request.clone()),
                 "this join token was already used",
             ),
-            ("a repeat without a certificate request", self.join_hello(&self.token, 1, Vec::new()), no_request),
+            ("a repeated join without a certificate request", self.join_hello(&self.token, 1, Vec::new()), no_request),
             ("a join without a certificate request", old_join, "this cluster requires a certificate request"),
         ]
     }

@@ -96,7 +96,7 @@ const FOR_CLIENTS: &[Case] = &[
 const HANDSHAKES: &[(&str, &str, &str)] = &[
     ("a socket without an upgrade", "", "400 bad_request: invalid WebSocket handshake: "),
     (
-        "a socket of WebSocket version 6",
+        "a socket with WebSocket version 6",
         "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: AAAA\r\nSec-WebSocket-Version: 6\r\n",
         "400 bad_request: invalid WebSocket handshake: ",
     ),
@@ -150,7 +150,7 @@ async fn malformed_client_requests_get_a_status_and_an_error_code() -> anyhow::R
     let bomb = format!(r#"{{"x":{}"#, "[".repeat(CLIENT_BODY_MAX - 5));
     let bomb = call(addr, LOGIN, JSON, &bomb).await;
     report.expect_eq(
-        "a depth bomb",
+        "deeply nested JSON",
         "400 malformed: the body is not valid JSON",
         bomb.map(|response| describe(&response)),
     );
@@ -214,7 +214,7 @@ const UNAUTHENTICATED: &[Case] = &[
     ("a wrong bearer", "GET /admin/v1/cluster", "Authorization: Bearer admin.x\r\n", "", DENIED),
     ("another scheme", "GET /admin/v1/cluster", "Authorization: Basic YTpi\r\n", "", DENIED),
     ("no bearer and an unknown path", "GET /admin/v1/none", "", "", DENIED),
-    ("no bearer and a faulty body", SITES, JSON, "{", DENIED),
+    ("no bearer and a malformed body", SITES, JSON, "{", DENIED),
     ("no bearer and a node's state", NODE_1, JSON, r#"{"state":"draining"}"#, DENIED),
 ];
 

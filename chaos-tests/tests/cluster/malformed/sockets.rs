@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use chaos_tests::cluster::Cluster;
 use chaos_tests::socket::{Incoming, Socket};
-use proto::client::limits::{FAULTS_IN_A_ROW_MAX, FRAME_BYTES_MAX, HEADS_MAX, TEXT_BYTES_MAX};
+use proto::client::limits::{CONSECUTIVE_ERRORS_MAX, FRAME_BYTES_MAX, HEADS_MAX, TEXT_BYTES_MAX};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::protocol::Message;
@@ -136,9 +136,9 @@ async fn send_then_ping(socket: &mut Socket, frame: String) -> anyhow::Result<St
 enum Input {
     Text(String),
     Binary(&'static [u8]),
-    /// Bytes below the WebSocket layer.
+    /// Raw bytes that bypass WebSocket framing.
     Bytes(Vec<u8>),
-    /// A frame's head with the announced length, and the number of bytes that follow it.
+    /// The length that a frame header announces, and the number of bytes that follow it.
     Flood(u64, usize),
     /// A frame, and how often it is sent.
     Repeated(&'static str, u32),
@@ -160,7 +160,7 @@ async fn protocol_violations_close_the_socket_with_a_reason() -> anyhow::Result<
     }
     check_growth(&mut cluster, before)?;
     let name = "a first frame that is not JSON is an error, and hello may follow";
-    report.expect_eq(name, "- malformed: the frame is not JSON", fault_then_hello(&cluster).await);
+    report.expect_eq(name, "- malformed: the frame is not JSON", malformed_frame_then_hello(&cluster).await);
     let error = describe(&silent.next(IDLE_TIMEOUT).await?);
     let closed = describe(&silent.next(TIMEOUT).await?);
     report.expect_eq(
@@ -199,7 +199,7 @@ fn closed_after_welcome() -> Vec<(&'static str, Input, String)> {
     let pieces = [frame(0x01, &[b'x'; 40_000]), frame(0x80, &[b'x'; 40_000])].concat();
     let whole = frame(0x81, b"{\"id\":1,\"p\xffng\":{}}");
     let halves = [frame(0x01, b"{\"id\":1,"), frame(0x80, b"\"p\xffng\":{}}")].concat();
-    let tenth = "- malformed: the frame is not JSON; ".repeat(FAULTS_IN_A_ROW_MAX as usize) + "closed 1008";
+    let ten_errors = "- malformed: the frame is not JSON; ".repeat(CONSECUTIVE_ERRORS_MAX as usize) + "closed 1008";
     let text = str::to_owned;
     vec![
         ("a frame of 64 KiB and one byte", Input::Text("x".repeat(FRAME_BYTES_MAX + 1)), text(TOO_LARGE)),
@@ -207,11 +207,11 @@ fn closed_after_welcome() -> Vec<(&'static str, Input, String)> {
         ("a binary frame", Input::Binary(b"{\"id\":1,\"ping\":{}}"), text("closed 1003")),
         ("a text that is not UTF-8", Input::Bytes(whole), text("closed 1007")),
         ("a fragmented text that is not UTF-8", Input::Bytes(halves), text("closed 1007")),
-        ("ten faulty frames in a row", Input::Repeated("?", FAULTS_IN_A_ROW_MAX), tenth),
+        ("ten malformed frames in a row", Input::Repeated("?", CONSECUTIVE_ERRORS_MAX), ten_errors),
     ]
 }
 
-/// The head of a masked frame. The mask is zero, which leaves the payload unchanged.
+/// The header of a masked frame. The mask is zero, which leaves the payload unchanged.
 fn head(first: u8, length: u64) -> Vec<u8> {
     let mut bytes = vec![first];
     match length {
@@ -262,7 +262,7 @@ async fn until_closed(mut socket: Socket, input: Input) -> anyhow::Result<String
     }
 }
 
-async fn fault_then_hello(cluster: &Cluster) -> anyhow::Result<String> {
+async fn malformed_frame_then_hello(cluster: &Cluster) -> anyhow::Result<String> {
     let visitor = everdesk_client::http::create_visitor(&cluster.node(1).client, chaos_tests::cluster::SITE).await?;
     let mut socket = Socket::open(&cluster.node(1).client).await?;
     socket.send_text("hello there".to_owned()).await?;

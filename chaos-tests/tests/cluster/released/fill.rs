@@ -1,4 +1,4 @@
-//! Fills the demo site of a release with the kinds of data that exist since the first release.
+//! Fills the demo site of a release with the kinds of data that have existed since the first release.
 
 use super::*;
 use chaos_tests::http::Connection;
@@ -8,35 +8,35 @@ use proto::model::action::Act;
 use proto::model::desk::SeatState;
 
 /// A queued visitor is marked as having left after half a minute.
-const LEFT_WITHIN: Duration = Duration::from_secs(90);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The result of [`demo_site`].
 pub struct Demo {
     pub owner: String,
-    pub visitor: Returning,
+    pub visitor: ReturningVisitor,
     pub requests: Vec<Request>,
 }
 
 /// A visitor of the release, who returns under the current build.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Returning {
+pub struct ReturningVisitor {
     pub session: SessionId,
     pub visitor: String,
     pub token: String,
     pub head: u64,
 }
 
-struct Filler<'a> {
+struct DataSeeder<'a> {
     cluster: &'a Cluster,
     owner: String,
     agent: AgentId,
 }
 
-impl Filler<'_> {
+impl DataSeeder<'_> {
     async fn set(&self, method: &str, path: &str, body: Value) -> anyhow::Result<Value> {
-        let is_operators = path.starts_with("/admin/");
+        let is_admin_path = path.starts_with("/admin/");
         let node = self.cluster.node(1);
-        let (address, token) = match is_operators {
+        let (address, token) = match is_admin_path {
             true => (&node.admin, self.cluster.admin_token()?),
             false => (&node.client, self.owner.clone()),
         };
@@ -57,7 +57,7 @@ impl Filler<'_> {
             ("PUT", "/v1/views/urgent".to_owned(), json!({ "filters": { "label": "vip" } })),
             ("PUT", "/v1/blocklist/casino".to_owned(), json!({ "word": "casino" })),
             ("PUT", "/v1/settings".to_owned(), json!({ "retention_days": 3650, "archive_after_days": 30 })),
-            ("PUT", "/v1/settings".to_owned(), endless_logins()),
+            ("PUT", "/v1/settings".to_owned(), no_login_expiry_settings()),
             ("PUT", "/v1/mail".to_owned(), json!({ "sender": "Shop" })),
             // The webhook is disabled, so that nothing is ever sent to it.
             ("PUT", "/v1/webhooks/crm".to_owned(), json!({ "url": "https://crm.example/events", "on": false })),
@@ -112,12 +112,12 @@ impl Filler<'_> {
 /// Creates an owner, rules, keys, a closed conversation, and a waiting one whose visitor has left.
 pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
     let (agent, owner) = add_account(cluster, SITE, "ann", "owner").await?;
-    let filler = Filler { cluster, owner: owner.clone(), agent };
-    filler.rules().await?;
+    let seeder = DataSeeder { cluster, owner: owner.clone(), agent };
+    seeder.rules().await?;
     let key = create_key(&cluster.node(1).client, &owner, "crm", &["conversations:read", "desk:read"]).await?;
-    filler.set("POST", "/admin/v1/api-tokens", json!({ "name": "ci", "role": "viewer" })).await?;
+    seeder.set("POST", "/admin/v1/api-tokens", json!({ "name": "ci", "role": "viewer" })).await?;
     let ann = Person::start(Config::new(cluster.clients_from(0), owner.clone(), Party::Agent(agent)));
-    let (first, file) = filler.create_conversation(&ann).await?;
+    let (first, file) = seeder.create_conversation(&ann).await?;
     ann.client.seat(SeatState::Away).await?;
     let (waiting, other) = Person::visitor(cluster, 0).await?;
     other.client.send(waiting.session, "anybody there?").await?;
@@ -129,13 +129,13 @@ pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
         let line = get(&format!("/v1/inbox/lines?sessions={}", waiting.session)).await.ok()?;
         (is_offline && line["lines"][0]["left_ms"].is_u64()).then_some(())
     };
-    wait::until("the agent and the visitor have left", LEFT_WITHIN, has_left).await?;
+    wait::until("the agent and the visitor have left", LEAVE_TIMEOUT, has_left).await?;
 
     let session = first.session;
-    let mut requests = filler.requests(&key, [session, waiting.session])?;
+    let mut requests = seeder.requests(&key, [session, waiting.session])?;
     requests.push(Request::new(&owner, format!("/v1/files/{session}/{file}")));
     let head = get(&format!("/v1/conversations/{session}")).await?["head"].as_u64().context("no head")?;
-    let visitor = Returning { session, visitor: first.visitor.to_string(), token: first.token, head };
+    let visitor = ReturningVisitor { session, visitor: first.visitor.to_string(), token: first.token, head };
     Ok(Demo { owner, visitor, requests })
 }
 

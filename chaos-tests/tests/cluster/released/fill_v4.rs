@@ -18,13 +18,13 @@ use ring::hmac;
 const LOGO_HEX: &str = "89504e470d0a1a0a0000000d49484452000000010000000108000000003a7e9b55\
     0000000a49444154789c636000000002000148afa4710000000049454e44ae426082";
 
-pub struct Filled {
+pub struct SeededCluster {
     pub cluster: Cluster,
     pub requests: Vec<Request>,
     pub secrets: Secrets,
 }
 
-pub async fn all(cluster: Cluster) -> anyhow::Result<Filled> {
+pub async fn all(cluster: Cluster) -> anyhow::Result<SeededCluster> {
     let shop = add_site(cluster, "shop").await?;
     settings(&shop).await?;
     bots(&shop).await?;
@@ -45,13 +45,13 @@ pub async fn all(cluster: Cluster) -> anyhow::Result<Filled> {
     requests.extend(Request::each(&vault.owner.token, "/v1/", &paths));
     let secrets =
         Secrets { shop_owner, agent_totp, operator_totp, vault_owner: vault.owner.token, session, visitor, device };
-    Ok(Filled { cluster: vault.cluster, requests, secrets })
+    Ok(SeededCluster { cluster: vault.cluster, requests, secrets })
 }
 
 pub async fn add_site(cluster: Cluster, name: &'static str) -> anyhow::Result<Shop> {
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": name })).await?;
     let shop = Shop::on(cluster, name).await?;
-    shop.put("/v1/settings", endless_logins()).await?;
+    shop.put("/v1/settings", no_login_expiry_settings()).await?;
     shop.add_entries().await?;
     Ok(shop)
 }
@@ -183,7 +183,7 @@ async fn channels(shop: &Shop) -> anyhow::Result<()> {
                 mock.sign(&body.to_string(), now_ms()? / 1_000)?.deliver(&nodes, 0).await?;
             }
         }
-        // WhatsApp does not poll, so its account can stay on for the test of its secret.
+        // WhatsApp does not poll, so its account can stay enabled, and a later test can check its secret.
         shop.put(&account, json!({ "on": kind == Kind::Whatsapp })).await?;
     }
     Ok(())
@@ -207,7 +207,7 @@ async fn email(shop: &Shop) -> anyhow::Result<()> {
     call_ok(&shop.cluster, &key, "POST", &events, Some(json!({ "text": "It has left." }))).await?;
     // Replies by email are collected for a while before they are sent.
     let is_sent = async || shop.get(&events).await.ok()?.to_string().contains("platform_id").then_some(());
-    wait::until("the reply is sent", 4 * WITHIN, is_sent).await?;
+    wait::until("the reply is sent", 4 * WAIT_TIMEOUT, is_sent).await?;
     shop.post(&format!("{path}/transcript/mail"), json!({})).await?;
     shop.wait_for("/v1/mail/queue", |queue| !queue.to_string().contains("session")).await.map(drop)
 }

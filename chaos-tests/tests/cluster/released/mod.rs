@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-const WITHIN: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The file with the master key, in the folder of encrypted data.
 const MASTER_KEY: &str = "master-key";
 
@@ -94,7 +94,7 @@ fn now_ms() -> anyhow::Result<u64> {
 }
 
 /// The site settings with which recorded logins never expire.
-fn endless_logins() -> Value {
+fn no_login_expiry_settings() -> Value {
     json!({ "login_idle_days": 0, "login_max_days": 0 })
 }
 
@@ -120,7 +120,7 @@ fn collect_losses(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) 
             for (name, value) in before.iter().filter(|(name, _)| !VOLATILE_FIELDS.contains(&name.as_str())) {
                 match now.get(name) {
                     Some(current) => collect_losses(value, current, &format!("{at}.{name}"), out),
-                    None => out.push(format!("{at}.{name} is gone")),
+                    None => out.push(format!("{at}.{name} is missing")),
                 }
             }
         }
@@ -211,16 +211,16 @@ async fn check_complete(mut cluster: Cluster, folder: &Path, answers: &[Recorded
     compare(&cluster, answers).await?;
     if finalize(&cluster).await? {
         compare(&cluster, answers).await.context("after the upgrade was finalized")?;
-        cluster.process(1).context("not running")?.terminate(WITHIN).await?;
+        cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
         cluster.run(1).await?;
         compare(&cluster, answers).await.context("after a restart in the new version")?;
     }
 
     // The release's visitor comes back, and the session continues after its old head.
-    let returning: fill::Returning = read(folder, "visitor.json")?;
+    let returning: fill::ReturningVisitor = read(folder, "visitor.json")?;
     let visitor = Party::Visitor(returning.visitor.parse()?);
     let person = Person::start(Config::new(cluster.clients_from(0), returning.token, visitor));
-    let ack = tokio::time::timeout(WITHIN, person.client.send(returning.session, "I am back")).await??;
+    let ack = tokio::time::timeout(WAIT_TIMEOUT, person.client.send(returning.session, "I am back")).await??;
     ensure!(ack.seq > returning.head, "seq {} is not after head {}", ack.seq, returning.head);
     person.check()
 }
@@ -230,7 +230,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
         let is_expired = now_ms()? >= until_ms.unwrap_or(u64::MAX);
         let mut last = String::new();
         // The search index is rebuilt first.
-        let matched = wait::until(&request.path, WITHIN, async || {
+        let matched = wait::until(&request.path, WAIT_TIMEOUT, async || {
             last = match request.send(cluster).await {
                 Ok(_) if is_expired => String::new(),
                 Ok(now) => differences(answer, &now, &request.path),
@@ -246,7 +246,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
 /// Activates the newest version in every shard. Returns false if it was active already.
 async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
     let mut has_finalized = false;
-    let finalized = wait::until("every shard has the newest version", WITHIN, async || {
+    let finalized = wait::until("every shard has the newest version", WAIT_TIMEOUT, async || {
         let status = admin_call(cluster, "GET", "/admin/v1/upgrade", &Value::Null).await.ok()?;
         if status["next"].is_u64() {
             has_finalized |= cluster.command(&["admin", "upgrade", "finalize"], "").await.is_ok();
@@ -285,7 +285,7 @@ async fn second_release_data_opens_with_its_credentials() -> anyhow::Result<()> 
     let (cluster, mut answers) = (start(3).await?, read::<Vec<Recorded>>(&released(3), "answers.json")?);
     // This data has the default rules, under which the recorded login expires after 30 days.
     let login = http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?;
-    call_ok(&cluster, &login.token, "PUT", "/v1/settings", Some(endless_logins())).await?;
+    call_ok(&cluster, &login.token, "PUT", "/v1/settings", Some(no_login_expiry_settings())).await?;
     for Recorded { answer, .. } in answers.iter_mut().filter(|recorded| recorded.request.path == "/v1/settings") {
         (answer["login_idle_days"], answer["login_max_days"]) = (json!(0), json!(0));
     }

@@ -1,6 +1,6 @@
 //! Records the data, responses and public names of a release. Run it in a checkout of the release, with its binary and
 //! Debian's `pebble`:
-//! `EVERDESK_BIN=BINARY EVERDESK_RELEASED_OUT=DIRECTORY cargo nextest run --run-ignored only -E 'test(keep_a_release)'`
+//! `EVERDESK_BIN=BINARY EVERDESK_RELEASED_OUT=DIRECTORY cargo nextest run --run-ignored only -E 'test(record_release)'`
 //! Invariant: every server that the node contacts is a mock on loopback.
 
 use super::*;
@@ -10,10 +10,10 @@ use chaos_tests::smtp::SmtpServer;
 
 const CERTIFICATE_VALID_S: u64 = 100 * 365 * 86_400;
 /// The time allowed for ordering a certificate, or for a move to the archive.
-const BACKGROUND_WITHIN: Duration = Duration::from_secs(120);
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(120);
 /// Nodes keep report data for 400 days.
 const REPORTS_COMPARED_MS: u64 = 390 * 86_400_000;
-/// Counters for recent days, and measurements. They are not recorded.
+/// Fields that are not recorded, because they hold measurements or counts for recent days.
 const RECENT: [&str; 4] = ["tokens_today", "answered", "handed_off", "used_bytes"];
 
 pub fn out_directory() -> anyhow::Result<PathBuf> {
@@ -22,7 +22,7 @@ pub fn out_directory() -> anyhow::Result<PathBuf> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "records a release with its own binary"]
-async fn keep_a_release_s_data() -> anyhow::Result<()> {
+async fn record_release_data() -> anyhow::Result<()> {
     let out = out_directory()?;
     let (pebble, smtp) = (Pebble::start(CERTIFICATE_VALID_S).await?, SmtpServer::start().await?);
     let flags = format!(
@@ -33,7 +33,7 @@ async fn keep_a_release_s_data() -> anyhow::Result<()> {
     let cluster = pebble.start_nodes(1, &flags.split(' ').collect::<Vec<_>>()).await?;
     pebble.tls.route_to(vec![https_address(&cluster, 1)?]);
     let has_certificate = async || pebble.server(&cluster, 1).ok()?.certificate().await.ok();
-    wait::until("the node has a certificate", BACKGROUND_WITHIN, has_certificate).await?;
+    wait::until("the node has a certificate", BACKGROUND_TIMEOUT, has_certificate).await?;
 
     let mut demo = fill::demo_site(&cluster).await?;
     let filled = Box::pin(fill_v4::all(cluster)).await?;
@@ -46,7 +46,7 @@ async fn keep_a_release_s_data() -> anyhow::Result<()> {
 /// The archive and the backup use AES. The data directory has files of both ciphers.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "records a release with its own binary"]
-async fn keep_a_release_s_encrypted_data() -> anyhow::Result<()> {
+async fn record_release_encrypted_data() -> anyhow::Result<()> {
     let (out, mut cluster) = (out_directory()?.join("encrypted"), Cluster::empty(&["--shards", "2"])?);
     let (key, archive) = (out.join(MASTER_KEY).display().to_string(), cluster.dir().join("archive"));
     std::fs::create_dir_all(&out)?;
@@ -65,9 +65,9 @@ async fn keep_a_release_s_encrypted_data() -> anyhow::Result<()> {
         let session = demo.visitor.session.to_string();
         (objects.filter(|object| object.path.to_string_lossy().contains(&session)).count() >= 2).then_some(())
     };
-    wait::until("the conversation and its file are archived", BACKGROUND_WITHIN, is_archived).await?;
+    wait::until("the conversation and its file are archived", BACKGROUND_TIMEOUT, is_archived).await?;
     back_up(&cluster).await?;
-    cluster.process(1).context("not running")?.terminate(WITHIN).await?;
+    cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
     cluster.args.extend(["--encryption-cipher", "sm4"].map(str::to_owned));
     cluster.run(1).await?;
     save(cluster, demo, &out).await
@@ -75,7 +75,7 @@ async fn keep_a_release_s_encrypted_data() -> anyhow::Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "records a release with its own binary"]
-async fn keep_a_release_s_surface() -> anyhow::Result<()> {
+async fn record_release_surface() -> anyhow::Result<()> {
     let out = out_directory()?;
     std::fs::create_dir_all(&out)?;
     surface::keep(&out).await
@@ -87,7 +87,7 @@ pub async fn back_up(cluster: &Cluster) -> anyhow::Result<()> {
 
 /// Stops the node and packs its files. Then records the release's responses from a copy of them, and from their backup.
 pub async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Result<()> {
-    cluster.process(1).context("not running")?.terminate(WITHIN).await?;
+    cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
     std::fs::create_dir_all(out)?;
     std::fs::rename(&cluster.node(1).data_dir, cluster.dir().join("data"))?;
     // A node recreates the excluded files.
@@ -120,7 +120,7 @@ pub async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow:
 /// Waits until the search index and the bots' models are rebuilt, and returns the response.
 async fn complete_response(cluster: &Cluster, request: &Request) -> anyhow::Result<Value> {
     let mut last = String::new();
-    let complete = wait::until(&request.path, WITHIN, async || {
+    let complete = wait::until(&request.path, WAIT_TIMEOUT, async || {
         let answer = request.send(cluster).await;
         last = answer.as_ref().map_or_else(ToString::to_string, Value::to_string);
         let is_partial = [r#""partial":true"#, r#""hits":[]"#, r#""training""#].iter().any(|part| last.contains(part));

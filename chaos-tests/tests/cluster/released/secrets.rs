@@ -37,7 +37,7 @@ pub fn totp_code(secret: &str) -> anyhow::Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
-    // The node orders from an authority that never responds, so it can serve only the stored certificate.
+    // This certificate authority never responds, so the node can serve only the stored certificate.
     let authority = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let directory = format!("https://{}/dir", authority.local_addr()?);
     let mut cluster = unpack_cluster(&released(4))?;
@@ -47,7 +47,7 @@ async fn third_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
     finalize(&cluster).await?;
 
     let has_certificate = async || cluster.status(1).await.ok()?.raw["https"][0]["expires_ms"].as_u64();
-    wait::until("the node serves the stored certificate", WITHIN, has_certificate).await?;
+    wait::until("the node serves the stored certificate", WAIT_TIMEOUT, has_certificate).await?;
     check_second_factors(&cluster, &secrets).await?;
     check_extensions(&cluster, &secrets.shop_owner).await?;
     check_decryption(&cluster, &secrets.vault_owner, (secrets.session, secrets.visitor, secrets.device)).await
@@ -79,11 +79,11 @@ async fn check_extensions(cluster: &Cluster, owner: &str) -> anyhow::Result<()> 
         let test = call_ok(cluster, owner, "POST", "/v1/bots/from-file/test", Some(question.clone())).await.ok()?;
         (test["step"] == "knowledge").then_some(())
     };
-    wait::until("the bot answers with its model file", WITHIN, is_answered).await?;
+    wait::until("the bot answers with its model file", WAIT_TIMEOUT, is_answered).await?;
 
     let new = http::create_visitor(&cluster.node(1).client, "shop").await?;
     let visitor = Person::start(Config::new(cluster.clients_from(0), new.token, Party::Visitor(new.visitor)));
-    let ack = tokio::time::timeout(WITHIN, visitor.client.send(new.session, "4111")).await??;
+    let ack = tokio::time::timeout(WAIT_TIMEOUT, visitor.client.send(new.session, "4111")).await??;
     ensure!(ack.text.as_deref() == Some("****"), "the filter did not run: {ack:?}");
     Ok(())
 }

@@ -23,7 +23,7 @@ struct Credentials {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "records a release with its own binary"]
-async fn keep_a_release_s_sso_and_sm_data() -> anyhow::Result<()> {
+async fn record_release_sso_and_sm_data() -> anyhow::Result<()> {
     let (out, mut cluster) = (record::out_directory()?.join(FOLDER), Cluster::empty(&["--shards", "2"])?);
     cluster.args.extend(ALLOW_PROVIDER.map(str::to_owned));
     let cluster = run(cluster).await?;
@@ -49,7 +49,7 @@ async fn third_release_sso_link_and_sm_keys_work() -> anyhow::Result<()> {
     let (cluster, provider) = (run(cluster).await?, Provider::start().await?);
     let check = async || {
         let Credentials { linked_agent, owner, encrypted } = read(&folder, "secrets.json")?;
-        // This address cannot create an agent, so only the stored link admits the person.
+        // This address cannot create an agent, so the sign-in succeeds only through the stored link.
         let agent = provider.sign_in(&cluster, "ida@elsewhere.example").await?;
         ensure!(agent.is_string() && agent == linked_agent, "signed in as {agent} instead of {linked_agent}");
         check_decryption(&cluster, &owner, encrypted).await

@@ -65,7 +65,7 @@ impl Resources {
             + &query
     }
 
-    /// Returns a body that would change something.
+    /// Returns a body that would change the site if the request were allowed.
     fn body(&self, route: &Route<Access>) -> Option<Value> {
         let body = match route.words {
             "conversations send" => json!({ "note": { "text": "by somebody else" } }),
@@ -305,13 +305,13 @@ impl Callers {
         Ok(wrong)
     }
 
-    /// Sends a request as the other tenant. A name that both sites can have refers to the tenant's own, and anything
-    /// that only this site has is not found.
+    /// Sends a request as the other tenant. Names resolve within that tenant's site, so the resources of this site are
+    /// not found.
     async fn check_foreign(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
         let path = self.resources.path(route);
         let has = |part: &str| route.path.contains(part);
         let is_upsert = route.words.ends_with(" set") || route.words.ends_with(" remove");
-        let is_named = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !is_upsert;
+        let names_resource = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !is_upsert;
         let mut wrong = Vec::new();
         if route.words == ENDS_OWN_LOGINS {
             return Ok(wrong);
@@ -323,7 +323,7 @@ impl Callers {
                 "a foreign owner" => route.access.role.is_some(),
                 _ => route.access.scope != Scope::Nothing,
             };
-            let is_expected = match (is_allowed, is_named) {
+            let is_expected = match (is_allowed, names_resource) {
                 (false, _) => response.status == 403,
                 // Only the upload of a module creates a plug-in, and this file is empty.
                 (true, _) if route.words == "plugins upload" => response.status == 422,
@@ -351,8 +351,8 @@ impl Callers {
     /// Sends a request with credentials that the route allows. It may fail for other reasons, but must not be denied.
     async fn check_allowed(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
         let min_role = route.access.role;
-        let people =
-            min_role.map(|min_role| [("the least role", self.people[&min_role].as_str()), ("the owner", self.owner())]);
+        let people = min_role
+            .map(|min_role| [("the lowest role", self.people[&min_role].as_str()), ("the owner", self.owner())]);
         let mut allowed: Vec<_> = people.into_iter().flatten().collect();
         if route.access.scope.name().is_some() && route.words != NOT_FOR_KEYS {
             allowed.push(("a key", self.every_scope.as_str()));
@@ -368,7 +368,7 @@ impl Callers {
             if ENDS_AGENT.contains(&route.words) {
                 path = path.replace(&self.resources.agent.to_string(), &spare.to_string());
             }
-            if caller == "the least role"
+            if caller == "the lowest role"
                 && min_role == Some(AgentRole::Agent)
                 && PERSONAL_OR_SHARED.contains(&route.words)
             {

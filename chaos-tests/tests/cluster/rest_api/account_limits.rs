@@ -90,7 +90,7 @@ async fn adding_many_agents_at_once_needs_bounded_memory() -> anyhow::Result<()>
 }
 
 #[tokio::test]
-async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Result<()> {
+async fn personal_replies_are_limited_and_deleted_with_their_agent() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let put = async |token: &str, number: usize, mine: bool| {
@@ -112,7 +112,7 @@ async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Resu
 }
 
 #[tokio::test]
-async fn each_agent_has_a_share_of_the_saved_views() -> anyhow::Result<()> {
+async fn saved_views_are_limited_per_agent() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let put = async |token: &str, number: usize, mine: bool| {
@@ -167,5 +167,5 @@ async fn check_profile_removed(
     ensure!(get(picture).await?.status == 404, "the picture is still served");
     let is_unnamed =
         async || get(&widget).await.ok().filter(|view| view.status == 200 && !view.text().contains("Fern")).map(drop);
-    wait::until("the widget no longer names the agent", SOON, is_unnamed).await
+    wait::until("the widget no longer names the agent", DEFAULT_TIMEOUT, is_unnamed).await
 }

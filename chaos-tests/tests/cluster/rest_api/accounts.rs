@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// How long a revoked user may still be served after the response. On two idle cores it takes less than 0.2 s, and busy
-/// ones need more.
+/// How long a revoked user may still be served after the response. Revocation takes less than 0.2 s on an idle
+/// machine, and longer on a busy one.
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens a stream of the site's events.
@@ -24,7 +24,7 @@ async fn stream(addr: &str, token: &str) -> anyhow::Result<TcpStream> {
     );
     socket.write_all(request.as_bytes()).await?;
     let mut head = [0; 12];
-    tokio::time::timeout(SOON, socket.read_exact(&mut head)).await??;
+    tokio::time::timeout(DEFAULT_TIMEOUT, socket.read_exact(&mut head)).await??;
     ensure!(&head == b"HTTP/1.1 200", "{}", String::from_utf8_lossy(&head));
     Ok(socket)
 }
@@ -65,10 +65,10 @@ async fn removed_agent_loses_access_on_every_node_during_a_failover() -> anyhow:
         streams.push(stream(&address, &token).await?);
     }
     for socket in &sockets {
-        socket.wait("a seat", |received| received.seat.clone()).await?;
+        socket.wait("the agent has a seat", |received| received.seat.clone()).await?;
     }
     desk.cluster.kill(victim);
-    let removed = wait::until("sam is removed", SOON, async || {
+    let removed = wait::until("sam is removed", DEFAULT_TIMEOUT, async || {
         let node = &desk.cluster.node(remaining[0]).client;
         let response = call(node, &desk.owner, "DELETE", &format!("/v1/agents/{sam}"), None).await.ok()?;
         (response.status == 204).then_some(Instant::now())
@@ -99,7 +99,7 @@ async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyh
     let logins = desk.call_ok(&desk.ann_token, "GET", "/v1/me/logins", None).await?;
     let all = logins["logins"].as_array().context("no logins")?;
     ensure!(all.len() == 2 && all.iter().filter(|login| login["current"] == true).count() == 1, "{logins}");
-    let other = all.iter().find(|login| login["current"] == false).context("one login")?;
+    let other = all.iter().find(|login| login["current"] == false).context("no other login")?;
     let path = format!("/v1/me/logins/{}", other["login"].as_str().context("no name")?);
     desk.call_ok(&desk.ann_token, "DELETE", &path, None).await?;
     expect_disconnected(&desk.ann).await?;
@@ -145,7 +145,7 @@ async fn demotion_to_viewer_reassigns_conversations() -> anyhow::Result<()> {
     let ann = desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
     add_account(&desk.cluster, SITE, "bob", "agent").await?;
     let (bob, bob_console) = Person::agent(&desk.cluster, "bob", PASSWORD, 2).await?;
-    bob_console.wait("a seat", |received| received.seat.clone()).await?;
+    bob_console.wait("the agent has a seat", |received| received.seat.clone()).await?;
     let role = json!({ "role": "viewer" });
     desk.call_ok(&desk.owner, "PUT", &format!("/v1/agents/{ann}/role"), Some(role)).await?;
     expect_disconnected(&desk.ann).await?;
@@ -163,7 +163,7 @@ async fn take_transfer_and_close_return_the_updated_conversation() -> anyhow::Re
     let desk = Desk::start(&[]).await?;
     let (boss, token) = add_account(&desk.cluster, SITE, "boss", "supervisor").await?;
     let (_, console) = Person::agent(&desk.cluster, "boss", PASSWORD, 0).await?;
-    console.wait("a seat", |received| received.seat.clone()).await?;
+    console.wait("the agent has a seat", |received| received.seat.clone()).await?;
     console.client.seat(proto::model::desk::SeatState::Busy).await?;
     desk.ann.client.seat(proto::model::desk::SeatState::Busy).await?;
     for _ in 0..8 {
@@ -171,7 +171,7 @@ async fn take_transfer_and_close_return_the_updated_conversation() -> anyhow::Re
         visitor.client.send(new.session, "hello").await?;
         let path = format!("/v1/conversations/{}", new.session);
         let take = Some(json!({ "conversation": 1 }));
-        let taken = wait::until("the conversation is queued", SOON, async || {
+        let taken = wait::until("the conversation is queued", DEFAULT_TIMEOUT, async || {
             let response = desk.call(&token, "POST", &format!("{path}/take"), take.clone()).await.ok()?;
             if response.status == 200 { json_of(&response).ok() } else { None }
         });
@@ -281,10 +281,10 @@ async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Res
     for (site, name) in [("other", "sid"), (SITE, "sue")] {
         let (agent, token) = add_account(&desk.cluster, site, name, "supervisor").await?;
         let person = Person::start(Config::new(vec![address.clone()], token, Party::Agent(agent)));
-        person.wait("a seat", |received| received.seat.clone()).await?;
+        person.wait("the agent has a seat", |received| received.seat.clone()).await?;
         supervisors.push((agent, person));
     }
-    let [(sid, sid_console), (sue, sue_console)] = &supervisors[..] else { anyhow::bail!("two supervisors") };
+    let [(sid, sid_console), (sue, sue_console)] = &supervisors[..] else { anyhow::bail!("expected two supervisors") };
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
@@ -311,7 +311,7 @@ async fn ann_id(desk: &Desk) -> anyhow::Result<String> {
 }
 
 #[tokio::test]
-async fn a_site_keeps_an_owner() -> anyhow::Result<()> {
+async fn site_cannot_lose_its_last_owner() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (olga, token) = add_account(&cluster, SITE, "olga", "owner").await?;
     let addr = &cluster.node(1).client;

@@ -1,5 +1,5 @@
-//! Tests of the archive on real nodes. Archived conversations read as before, even after failovers, and erased ones are
-//! deleted from it.
+//! Tests of the archive on real nodes. Archived conversations stay readable and unchanged, even after failovers.
+//! Erased ones are deleted from the archive.
 //! An unavailable archive does not block new messages.
 
 use super::*;
@@ -14,7 +14,7 @@ const DAY_S: u64 = 2;
 const CLOSED_CHATS: usize = 10;
 /// The content of a file.
 const FILE: &[u8] = b"\x00 neither text nor an image";
-/// This is long, because the archive starts its rounds on its own schedule.
+/// This is long, because archiving runs periodically and cannot be triggered.
 pub(super) const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A site whose conversations are closed, except for one.
@@ -115,7 +115,7 @@ impl Desk {
 
     async fn archive_after(&self, days: u32) -> anyhow::Result<()> {
         let body = json!({ "archive_after_days": days });
-        let set = wait::until("the setting is stored", SOON, async || {
+        let set = wait::until("the setting is stored", DEFAULT_TIMEOUT, async || {
             let response =
                 call(&self.cluster.node(1).client, &self.owner, "PUT", "/v1/settings", Some(&body)).await.ok()?;
             (response.status == 200).then(|| json_of(&response).ok()).flatten()
@@ -186,14 +186,14 @@ async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow:
 
     // An erased visitor's conversation is deleted from the archive too.
     let (erased, visitor, _) = &desk.chats[2];
-    let gone = wait::until("the visitor is erased", SOON, async || {
+    let erasure = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
         let path = format!("/v1/visitors/{visitor}");
         let response = call(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
         (response.status == 200).then_some(())
     });
-    gone.await?;
-    let empty = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await?;
+    erasure.await?;
+    let is_deleted = async || objects_of(&dir, *erased).is_empty().then_some(());
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
     let path = format!("/v1/conversations/{erased}/events?limit=200");
     let response = call(&desk.cluster.node(1).client, &desk.owner, "GET", &path, None).await?;
     ensure!(response.status == 200 && !response.text().contains("secret2"), "{}", response.text());
@@ -210,7 +210,7 @@ async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow:
 #[tokio::test]
 async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
-    let (dir, away) = (create_archive(home.path().join("archive"))?, home.path().join("away"));
+    let (dir, moved_dir) = (create_archive(home.path().join("archive"))?, home.path().join("away"));
     let mut desk = Desk::start(dir.to_str().context("the path is not UTF-8")?).await?;
     let sessions: Vec<SessionId> = desk.chats[..CLOSED_CHATS].iter().map(|(session, ..)| *session).collect();
     let before = desk.read_everywhere(1).await?;
@@ -221,14 +221,14 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
         desk.read(1, 1).await.ok().flatten().filter(|now| *now == before)
     })
     .await?;
-    std::fs::rename(&dir, &away)?;
+    std::fs::rename(&dir, &moved_dir)?;
     for node in 1..=3 {
         desk.cluster.kill(node);
         desk.cluster.restart(&[node]).await?;
     }
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[1]);
     for node in 1..=3 {
-        let status = wait::until("the node reports the archive outage", SOON, async || {
+        let status = wait::until("the node reports the archive outage", DEFAULT_TIMEOUT, async || {
             let response = call(&desk.cluster.node(node).client, &desk.owner, "GET", &path, None).await.ok()?;
             response.text().contains("in the archive").then_some(response.status)
         });
@@ -242,18 +242,18 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
     visitor.client.send(*old, "back again").await?;
     // Erasing needs no access to the objects. They are deleted when the archive is back.
     let (erased, erased_visitor, _) = &desk.chats[1];
-    let gone = wait::until("the visitor is erased", SOON, async || {
+    let erasure = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
         let path = format!("/v1/visitors/{erased_visitor}");
         let response = call(&desk.cluster.node(2).client, &desk.owner, "DELETE", &path, None).await.ok()?;
         (response.status == 200).then_some(())
     });
-    gone.await?;
-    ensure!(!objects_of(&away, *erased).is_empty());
+    erasure.await?;
+    ensure!(!objects_of(&moved_dir, *erased).is_empty());
     // Put the archive back, replacing whatever is at its path.
     drop(std::fs::remove_dir_all(&dir));
-    std::fs::rename(&away, &dir)?;
-    let empty = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await?;
+    std::fs::rename(&moved_dir, &dir)?;
+    let is_deleted = async || objects_of(&dir, *erased).is_empty().then_some(());
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
     let read = wait::until("other sessions are readable again", ARCHIVE_TIMEOUT, async || {
         desk.read(3, 5).await.ok().flatten()
     });
@@ -262,7 +262,7 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
 }
 
 #[tokio::test]
-async fn a_lost_object_holds_up_neither_the_search_nor_the_readers_of_others() -> anyhow::Result<()> {
+async fn lost_archive_object_blocks_neither_search_nor_other_reads() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let dir = create_archive(home.path().join("archive"))?;
     let mut desk = Desk::start_nodes(1, dir.to_str().context("the path is not UTF-8")?).await?;
@@ -300,7 +300,7 @@ async fn a_lost_object_holds_up_neither_the_search_nor_the_readers_of_others() -
     Ok(())
 }
 
-/// Returns the names of all objects in a store that needs no signature.
+/// Returns the names of all objects in an S3 store that accepts unsigned requests.
 async fn list_s3_objects() -> anyhow::Result<String> {
     let endpoint = std::env::var("AWS_ENDPOINT_URL").context("AWS_ENDPOINT_URL is not set")?;
     let addr = endpoint.trim_start_matches("http://");
@@ -308,8 +308,7 @@ async fn list_s3_objects() -> anyhow::Result<String> {
 }
 
 #[tokio::test]
-async fn old_conversations_and_files_go_to_an_s3_compatible_store_and_are_read_and_erased_there() -> anyhow::Result<()>
-{
+async fn archive_reads_and_erases_data_in_an_s3_compatible_store() -> anyhow::Result<()> {
     if std::env::var("EVERDESK_TEST_S3").is_err() {
         eprintln!("SKIPPED, proves nothing: `make s3` starts a store and runs this test");
         return Ok(());
@@ -331,19 +330,19 @@ async fn old_conversations_and_files_go_to_an_s3_compatible_store_and_are_read_a
     }
     ensure!(desk.read_everywhere(6).await? == before);
     for node in 1..=3 {
-        let read = wait::until("the file is read", SOON, async || {
+        let read = wait::until("the file is read", DEFAULT_TIMEOUT, async || {
             super::attachments::get(&desk.cluster.node(node).client, &desk.ann_token, &file).await.ok()
         });
         let read = read.await?;
         ensure!(read.status == 200 && read.body == FILE, "{}", read.status);
     }
     let (erased, visitor, _) = &desk.chats[6];
-    let gone = wait::until("the visitor is erased", SOON, async || {
+    let erasure = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
         let path = format!("/v1/visitors/{visitor}");
         let response = call(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
         (response.status == 200).then_some(())
     });
-    gone.await?;
-    let empty = async || (!list_s3_objects().await.ok()?.contains(&erased.to_string())).then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await
+    erasure.await?;
+    let is_deleted = async || (!list_s3_objects().await.ok()?.contains(&erased.to_string())).then_some(());
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await
 }

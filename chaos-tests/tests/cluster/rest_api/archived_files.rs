@@ -1,5 +1,5 @@
-//! Tests of archived files on real nodes. They read as before, even after failovers, and recalled or erased ones are
-//! deleted from the archive.
+//! Tests of archived files on real nodes. They stay readable and unchanged, even after failovers. Recalled or erased
+//! ones are deleted from the archive.
 //! An unavailable archive affects only the requests that read from it.
 
 use super::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
@@ -71,7 +71,7 @@ impl Desk {
     }
 
     async fn download(&self, node: u64, path: &str) -> anyhow::Result<Download> {
-        let response = wait::until("the file is downloaded", SOON, async || {
+        let response = wait::until("the file is downloaded", DEFAULT_TIMEOUT, async || {
             get(self.addr(node), &self.owner, path).await.ok().filter(|response| response.status != 503)
         });
         let response = response.await?;
@@ -95,8 +95,8 @@ impl Desk {
     }
 
     async fn wait_for_objects(&self, session: SessionId, left: usize) -> anyhow::Result<()> {
-        let gone = async || (objects_of(&self.dir, session).len() == left).then_some(());
-        wait::until("the objects are deleted", ARCHIVE_TIMEOUT, gone).await
+        let has_count = async || (objects_of(&self.dir, session).len() == left).then_some(());
+        wait::until("the objects are deleted", ARCHIVE_TIMEOUT, has_count).await
     }
 }
 
@@ -155,7 +155,7 @@ async fn archived_files_survive_a_failover_and_can_be_deleted() -> anyhow::Resul
     // The files of an erased visitor are deleted too.
     desk.ann.client.close(two.session).await?;
     let erase = format!("/v1/visitors/{}", two.visitor);
-    let erased = wait::until("the visitor is erased", SOON, async || {
+    let erased = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
         let response = call(desk.addr(2), &desk.owner, "DELETE", &erase, None).await.ok()?;
         (response.status == 200).then_some(())
     });
@@ -169,18 +169,18 @@ async fn archived_files_survive_a_failover_and_can_be_deleted() -> anyhow::Resul
 #[tokio::test]
 async fn archive_outage_fails_downloads_but_not_uploads() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
-    let away = home.path().join("away");
+    let moved_dir = home.path().join("away");
     let mut desk = Desk::start(1, home.path()).await?;
     let chat = desk.start_chat(0).await?;
     let (first, _) = desk.send(&chat, "first.bin", &noise(1, 300_000)).await?;
     desk.move_files_after(json!(0)).await?;
     desk.wait_until_archived(1.0).await?;
-    std::fs::rename(&desk.dir, &away)?;
-    // After a restart the node has no file cached, and the rows with the bytes are gone.
+    std::fs::rename(&desk.dir, &moved_dir)?;
+    // After a restart the node has no file cached, and the shard no longer stores the file's bytes.
     desk.cluster.kill(1);
     desk.cluster.restart(&[1]).await?;
     let path = |id: AttachmentId| format!("/v1/files/{}/{id}", chat.session);
-    let status = wait::until("the node reports the archive outage", SOON, async || {
+    let status = wait::until("the node reports the archive outage", DEFAULT_TIMEOUT, async || {
         let response = get(desk.addr(1), &desk.owner, &path(first)).await.ok()?;
         response.text().contains("in the archive").then_some(response.status)
     });
@@ -191,7 +191,7 @@ async fn archive_outage_fails_downloads_but_not_uploads() -> anyhow::Result<()> 
     // A new directory at the archive's path has no marker file, so the node writes nothing there.
     ensure!(files(&desk.dir).is_empty());
     drop(std::fs::remove_dir_all(&desk.dir));
-    std::fs::rename(&away, &desk.dir)?;
+    std::fs::rename(&moved_dir, &desk.dir)?;
     let all = wait::until("the second file is archived too", ARCHIVE_TIMEOUT, async || {
         (objects_of(&desk.dir, chat.session).len() == 2).then_some(())
     });

@@ -80,7 +80,7 @@ async fn upload(addr: &str, token: &str, path: &str, key: &str, bytes: &[u8]) ->
 pub(super) async fn upload_status(cluster: &Cluster, token: &str, name: &str) -> anyhow::Result<u16> {
     let path = format!("/v1/attachments?name={}", name.replace(' ', "%20"));
     let addr = &cluster.node(1).client;
-    let result = wait::until("the upload gets a response", SOON, async || {
+    let result = wait::until("the upload gets a response", DEFAULT_TIMEOUT, async || {
         let status = upload(addr, token, &path, "", b"some text").await.ok()?.status;
         (status != 503).then_some(status)
     });
@@ -151,7 +151,7 @@ impl Chat {
         let (token, path) = (self.visitor_token.clone(), "/v1/attachments?name=dump.bin");
         let first = self.applied(leader, shard).await?;
         let kill = async {
-            let some = wait::until("some parts are stored", SOON, async || {
+            let some = wait::until("some parts are stored", DEFAULT_TIMEOUT, async || {
                 self.applied(leader, shard).await.ok().filter(|applied| *applied > first + 7)
             });
             let applied = some.await?;
@@ -181,7 +181,7 @@ impl Chat {
     async fn check_readable(&self, file: &Attachment<'_>, path: &str, expected: &[u8]) -> anyhow::Result<()> {
         for node in 1..=3 {
             for (token, path) in [(&self.visitor_token, path), (&self.ann_token, path), (&String::new(), &*file.url)] {
-                let response = wait::until("the file is downloaded", SOON, async || {
+                let response = wait::until("the file is downloaded", DEFAULT_TIMEOUT, async || {
                     get(self.addr(node), token, path).await.ok().filter(|response| response.status != 503)
                 });
                 let response = response.await?;
@@ -310,7 +310,7 @@ async fn files_are_private_to_their_session_and_site() -> anyhow::Result<()> {
         ensure!(upload(&addr, token, "/v1/attachments", "", b"x").await?.status == 401, "{token}");
     }
     // A signed URL is valid only as it was issued.
-    let url = file["url"].as_str().context("no address")?;
+    let url = file["url"].as_str().context("no URL")?;
     ensure!(status(&addr, "", url).await? == 200);
     let unknown = url.replace(&id.to_string(), &not_sent.to_string());
     for wrong in [unknown, url.replace("sign=", "sign=0"), url.replace("until=1", "until=2"), path(id)] {
@@ -334,7 +334,7 @@ async fn files_are_private_to_their_session_and_site() -> anyhow::Result<()> {
         "{attachments:?}"
     );
     ensure!(get(&addr, &chat.visitor_token, &path(not_sent)).await?.body == b"not sent yet");
-    // The node of the author's other window learns of the files from the history.
+    // The author's other window also gets the files, which its node reads from the history.
     chat.visitor.client.send_files(session, "for both windows", vec![id]).await?;
     for window in [&chat.window, &chat.console] {
         let files = files_of(window, "for both windows").await?;
@@ -356,8 +356,8 @@ async fn slow_uploads_of_one_visitor_do_not_block_others() -> anyhow::Result<()>
         visitor.token
     );
     let mut slow = Vec::new();
-    let refused = wait::until("all upload slots are taken", SOON, async || {
-        // One of them is refused if the upload below holds the last slot at that moment, so each attempt opens more.
+    let refused = wait::until("all upload slots are taken", DEFAULT_TIMEOUT, async || {
+        // A slow upload is refused if the upload below holds the last slot just then, so each attempt opens more.
         for _ in 0..8 {
             let mut stream = TcpStream::connect(&addr).await.ok()?;
             stream.write_all(head.as_bytes()).await.ok()?;

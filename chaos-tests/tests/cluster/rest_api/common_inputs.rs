@@ -124,7 +124,7 @@ async fn names_are_case_insensitive() -> anyhow::Result<()> {
     call_ok(&site.cluster, &site.ann_token, "POST", &format!("{conversation}/events"), Some(label)).await?;
     let shown = site.as_owner("GET", &conversation, Value::Null).await?;
     ensure!(shown["labels"] == json!(["done", "vip"]), "{shown}");
-    // The same applies to sockets: `done` is on the conversation, and only the site knows `vip`.
+    // Sockets ignore case too. `done` matches a label of the conversation, and `vip` one that the site defines.
     let label = |label: &str, on| site.ann.client.act(new.session, Act::Label { label: label.to_owned(), on });
     label("VIP", false).await?;
     label("Done", true).await?;
@@ -149,7 +149,7 @@ async fn names_are_case_insensitive() -> anyhow::Result<()> {
     let shop = json!({ "name": SITE.to_uppercase() });
     let (admin, token) = (&site.cluster.node(1).admin, site.cluster.admin_token()?);
     let second = call(admin, &token, "POST", "/admin/v1/sites", Some(&shop)).await?;
-    ensure!(second.status == 409, "site names must be unique in any case: {}", second.text());
+    ensure!(second.status == 409, "site names must be unique, ignoring case: {}", second.text());
     Ok(())
 }
 
@@ -190,9 +190,9 @@ async fn byte_order_marks_forms_proxies_and_time_zones_are_handled() -> anyhow::
         ensure!(table.status == 200 && table.body.starts_with("\u{feff}".as_bytes()) == mark, "{}", table.text());
     }
     let days = site.as_owner("GET", "/v1/reports/summary?group_by=day&zone=Asia/Kolkata", Value::Null).await?;
-    let half_past_six = (18 * 60 + 30) * 60_000;
-    // The first day begins a week ago, at this time of day.
-    ensure!(days["rows"][1]["from"].as_u64().is_some_and(|from| from % 86_400_000 == half_past_six), "{days}");
+    let local_midnight_ms = (18 * 60 + 30) * 60_000;
+    // The first row starts a week ago at the current time. Later rows start at local midnight.
+    ensure!(days["rows"][1]["from"].as_u64().is_some_and(|from| from % 86_400_000 == local_midnight_ms), "{days}");
     Ok(())
 }
 

@@ -52,7 +52,7 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
     desk.ann.client.close(old).await?;
     ensure!(json_of(&merge(old, json!(new)).await?)?["name"] == "Mia");
     let history = claimant.client.history(old, HistoryFrom::After(0), None).await;
-    ensure!(code(history)? == ErrorCode::Forbidden, "an unverified visitor reads no merged history");
+    ensure!(code(history)? == ErrorCode::Forbidden, "an unverified visitor read the merged history");
 
     desk.ann.client.close(new).await?;
     let kept =
@@ -84,7 +84,7 @@ async fn edited_and_deleted_note_stays_hidden_from_the_visitor() -> anyhow::Resu
         .as_u64()
         .context("no seq")?;
     let wait_for_hits = async |word: &str, wanted: usize| {
-        let found = wait::until("the index has the change", SOON, async || {
+        let found = wait::until("the index has the change", DEFAULT_TIMEOUT, async || {
             let found = desk.call_ok(&desk.ann_token, "GET", &format!("/v1/search?q={word}"), None).await.ok()?;
             (found["hits"].as_array()?.len() == wanted).then_some(())
         });
@@ -120,7 +120,7 @@ async fn the_desk_shows_an_agent_whose_node_died_as_unreachable() -> anyhow::Res
     let _socket = Socket::hello(&desk.cluster.node(3).client, &token, None).await?;
     desk.wait_online(2).await?;
     desk.cluster.kill(3);
-    let seat = wait::until("ben cannot be reached", SOON, async || {
+    let seat = wait::until("ben cannot be reached", DEFAULT_TIMEOUT, async || {
         let view = json_of(&call(&addr, &desk.owner, "GET", "/v1/desk", None).await.ok()?).ok()?;
         view["seats"].as_array()?.iter().find(|seat| seat["reachable"] == false && seat["agent"] == json!(ben)).cloned()
     });
@@ -129,7 +129,7 @@ async fn the_desk_shows_an_agent_whose_node_died_as_unreachable() -> anyhow::Res
 }
 
 #[tokio::test]
-async fn undo_and_forced_transfer_exceed_capacity_and_reopen_wakes() -> anyhow::Result<()> {
+async fn undo_and_forced_transfer_exceed_capacity_and_reopen_unsnoozes() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let (first, _, _) = desk.start_chat("first").await?;
     let ann = desk.show(first).await?["agent"].clone();

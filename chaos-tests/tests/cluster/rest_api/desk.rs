@@ -26,7 +26,7 @@ impl Desk {
 
     /// Waits until this many agents can be assigned conversations, which takes a moment after they log in.
     pub async fn wait_online(&self, agents: usize) -> anyhow::Result<()> {
-        let online = wait::until("the agents are online", SOON, async || {
+        let online = wait::until("the agents are online", DEFAULT_TIMEOUT, async || {
             let desk = self.call_ok(&self.owner, "GET", "/v1/desk", None).await.ok()?;
             let seats = desk["seats"].as_array()?.iter().filter(|seat| seat["state"] == "online");
             (seats.count() >= agents).then_some(())

@@ -85,12 +85,14 @@ impl Desk {
                 })
                 .await?;
             }
-            ensure!(wait::until("the file", SOON, async || read(&self.paths[1]).await).await?.body == file());
+            ensure!(
+                wait::until("the file", DEFAULT_TIMEOUT, async || read(&self.paths[1]).await).await?.body == file()
+            );
         }
         Ok(())
     }
 
-    /// Also counts every index file and model without an encryption header, because those do not contain whole texts.
+    /// Index files and models hold no whole texts to search for, so they count if they lack an encryption header.
     fn readable_files(&self) -> anyhow::Result<Vec<PathBuf>> {
         let mut found = readable_files(self.home.path(), &[SECRET])?;
         for node in self.cluster.members() {
@@ -184,7 +186,7 @@ async fn files_hold_no_plaintext_and_backups_need_only_the_master_key() -> anyho
         let (name, old) =
             (new.status(1).await?.raw["name"].clone(), desk.cluster.node(1).data_dir.display().to_string());
         let recover = ["recover", "--data-dir", &old, "--into", &desk.path("recovered"), KEY_FILE, &key_file];
-        new.offline(&recover, name.as_str().context("a name")?).await?;
+        new.offline(&recover, name.as_str().context("no name")?).await?;
         assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);
     }
     Ok(())
@@ -199,7 +201,7 @@ async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()>
     desk.wait_for_state("off").await?;
     // Tables are checked before the key exists, because any later compaction encrypts them.
     let has_plain_table = async || format!("{:?}", desk.readable_files().ok()?).contains(".sst").then_some(());
-    wait::until("a table is readable", SOON, has_plain_table).await?;
+    wait::until("a table is readable", DEFAULT_TIMEOUT, has_plain_table).await?;
     let key_file = desk.path("key");
     desk.cluster.offline(&["encryption", "keygen", &key_file], "").await?;
     desk.cluster.args.extend([KEY_FILE.to_owned(), key_file]);
@@ -207,14 +209,14 @@ async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()>
         expect_refusal(desk.run("rewrite").await, &["n3 has none"])?;
         desk.crash(&[number]).await?;
         desk.wait_for_state("partial").await?;
-        load.wait_for_acks(20, SOON).await?;
+        load.wait_for_acks(20, DEFAULT_TIMEOUT).await?;
     }
     let before = format!("{:?}", desk.readable_files()?);
     ensure!(["/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
     desk.run("rewrite").await?;
     desk.wait_for_state("encrypted").await?;
     assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);
-    load.wait_for_acks(20, SOON).await?;
+    load.wait_for_acks(20, DEFAULT_TIMEOUT).await?;
     load.stop().await?;
     desk.crash(&[1, 2, 3]).await?;
     oracle::check(&desk.cluster, &load).await?;
@@ -235,7 +237,7 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
     let before = desk.wait_for_state("encrypted").await?;
     ensure!(before["nodes"][2]["master_key"] == old.id().to_string(), "{before}");
 
-    // Without its marker the archive is unavailable, which holds each step open for the kill.
+    // Without its marker the archive is unavailable, so each step is still running when the nodes are killed.
     let marker = desk.path("archive/everdesk-archive");
     for (verb, state) in [("rotate", "rotating"), ("rewrite", "rewriting")] {
         std::fs::remove_file(&marker)?;
@@ -247,10 +249,10 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
         desk.wait_for_state("encrypted").await?;
         desk.wait_for_stall_warning(false).await?;
         write_keys(&desk.path("key"), &[&new])?;
-        load.wait_for_acks(20, SOON).await?;
+        load.wait_for_acks(20, DEFAULT_TIMEOUT).await?;
     }
     let after = desk.run("status").await?.to_string();
-    let old_data_keys = before["keys"].as_array().context("keys")?.iter().map(|key| key["key"].to_string());
+    let old_data_keys = before["keys"].as_array().context("no keys")?.iter().map(|key| key["key"].to_string());
     ensure!(old_data_keys.chain([old.id().to_string()]).all(|key| !after.contains(&key)), "{after}");
     ensure!(StoredFile::list(desk.path(&format!("archive/keys/{}", old.id())).as_ref())?.is_empty());
     load.stop().await?;
@@ -277,7 +279,7 @@ async fn a_wrong_key_changes_no_file() -> anyhow::Result<()> {
     let dir = cluster.node(1).data_dir.clone();
     let contents =
         || StoredFile::list(&dir)?.into_iter().map(|file| std::fs::read(file.path)).collect::<Result<Vec<_>, _>>();
-    let (before, start) = (contents()?, ["start", "--data-dir", dir.to_str().context("a path")?]);
+    let (before, start) = (contents()?, ["start", "--data-dir", dir.to_str().context("the path is not UTF-8")?]);
     for (flags, status, message) in [
         (&[][..], "status: 2", needed.as_str()),
         (&[KEY_FILE, &wrong], "status: 2", &needed),

@@ -112,7 +112,7 @@ fn contains_text(path: &Path, text: &str) -> bool {
 }
 
 #[tokio::test]
-async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
+async fn nodes_never_store_end_to_end_plaintext() -> anyhow::Result<()> {
     let site = Site::start(3, Suite::P256).await?;
     let (ann, mut visitor) = (site.agent("ann", Via::Ws).await?, site.visitor().await?);
     let (session, addr, chat) = (visitor.session, site.addr(), &visitor.person.client);
@@ -156,10 +156,13 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
         ensure!(call_any(&site.cluster, &ann.token, "GET", &path, None).await?.text().contains('🔒'), "{path}");
     }
 
-    // Labels stay readable, which shows that the search finds what a node has stored.
+    // Labels stay readable, which proves that `contains_text` finds stored plaintext.
     ann.person.client.act(session, Act::Label { label: LABEL.into(), on: true }).await?;
     for node in site.cluster.members() {
-        wait::until("the label is on disk", SOON, async || contains_text(&node.data_dir, LABEL).then_some(())).await?;
+        wait::until("the label is on disk", DEFAULT_TIMEOUT, async || {
+            contains_text(&node.data_dir, LABEL).then_some(())
+        })
+        .await?;
         ensure!(!contains_text(&node.data_dir, SECRET) && !contains_text(&node.log, SECRET), "node {}", node.number);
     }
     ensure!(ann.person.received.lock().drafts.is_empty());
@@ -184,12 +187,12 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
     let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await?.to_string();
     ensure!(!stored.contains("helper"), "{stored}");
 
-    // Without encryption, both act on the same message.
+    // Without encryption, the filter and the bot both handle the same message.
     site.owner.enable(false).await?;
     let (new, plain) = Person::visitor(&site.cluster, 0).await?;
     plain.client.send(new.session, card).await?;
     let events = format!("/v1/conversations/{}/events", new.session);
-    wait::until("the filter and the bot have acted", SOON, async || {
+    wait::until("the filter and the bot have acted", DEFAULT_TIMEOUT, async || {
         let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await.ok()?.to_string();
         (stored.contains("helper") && !stored.contains(card)).then_some(())
     })
@@ -197,7 +200,7 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn an_agent_reads_the_past_after_a_transfer() -> anyhow::Result<()> {
+async fn agent_can_read_earlier_messages_after_a_transfer() -> anyhow::Result<()> {
     let mut site = Site::start(1, Suite::Sm).await?;
     let (ann, mut visitor) = (site.agent("ann", Via::Protobuf).await?, site.visitor().await?);
     let (session, chat) = (visitor.session, &ann.person.client);
@@ -209,11 +212,14 @@ async fn an_agent_reads_the_past_after_a_transfer() -> anyhow::Result<()> {
     let hidden = received(&visitor.person, note.seq).await?;
     ensure!(hidden.kind == EventKind::Hidden && hidden.encrypted.is_none());
 
-    site.cluster.process(1).context("no process")?.terminate(SOON).await?;
+    site.cluster.process(1).context("no process")?.terminate(DEFAULT_TIMEOUT).await?;
     site.cluster.run(1).await?;
     let bob = site.agent("bob", Via::Ws).await?;
-    wait::until("bob is online", SOON, async || chat.transfer(session, TransferTo::Agent(bob.id)).await.ok()).await?;
-    bob.person.wait("it is bob's", |state| state.holder(session).filter(|agent| *agent == bob.id)).await?;
+    wait::until("bob is online", DEFAULT_TIMEOUT, async || {
+        chat.transfer(session, TransferTo::Agent(bob.id)).await.ok()
+    })
+    .await?;
+    bob.person.wait("bob is assigned", |state| state.holder(session).filter(|agent| *agent == bob.id)).await?;
     let (chat, mut keys) = (&bob.person.client, AgentSession::new(session));
     let events = chat.history(session, HistoryFrom::After(0), None).await?.events;
     let texts: Vec<_> = events.iter().filter_map(|event| Some(keys.decrypt(&bob.secrets, event).ok()?.text)).collect();
@@ -234,7 +240,7 @@ async fn a_removed_agent_cannot_read_new_conversations() -> anyhow::Result<()> {
     let site = Site::start(1, Suite::P256).await?;
     let (mut ann, mut bob) = (site.agent("ann", Via::Ws).await?, site.agent("bob", Via::Ws).await?);
     let (old, late) = (site.visitor().await?.send("old".into()).await?, site.visitor().await?);
-    ensure!(KeyringApi::new(site.addr(), &bob.token).remove_device(1).await.is_err(), "it is ann's device");
+    ensure!(KeyringApi::new(site.addr(), &bob.token).remove_device(1).await.is_err(), "bob removed ann's device");
     call_ok(&site.cluster, &site.token, "DELETE", &format!("/v1/agents/{}", bob.id), None).await?;
     let keyring = site.owner.get().await?;
     ensure!(keyring.rotation_needed && keyring.devices.len() == 1);

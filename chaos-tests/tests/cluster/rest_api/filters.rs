@@ -8,7 +8,7 @@ use proto::model::desk::Channel;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const FOUND_WITHIN: Duration = Duration::from_secs(60);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Four conversations whose visitors wrote "kiwi":
 /// - `one` went to team 1. Ann has it, and it is open and labelled `vip`.
@@ -92,7 +92,7 @@ impl Conversations {
     async fn expect_hits(&self, addr: &str, query: &str, expected: &[usize]) -> anyhow::Result<()> {
         let mut last = None;
         let wanted: BTreeSet<usize> = expected.iter().copied().collect();
-        let matched = wait::until(query, FOUND_WITHIN, async || {
+        let matched = wait::until(query, SEARCH_TIMEOUT, async || {
             let response =
                 call(addr, &self.sue_token, "GET", &format!("/v1/search?limit=100&{query}"), None).await.ok()?;
             let found = json_of(&response).ok()?;
@@ -151,7 +151,7 @@ impl Conversations {
         }
         self.expect_hits(&addrs[0], "q=melon&by=agent", &[0]).await?;
         self.expect_hits(&addrs[0], "q=melon&by=visitor", &[]).await?;
-        // Filters also work without words.
+        // Filters also work without search terms.
         self.expect_hits(&addrs[0], "by=visitor&state=waiting", &[2]).await
     }
 
@@ -212,7 +212,7 @@ async fn search_filters_match_exactly_even_after_a_failover() -> anyhow::Result<
     conversations.cluster.kill(3);
     conversations.check_filters(&addrs[..2]).await?;
 
-    // Changes of a conversation change what filters find.
+    // Filter results reflect changes to a conversation.
     let (one, ..) = &conversations.all[0];
     let ann = &conversations.consoles[0];
     ann.client.act(*one, Act::Label { label: "vip".into(), on: false }).await?;

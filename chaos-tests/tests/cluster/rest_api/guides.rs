@@ -67,7 +67,7 @@ async fn node_accepts_every_example_in_the_guides() -> anyhow::Result<()> {
             for body in Deserializer::from_str(&json).into_iter::<Value>() {
                 let response = call_any(&cluster, token, method, &path, Some(body?)).await?;
                 let is_refused =
-                    REFUSED.iter().any(|(of, reason)| path.ends_with(of) && response.text().contains(reason));
+                    REFUSED.iter().any(|(suffix, reason)| path.ends_with(suffix) && response.text().contains(reason));
                 ensure!(
                     response.status < 300 || is_refused,
                     "docs/{guide}:{line}: {method} {path}: {}",

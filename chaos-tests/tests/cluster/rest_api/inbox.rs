@@ -9,7 +9,7 @@ const VISITORS: usize = 12;
 
 struct Desk {
     cluster: Cluster,
-    /// Follows the lists on the first node, which is never killed, and takes no conversation.
+    /// A supervisor who takes no conversations. She subscribes to the lists on node 1, which is never killed.
     sue: Person,
     sue_token: String,
     visitors: Vec<(SessionId, Person)>,
@@ -59,7 +59,7 @@ impl Desk {
     async fn expect_on_all_nodes(&self, query: &str, expected: &[SessionId]) -> anyhow::Result<Vec<InboxLine>> {
         let mut found = Vec::new();
         for node in self.cluster.members().filter(|node| Some(node.number) != self.dead) {
-            let listed = wait::until("the list", SOON, async || {
+            let listed = wait::until("the list is as expected", DEFAULT_TIMEOUT, async || {
                 let lines = self.list(&node.client, query).await.ok().flatten()?;
                 let sessions: Vec<SessionId> = lines.iter().map(|line| line.session).collect();
                 let is_match = sessions == expected;

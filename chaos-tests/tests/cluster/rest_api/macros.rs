@@ -92,7 +92,7 @@ impl Teams {
             json!({ "text": "{{visitor.name|you}}, {{agent.name}} of sales says bye{{visitor.age}}", "team": "t1" });
         ensure!(
             self.desk.call(ann_token, "PUT", "/v1/canned/bye", Some(team_reply.clone())).await?.status == 403,
-            "ann is an agent"
+            "an agent must not set a team's reply"
         );
         self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(team_reply)).await?;
         let fill = self.path("/canned/bye");
@@ -140,7 +140,7 @@ impl Teams {
         self.expect_run(&self.desk.ann_token, "later", 2).await?;
         self.ends_with(&["label", "snoozed"]).await?;
         ensure!(self.labels().await? == json!(["waits"]));
-        let seat = wait::until("ann has no open conversation", SOON, async || {
+        let seat = wait::until("ann has no open conversation", DEFAULT_TIMEOUT, async || {
             let view = self.desk.call_ok(&self.desk.owner, "GET", "/v1/desk", None).await.ok()?;
             let ann = self.ids[0].to_string();
             let seat = view["seats"].as_array()?.iter().find(|seat| seat["agent"] == ann.as_str())?.clone();
@@ -283,7 +283,7 @@ async fn check_ratings(teams: &Teams, (session, visitor): &(SessionId, Person)) 
     }
     let view = teams.desk.show(*session).await?;
     ensure!(view["rating"] == json!({ "conversation": 2, "score": 4 }), "{view}");
-    let ratings_in = |events: &Value| -> anyhow::Result<Vec<Value>> {
+    let extract_ratings = |events: &Value| -> anyhow::Result<Vec<Value>> {
         let events = events.as_array().context("no events")?;
         let events = events.iter().map(|one| if one["event"].is_object() { &one["event"] } else { one });
         Ok(events.filter(|one| one["kind"] == "rated").map(|one| json!([one["score"], one["comment"]])).collect())
@@ -292,7 +292,7 @@ async fn check_ratings(teams: &Teams, (session, visitor): &(SessionId, Person)) 
     let desk = &teams.desk;
     let path = format!("/v1/conversations/{session}/events?after=0&limit=200");
     let read = desk.call_ok(&desk.ann_token, "GET", &path, None).await?;
-    ensure!(ratings_in(&read["events"])? == both, "{read}");
+    ensure!(extract_ratings(&read["events"])? == both, "{read}");
     let mine = desk.ann.client.history(*session, HistoryFrom::After(0), None).await?;
     let is_rating = |event: &proto::client::Event<'_>| match &event.kind {
         EventKind::Act { act: Act::Rate { score, comment, .. }, .. } => Some((*score, comment.clone())),
@@ -302,8 +302,8 @@ async fn check_ratings(teams: &Teams, (session, visitor): &(SessionId, Person)) 
     ensure!(seen == [(2, hasty.to_owned()), (4, calm.to_owned())], "{seen:?}");
     let visitor = read["events"][0]["from"]["id"].as_str().context("no visitor")?.to_owned();
     let export = desk.call_ok(&desk.owner, "GET", &format!("/v1/visitors/{visitor}/export"), None).await?;
-    ensure!(ratings_in(&export["events"])? == both, "{export}");
+    ensure!(extract_ratings(&export["events"])? == both, "{export}");
     let stream = desk.call_ok(&desk.owner, "GET", "/v1/events?limit=1000", None).await?;
-    ensure!(ratings_in(&stream["events"])? == both, "{stream}");
+    ensure!(extract_ratings(&stream["events"])? == both, "{stream}");
     Ok(())
 }

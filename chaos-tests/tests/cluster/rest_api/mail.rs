@@ -27,7 +27,7 @@ use std::time::Duration;
 /// The time after which an unread message counts as missed in these tests.
 const MISSED_AFTER: Duration = Duration::from_secs(4);
 /// The longest wait for an email, which allows for a failover and one or two failed attempts.
-const MAIL_WITHIN: Duration = Duration::from_secs(90);
+const EMAIL_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A site that sends emails, and the server that receives them.
 struct MailSite {
@@ -53,7 +53,10 @@ fn parse_email(delivery: &Incoming) -> anyhow::Result<Email> {
     let id = parsed.message_id().context("no Message-ID")?.to_owned();
     let text = parsed.body_text(0).context("no text")?.into_owned();
     ensure!(parsed.header("Auto-Submitted").is_some(), "the Auto-Submitted header is missing");
-    ensure!(parsed.header_raw("X-Auto-Response-Suppress").map(str::trim) == Some("All"), "Exchange would reply");
+    ensure!(
+        parsed.header_raw("X-Auto-Response-Suppress").map(str::trim) == Some("All"),
+        "Exchange would send an auto-reply"
+    );
     Ok(Email { id, to: delivery.to.clone(), subject: parsed.subject().unwrap_or_default().to_owned(), text })
 }
 
@@ -150,8 +153,8 @@ impl MailSite {
     }
 
     async fn wait_for_emails(&self, to: &str, count: usize) -> anyhow::Result<Vec<Email>> {
-        let arrived = wait::until("the emails arrive", MAIL_WITHIN, async || {
-            self.accepted_for(to).ok().filter(|taken| taken.len() >= count)
+        let arrived = wait::until("the emails arrive", EMAIL_TIMEOUT, async || {
+            self.accepted_for(to).ok().filter(|emails| emails.len() >= count)
         });
         arrived.await.with_context(|| format!("{to}: {:?}", self.server.received().len()))
     }
@@ -159,7 +162,7 @@ impl MailSite {
     async fn leader(&self, session: SessionId) -> anyhow::Result<u64> {
         let overview = self.cluster.overview().await?;
         let shard = Target::Session(session).shard(overview.data_shards().count() as u32).to_string();
-        let found = wait::until("the shard has a leader", SOON, async || {
+        let found = wait::until("the shard has a leader", DEFAULT_TIMEOUT, async || {
             let text = self.cluster.command(&["admin", "shards", "show", &shard, "--json"], "").await.ok()?;
             let view: Value = serde_json::from_str(&text).ok()?;
             view["leader"].as_str()?.trim_start_matches('n').parse::<u64>().ok()
@@ -169,14 +172,14 @@ impl MailSite {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_missed_message_is_told_in_one_e_mail_while_leaders_die_and_the_server_fails() -> anyhow::Result<()> {
+async fn missed_messages_are_emailed_once_despite_failovers_and_smtp_errors() -> anyhow::Result<()> {
     let mut mail = MailSite::start().await?;
     let attempts = parking_lot::Mutex::new(BTreeMap::<_, u32>::new());
     mail.server.decide(move |delivery, at| {
         let id = parse_email(delivery).ok().map(|parsed_email| parsed_email.id);
         let attempt = *attempts.lock().entry(id).and_modify(|count| *count += 1).or_insert(1);
         match at % 6 {
-            // The backoff doubles, so an email that fails more often would arrive after `MAIL_WITHIN`.
+            // The backoff doubles, so an email that fails more often would arrive after `EMAIL_TIMEOUT`.
             _ if attempt > 2 => Verdict::Accept,
             0 => Verdict::Reply("451 later"),
             1 => Verdict::AcceptAndReset,
@@ -207,27 +210,27 @@ async fn every_missed_message_is_told_in_one_e_mail_while_leaders_die_and_the_se
         mail.cluster.restart(&[victim]).await?;
     }
     for (session, email) in &sessions {
-        let all = wait::until("every message is emailed", MAIL_WITHIN, async || {
-            let taken = mail.accepted_for(email).ok()?;
-            let is_included = |text: &str| taken.iter().any(|parsed_email| parsed_email.text.contains(text));
+        let all = wait::until("every message is emailed", EMAIL_TIMEOUT, async || {
+            let emails = mail.accepted_for(email).ok()?;
+            let is_included = |text: &str| emails.iter().any(|parsed_email| parsed_email.text.contains(text));
             let all = (0..rounds).all(|round| {
                 ["first", "second"].iter().all(|part| is_included(&format!("round {round}, {part} part")))
             });
-            all.then_some(taken)
+            all.then_some(emails)
         });
-        let taken = all.await.with_context(|| format!("{session}: {:?}", mail.accepted_for(email)))?;
+        let emails = all.await.with_context(|| format!("{session}: {:?}", mail.accepted_for(email)))?;
         for round in 0..rounds {
             for part in ["first", "second"] {
                 let text = format!("round {round}, {part} part");
-                let copies = taken.iter().filter(|parsed_email| parsed_email.text.contains(&text)).count();
-                ensure!(copies == 1, "{text} is in {copies} emails: {taken:#?}");
+                let copies = emails.iter().filter(|parsed_email| parsed_email.text.contains(&text)).count();
+                ensure!(copies == 1, "{text} is in {copies} emails: {emails:#?}");
             }
         }
-        ensure!(taken.iter().all(|parsed_email| parsed_email.subject == "New messages from The shop"), "{taken:?}");
+        ensure!(emails.iter().all(|parsed_email| parsed_email.subject == "New messages from The shop"), "{emails:?}");
     }
-    // Emails that the server accepted without a reply are sent again, after a backoff that has grown meanwhile.
+    // Emails that the server accepted without replying are sent again. Their backoff may be long by now.
     mail.server.decide(|_, _| Verdict::Accept);
-    let empty = wait::until("the queue is empty", MAIL_WITHIN * 3, async || {
+    let empty = wait::until("the queue is empty", EMAIL_TIMEOUT * 3, async || {
         let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
         (queue["total"] == 0 && queue["partial"] == false).then_some(())
     });
@@ -259,14 +262,14 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     ensure!(notices.len() == 1 && notices[0].text.contains("did you see this?"), "{notices:?}");
     // No email is sent while a page is open, even if the visitor is not looking at it.
     wait::pause(MISSED_AFTER).await;
-    ensure!(mail.accepted_for("stays@example.com")?.is_empty(), "the page is open");
+    ensure!(mail.accepted_for("stays@example.com")?.is_empty(), "an email was sent while the page was open");
     drop(open_page);
     mail.wait_for_emails("stays@example.com", 1).await?;
-    ensure!(mail.accepted_for("reads@example.com")?.is_empty(), "they have read it");
-    ensure!(mail.accepted_for("answers@example.com")?.is_empty(), "they have answered it");
+    ensure!(mail.accepted_for("reads@example.com")?.is_empty(), "a read message was emailed");
+    ensure!(mail.accepted_for("answers@example.com")?.is_empty(), "an answered message was emailed");
     // The visitor unsubscribes. Neither opening the link nor a wrong key changes anything.
     let at = notices[0].text.find("/v1/unsubscribe/").context("no unsubscribe link")?;
-    let path = notices[0].text[at..].split_whitespace().next().context("no address")?.to_owned();
+    let path = notices[0].text[at..].split_whitespace().next().context("no URL")?.to_owned();
     ensure!(mail.call("", "GET", &path, None).await?.status == 200);
     let wrong = format!("{}0", &path[..path.len() - 1]);
     if wrong != path {
@@ -290,7 +293,7 @@ async fn offline_message_is_emailed_once_with_fixed_headers() -> anyhow::Result<
     let mail = MailSite::start().await?;
     let hours = r#"{"zone":"Asia/Shanghai","days":[{"date":"2099-01-01","open":[{"from":"09:00","to":"18:00"}]}]}"#;
     mail.cluster.command(&["admin", "desks", "set-rules", SITE, "--hours", hours, "--json"], "").await?;
-    let closed = wait::until("the site is closed", SOON, async || {
+    let closed = wait::until("the site is closed", DEFAULT_TIMEOUT, async || {
         let state = mail.call("", "GET", &format!("/v1/sites/{SITE}"), None).await.ok()?;
         json_of(&state).ok().filter(|state| state["open"] == false)
     });
@@ -303,10 +306,10 @@ async fn offline_message_is_emailed_once_with_fixed_headers() -> anyhow::Result<
         mail.report_facts(&visitor, new.session, &[("email", "bea@example.com"), ("name", name)]).await?;
         visitor.client.send(new.session, format!("{at}: are you there?")).await?;
         visitor.client.send(new.session, "Bcc: victim@example.com\r\n\r\n.\r\nQUIT").await?;
-        let taken = mail.wait_for_emails("desk@shop.example", at + 1).await?;
+        let emails = mail.wait_for_emails("desk@shop.example", at + 1).await?;
         let mine: Vec<&Email> =
-            taken.iter().filter(|parsed_email| parsed_email.id.contains(&new.session.to_string())).collect();
-        ensure!(mine.len() == 1, "{taken:#?}");
+            emails.iter().filter(|parsed_email| parsed_email.id.contains(&new.session.to_string())).collect();
+        ensure!(mine.len() == 1, "{emails:#?}");
         ensure!(mine[0].text.contains(&format!("{at}: are you there?")) && mine[0].text.contains("QUIT"), "{mine:?}");
         let delivery = mail.server.accepted().pop().context("no email")?;
         ensure!(delivery.to == ["desk@shop.example"], "{:?}", delivery.to);
@@ -325,7 +328,7 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
     mail.ann.client.send(session, "<b>good day</b>").await?;
     let note = json!({ "note": { "text": "between us" } });
     mail.call_ok("POST", &format!("/v1/conversations/{session}/events"), Some(note)).await?;
-    // The visitor's own token opens the transcript, and no other.
+    // Only the visitor's own token opens the transcript.
     let page = mail.call(&token, "GET", "/v1/visitors/transcript", None).await?;
     ensure!(page.status == 200 && page.text().contains("&lt;b&gt;good day&lt;/b&gt;"), "{}", page.text());
     ensure!(page.text().contains("@media print") && !page.text().contains("between us"), "{}", page.text());
@@ -338,9 +341,9 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
     }
     // The server refuses permanently.
     mail.server.decide(|_, _| Verdict::Reply("550 no such mailbox"));
-    let ordered = mail.call(&token, "POST", "/v1/visitors/transcript/mail", Some(json!({}))).await?;
-    ensure!(ordered.status == 202, "{} {}", ordered.status, ordered.text());
-    let dead = wait::until("the email has failed permanently", MAIL_WITHIN, async || {
+    let requested = mail.call(&token, "POST", "/v1/visitors/transcript/mail", Some(json!({}))).await?;
+    ensure!(requested.status == 202, "{} {}", requested.status, requested.text());
+    let dead = wait::until("the email has failed permanently", EMAIL_TIMEOUT, async || {
         let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
         queue["emails"].as_array()?.iter().find(|email| email["state"] == "dead").cloned()
     });
@@ -351,8 +354,8 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
     );
     mail.server.decide(|_, _| Verdict::Accept);
     mail.call_ok("POST", &format!("/v1/mail/queue/{session}/{}/retry", dead["number"]), None).await?;
-    let taken = mail.wait_for_emails("zoe@example.org", 1).await?;
-    ensure!(taken[0].text.contains("<b>good day</b>") && !taken[0].text.contains("between us"), "{taken:?}");
+    let emails = mail.wait_for_emails("zoe@example.org", 1).await?;
+    ensure!(emails[0].text.contains("<b>good day</b>") && !emails[0].text.contains("between us"), "{emails:?}");
     // The owner can send it to somebody else.
     let to = json!({ "to": "boss@example.com" });
     mail.call_ok("POST", &format!("/v1/conversations/{session}/transcript/mail"), Some(to)).await?;
@@ -379,25 +382,28 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_refused_account_loses_no_e_mail_and_is_the_first_thing_that_operators_are_told() -> anyhow::Result<()> {
+async fn smtp_auth_failure_loses_no_email_and_is_the_first_warning() -> anyhow::Result<()> {
     let mail = MailSite::start().await?;
     let (session, _, _visitor) = mail.visitor("bea@example.com").await?;
     // This is the reply of Postfix and Microsoft 365 to an account that may not send.
     mail.server.refuse(Some(("MAIL", "550 5.7.60 client does not have permissions to send as this sender")));
     let path = format!("/v1/conversations/{session}/transcript/mail");
     mail.call_ok("POST", &path, Some(json!({}))).await?;
-    let warning = wait::until("the status shows the refusal", SOON, async || {
+    let warning = wait::until("the status shows the refusal", DEFAULT_TIMEOUT, async || {
         let text = mail.cluster.command(&["status"], "").await.ok()?;
         text.lines().next().filter(|line| line.starts_with("DEGRADED") && line.contains("5.7.60")).map(str::to_owned)
     });
     println!("{}", warning.await?);
     let leader = mail.leader(session).await?;
-    ensure!(mail.cluster.metric(leader, "chat_email_account_refused").await? > 0.0, "no alert fires");
+    ensure!(
+        mail.cluster.metric(leader, "chat_email_account_refused").await? > 0.0,
+        "the metric for the alert is not set"
+    );
     let queue = mail.call_ok("GET", "/v1/mail/queue", None).await?;
     ensure!(queue["total"] == 1 && queue["emails"][0]["state"] == "waits", "{queue}");
     mail.server.refuse(None);
     mail.wait_for_emails("bea@example.com", 1).await?;
-    let ended = wait::until("the warning is cleared", SOON, async || {
+    let ended = wait::until("the warning is cleared", DEFAULT_TIMEOUT, async || {
         let text = mail.cluster.command(&["status"], "").await.ok()?;
         (!text.contains("5.7.60")).then_some(())
     });
@@ -405,26 +411,27 @@ async fn a_refused_account_loses_no_e_mail_and_is_the_first_thing_that_operators
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_slow_answer_holds_up_no_other_e_mail_and_doubles_none() -> anyhow::Result<()> {
-    /// A node waits this long only for the reply to the body of an email.
-    const LATE: Duration = Duration::from_secs(65);
+async fn slow_smtp_reply_neither_blocks_nor_duplicates_emails() -> anyhow::Result<()> {
+    /// A node tolerates such a long delay only for the reply to an email's body.
+    const SLOW_REPLY_DELAY: Duration = Duration::from_secs(65);
     let mail = MailSite::start().await?;
     let (session, _, _visitor) = mail.visitor("slow@example.com").await?;
     mail.server.decide(|delivery, _| match delivery.to == ["slow@example.com"] {
-        true => Verdict::AcceptLate(LATE),
+        true => Verdict::AcceptLate(SLOW_REPLY_DELAY),
         false => Verdict::Reply("554 5.7.1 this looks like spam"),
     });
     let path = format!("/v1/conversations/{session}/transcript/mail");
     mail.call_ok("POST", &path, Some(json!({}))).await?;
-    wait::until("the server has the body", SOON, async || (mail.server.received().len() == 1).then_some(())).await?;
+    wait::until("the server has the body", DEFAULT_TIMEOUT, async || (mail.server.received().len() == 1).then_some(()))
+        .await?;
     // Send another email from the same shard. Its refusal must not be mistaken for the reply to the first one.
     mail.call_ok("POST", &path, Some(json!({ "to": "other@example.com" }))).await?;
-    let refused = wait::until("the other email has failed permanently", SOON, async || {
+    let refused = wait::until("the other email has failed permanently", DEFAULT_TIMEOUT, async || {
         let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
         queue["emails"].as_array()?.iter().any(|email| email["state"] == "dead").then_some(())
     });
     refused.await?;
-    let sent = wait::until("the slow email is marked as sent", LATE * 2, async || {
+    let sent = wait::until("the slow email is marked as sent", SLOW_REPLY_DELAY * 2, async || {
         let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
         (queue["total"] == 1).then_some(())
     });
@@ -477,7 +484,7 @@ async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::R
     wait::pause(MISSED_AFTER * 2).await;
     ensure!(mail.accepted_for("bea@example.com")?.len() == 1, "the confirmation must be sent only once");
     let at = confirmation.text.find("/v1/confirm/").context("no confirmation link")?;
-    let path = confirmation.text[at..].split_whitespace().next().context("no address")?;
+    let path = confirmation.text[at..].split_whitespace().next().context("no URL")?;
     let other = path.replace("bea", "eve");
     ensure!(mail.call("", "POST", &other, None).await?.status == 404, "the link confirmed another address");
     ensure!(mail.call("", "GET", path, None).await?.status == 200);

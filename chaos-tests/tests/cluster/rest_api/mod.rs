@@ -66,7 +66,7 @@ use crate::requests::{call, call_with_key, json_of};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::Answer;
-use chaos_tests::person::{Person, SOON};
+use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use chaos_tests::wait;
 use everdesk_client::http;
 use proto::ids::AgentId;
@@ -88,7 +88,7 @@ async fn call_any(
     path: &str,
     body: Option<Value>,
 ) -> anyhow::Result<Answer> {
-    let result = wait::until("a response", SOON, async || {
+    let result = wait::until("a response", DEFAULT_TIMEOUT, async || {
         for node in cluster.members() {
             let attempt = call(&node.client, token, method, path, body.as_ref()).await;
             if let Ok(response) = attempt
@@ -127,7 +127,7 @@ pub async fn add_account(cluster: &Cluster, site: &str, name: &str, role: &str) 
 
 /// Waits until a new cluster has stored its demo bot, and node 1 has trained the models of all bots.
 async fn wait_for_bots(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
-    wait::until("the bots are ready", SOON, async || {
+    wait::until("the bots are ready", DEFAULT_TIMEOUT, async || {
         let list = json_of(&call(&cluster.node(1).client, owner, "GET", "/v1/bots", None).await.ok()?).ok()?;
         let bots = list["bots"].as_array()?;
         let is_ready = bots.iter().all(|bot| bot["model"]["state"] != "training");

@@ -22,7 +22,7 @@ async fn cluster_at_version_2() -> anyhow::Result<Cluster> {
     cluster.run(number).await?;
     cluster.wait_settled().await?;
     let finalize = async || admin_call(&cluster, "POST", "/admin/v1/upgrade/finalize", &Value::Null).await.ok();
-    let finalized = wait::until("the version is finalised", SOON, finalize).await?;
+    let finalized = wait::until("the version is finalized", DEFAULT_TIMEOUT, finalize).await?;
     ensure!(finalized["version"] == 2, "{finalized}");
     Ok(cluster)
 }
@@ -63,7 +63,7 @@ async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
     let me = call_ok(cluster, &agent_token, "GET", "/v1/me", None).await?;
     ensure!(me["password_link_expires_ms"].is_u64(), "the agent cannot see that a link exists: {me}");
     call_ok(cluster, &owner, "PUT", &format!("/v1/agents/{agent}/role"), Some(json!({ "role": "agent" }))).await?;
-    ensure!(use_link(cluster, &link).await? == 200, "setting the same role ended the link");
+    ensure!(use_link(cluster, &link).await? == 200, "setting the same role invalidated the link");
     Ok(())
 }
 

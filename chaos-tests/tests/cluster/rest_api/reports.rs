@@ -40,7 +40,7 @@ impl Desk {
     }
 
     async fn get(&self, at: usize, token: &str, path: &str) -> anyhow::Result<Answer> {
-        let result = wait::until("a response", SOON, async || {
+        let result = wait::until("a response", DEFAULT_TIMEOUT, async || {
             call(&self.addrs[at], token, "GET", path, None).await.ok().filter(|response| response.status != 503)
         });
         result.await.with_context(|| path.to_owned())
@@ -95,7 +95,7 @@ fn check_counts(row: &Value, is_whole_site: bool) -> anyhow::Result<()> {
     }
     let times = |name: &str| row[name]["mean"].as_u64().zip(row[name]["max"].as_u64());
     let (wait, first) = (times("wait").context("no wait")?, times("first_response").context("no response")?);
-    ensure!(wait.1 <= first.1 && first.1 <= times("resolution").context("none")?.1, "{row}");
+    ensure!(wait.1 <= first.1 && first.1 <= times("resolution").context("no resolution")?.1, "{row}");
     Ok(())
 }
 
@@ -146,12 +146,12 @@ async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Res
     cluster.restart(&[leader]).await?;
     // Ann disconnects. One more visitor writes, and gives up.
     desk.console.take().context("ann has disconnected")?.check()?;
-    let is_gone = |seat: &Value| seat["agent"] == ann.to_string() && seat["state"] == "offline";
-    let gone = wait::until("ann is offline", SOON * 2, async || {
+    let is_offline = |seat: &Value| seat["agent"] == ann.to_string() && seat["state"] == "offline";
+    let offline = wait::until("ann is offline", DEFAULT_TIMEOUT * 2, async || {
         let response = desk.get(0, &sue_token, "/v1/desk").await.ok()?;
-        json_of(&response).ok()?["seats"].as_array()?.iter().any(is_gone).then_some(())
+        json_of(&response).ok()?["seats"].as_array()?.iter().any(is_offline).then_some(())
     });
-    gone.await?;
+    offline.await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "anybody?").await?;
     visitor.client.close(new.session).await?;

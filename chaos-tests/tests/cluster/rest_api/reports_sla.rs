@@ -43,7 +43,7 @@ impl Site {
         Ok(visitors)
     }
 
-    /// Downloads a file for spreadsheets. Returns its rows by header.
+    /// Downloads a CSV export. Returns each row as a map from header to cell.
     async fn table(&self, path: &str) -> anyhow::Result<Vec<BTreeMap<String, String>>> {
         let response = call_any(&self.cluster, &self.supervisor, "GET", path, None).await?;
         ensure!(response.status == 200 && response.text().starts_with('\u{feff}'), "{}", response.text());
@@ -63,13 +63,13 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
 
     let visitors = site.visitors(4).await?;
     let first = |met, breached| json!({ "met": met, "breached": breached, "met_percent": 0.0 });
-    site.expect(SOON, "/v1/inbox/counts", "/sla", json!({ "at_risk": 4, "breached": 4 })).await?;
-    site.expect(SOON, "/v1/inbox?sla=breached&limit=1", "/total", json!(4)).await?;
-    site.expect(SOON, "/v1/reports/summary", "/rows/0/sla/first_response", first(0, 4)).await?;
+    site.expect(DEFAULT_TIMEOUT, "/v1/inbox/counts", "/sla", json!({ "at_risk": 4, "breached": 4 })).await?;
+    site.expect(DEFAULT_TIMEOUT, "/v1/inbox?sla=breached&limit=1", "/total", json!(4)).await?;
+    site.expect(DEFAULT_TIMEOUT, "/v1/reports/summary", "/rows/0/sla/first_response", first(0, 4)).await?;
 
     let leader = site.cluster.leader_of(visitors[0].0).await?;
     site.cluster.kill(leader);
-    site.expect(SOON, "/v1/reports/summary", "/rows/0/sla/first_response", first(0, 4)).await?;
+    site.expect(DEFAULT_TIMEOUT, "/v1/reports/summary", "/rows/0/sla/first_response", first(0, 4)).await?;
     site.cluster.restart(&[leader]).await?;
     let (_, agent) = Person::agent(&site.cluster, "ann", PASSWORD, 0).await?;
     agent.client.follow_inbox(true).await?;
@@ -91,9 +91,9 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
     let next = json!({ "met": 4, "breached": 0, "met_percent": 100.0 });
     for query in ["", "?group_by=team", &format!("?agent={ann}")] {
         let expected = json!({ "first_response": first(0, 4), "next_response": next });
-        site.expect(SOON, &format!("/v1/reports/summary{query}"), "/rows/0/sla", expected).await?;
+        site.expect(DEFAULT_TIMEOUT, &format!("/v1/reports/summary{query}"), "/rows/0/sla", expected).await?;
     }
-    site.expect(SOON, "/v1/inbox?sla=at_risk", "/lines", json!([])).await
+    site.expect(DEFAULT_TIMEOUT, "/v1/inbox?sla=at_risk", "/lines", json!([])).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -113,20 +113,20 @@ async fn sla_follows_changes_of_business_hours_and_team_targets() -> anyhow::Res
     let hours = json!({ "zone": "UTC", "days": [{ "date": date, "open": [{ "from": "00:00", "to": "24:00" }] }] });
     configure("/v1/rules", json!({ "hours": hours })).await?;
     let clock = json!({ "target": "first_response", "warn_ms": opens_ms + 48_000, "due_ms": opens_ms + 60_000 });
-    site.expect(SOON, "/v1/inbox", "/lines/0/sla", clock).await?;
+    site.expect(DEFAULT_TIMEOUT, "/v1/inbox", "/lines/0/sla", clock).await?;
     site.put("/v1/sla", json!({})).await?;
-    site.expect(SOON, "/v1/inbox", "/lines/0/sla", Value::Null).await
+    site.expect(DEFAULT_TIMEOUT, "/v1/inbox", "/lines/0/sla", Value::Null).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn visitor_who_closes_the_page_in_the_queue_is_marked_and_counted() -> anyhow::Result<()> {
     let site = Site::start(1).await?;
     let mut visitors = site.visitors(2).await?;
-    let (gone, visitor) = visitors.remove(1);
+    let (left_session, visitor) = visitors.remove(1);
     drop(visitor);
-    site.expect(Duration::from_secs(40) + SOON, "/v1/reports/summary", "/rows/0/left", json!(1)).await?;
+    site.expect(Duration::from_secs(40) + DEFAULT_TIMEOUT, "/v1/reports/summary", "/rows/0/left", json!(1)).await?;
     let lines = call_ok(&site.cluster, &site.supervisor, "GET", "/v1/inbox", None).await?["lines"].take();
-    ensure!(lines[0]["session"] == gone.to_string() && lines[0]["left_ms"].is_u64(), "{lines}");
+    ensure!(lines[0]["session"] == left_session.to_string() && lines[0]["left_ms"].is_u64(), "{lines}");
     ensure!(lines[1]["left_ms"].is_null(), "{lines}");
     Ok(())
 }

@@ -13,12 +13,12 @@ pub fn backup_dir(cluster: &Cluster) -> String {
     cluster.dir().join("backups").display().to_string()
 }
 
-/// Removes an agent, and waits until the list next to the backups names them and so has all earlier changes. Returns
-/// its path.
+/// Waits until the erasure list next to the backups is up to date, and returns its path. It removes an agent as a
+/// marker: once the list names that agent, it also has all earlier changes.
 async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf> {
     let (marker, _) = add_account(cluster, SITE, "marker", "agent").await?;
     call_ok(cluster, owner, "DELETE", &format!("/v1/agents/{marker}"), None).await?;
-    let listed = wait::until("the list is written", SOON, async || {
+    let listed = wait::until("the list is written", DEFAULT_TIMEOUT, async || {
         let path = std::fs::read_dir(cluster.dir().join("backups/erasures")).ok()?.next()?.ok()?.path();
         let list: Value = serde_json::from_slice(&std::fs::read(&path).ok()?).ok()?;
         let is_current = list["agents"]["removed"].as_array()?.contains(&json!(marker.to_string()));
@@ -36,7 +36,7 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
         cluster.offline(&[&["backup", "restore", &location, "--data-dir", &target], flags].concat(), "").await?;
     let number = cluster.add_node(Some(dir))?;
     cluster.run(number).await?;
-    chaos_tests::restored::wait_for_voters(&cluster, SOON).await?;
+    chaos_tests::restored::wait_for_voters(&cluster, DEFAULT_TIMEOUT).await?;
     Ok((cluster, printed))
 }
 
@@ -46,7 +46,7 @@ async fn write(cluster: &Cluster, key: &[u8], user: &str, text: &str) -> anyhow:
     let created = call_ok(cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
     let new: VisitorCreated = serde_json::from_value(created)?;
     let visitor = Person::start(Config::new(cluster.clients_from(0), new.token.clone(), Party::Visitor(new.visitor)));
-    tokio::time::timeout(SOON, visitor.client.send(new.session, text)).await??;
+    tokio::time::timeout(DEFAULT_TIMEOUT, visitor.client.send(new.session, text)).await??;
     Ok(new)
 }
 
@@ -98,7 +98,7 @@ async fn restore_replays_an_erasure_from_just_before_a_stop() -> anyhow::Result<
     visitor.client.send(new.session, "first-text").await?;
     cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", new.visitor), None).await?;
-    cluster.process(1).context("not running")?.terminate(SOON).await?;
+    cluster.process(1).context("not running")?.terminate(DEFAULT_TIMEOUT).await?;
     let (restored, printed) = restore(&cluster, &["--keep-credentials"]).await?;
     let path = format!("/v1/conversations/{}/events", new.session);
     let events = call_ok(&restored, &owner, "GET", &path, None).await?.to_string();

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Indexes are filled in the background, and a node that has just started needs time.
-const FOUND_WITHIN: Duration = Duration::from_secs(60);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of visitors of the first site, which is enough for every shard to have a session.
 const VISITORS: usize = 12;
 
@@ -63,7 +63,7 @@ impl Sites {
     /// Waits until a node's index is complete, and the search has `count` hits.
     async fn expect_hits(&self, at: usize, token: &str, query: &str, count: usize) -> anyhow::Result<Vec<Value>> {
         let mut last = None;
-        let found = wait::until(query, FOUND_WITHIN, async || {
+        let found = wait::until(query, SEARCH_TIMEOUT, async || {
             let found = self.find(at, token, query).await.ok().flatten()?;
             let hits = found["hits"].as_array()?.clone();
             let is_match = found["behind"] == 0 && hits.len() == count;
@@ -236,12 +236,12 @@ async fn search_works_on_every_node_and_catches_up_after_a_kill() -> anyhow::Res
     sites.check_all_found(&others, VISITORS + 1).await?;
     sites.cluster.restart(&[leader]).await?;
     sites.check_all_found(&[0, 1, 2], VISITORS + 1).await?;
-    // The other nodes are drained, so that the restarted node answers from its own indexes.
+    // Drain the other nodes, so that the restarted node answers from its own indexes.
     for at in &others {
         sites.cluster.command(&["admin", "drain", &format!("n{}", at + 1)], "").await?;
     }
     let all = sites.cluster.overview().await?.data_shards().count();
-    let leads_all = wait::until("the restarted node leads everything", FOUND_WITHIN, async || {
+    let leads_all = wait::until("the restarted node leads everything", SEARCH_TIMEOUT, async || {
         (sites.cluster.overview().await.ok()?.led_by(leader).len() >= all).then_some(())
     });
     leads_all.await?;

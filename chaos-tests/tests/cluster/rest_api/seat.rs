@@ -25,7 +25,7 @@ impl Desk {
     }
 
     async fn wait_for_offer(&self, session: SessionId) -> anyhow::Result<u64> {
-        let offer = wait::until("ann gets the offer", SOON, async || {
+        let offer = wait::until("ann gets the offer", DEFAULT_TIMEOUT, async || {
             let seat = self.as_ann("GET", "/v1/me/seat", None).await.ok()?;
             let all = seat["offers"].as_array()?;
             all.iter().find(|offer| offer["session"] == json!(session.to_string()))?["offer"].as_u64()
@@ -80,7 +80,7 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
     desk.as_ann("PUT", &format!("{path}/typing"), Some(json!({ "on": true }))).await?;
 
     // A snoozed conversation has a state of its own, and does not count as waiting.
-    wait::until("the conversation is listed as open", SOON, async || {
+    wait::until("the conversation is listed as open", DEFAULT_TIMEOUT, async || {
         (desk.states(session).await.ok()? == ["open"]).then_some(())
     })
     .await?;
@@ -93,7 +93,7 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
     visitor.client.send(session, "I have found it").await?;
     let again = desk.wait_for_offer(session).await?;
     desk.as_ann("POST", &format!("{path}/accept"), Some(json!({ "offer": again }))).await?;
-    wait::until("the conversation is open again", SOON, async || {
+    wait::until("the conversation is open again", DEFAULT_TIMEOUT, async || {
         (desk.states(session).await.ok()? == ["open"]).then_some(())
     })
     .await?;
@@ -107,7 +107,7 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
     ensure!(seat["open"] == json!([{ "session": session.to_string(), "conversation": 1 }]), "{seat}");
     let note = json!({ "note": { "text": "look at this", "mentions": [me] } });
     desk.call_ok(&desk.owner, "POST", &format!("/v1/conversations/{session}/events"), Some(note)).await?;
-    let seq = wait::until("ann gets the mention", SOON, async || {
+    let seq = wait::until("ann gets the mention", DEFAULT_TIMEOUT, async || {
         desk.as_ann("GET", "/v1/me/seat", None).await.ok()?["mentions"][0]["seq"].as_u64()
     });
     let mention = format!("/v1/me/mentions/{session}/{}", seq.await?);
@@ -121,14 +121,15 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
     desk.set_state("away").await?;
     let all = desk.as_ann("GET", "/v1/me/seat", None).await?;
     ensure!(all["connected"] == true && all["state"] == "away", "{all}");
-    wait::until("the offer is withdrawn", SOON, async || {
+    wait::until("the offer is withdrawn", DEFAULT_TIMEOUT, async || {
         let seat = desk.as_ann("GET", "/v1/me/seat", None).await.ok()?;
         (seat["offers"] == json!([])).then_some(())
     })
     .await?;
     let path = format!("/v1/conversations/{declined}");
-    let gone = desk.call(&desk.ann_token, "POST", &format!("{path}/decline"), Some(json!({ "offer": offer }))).await?;
-    ensure!(gone.status < 300 || gone.status == 409, "{}", gone.text());
+    let late_decline =
+        desk.call(&desk.ann_token, "POST", &format!("{path}/decline"), Some(json!({ "offer": offer }))).await?;
+    ensure!(late_decline.status < 300 || late_decline.status == 409, "{}", late_decline.text());
     ensure!(desk.show(declined).await?["state"] == "waiting");
     desk.as_ann("POST", &format!("{path}/take"), Some(json!({ "conversation": 1 }))).await?;
     desk.ann.wait("ann is assigned although she is away", |received| received.holder(declined)).await?;

@@ -11,7 +11,7 @@ const CODE_PATH: &str = "/v1/agents/login/code";
 
 /// An authenticator app.
 struct Authenticator {
-    /// The code for the time step after the one that turned it on. It stays valid for at least a minute.
+    /// The code for the time step after that of `first_code`. It stays valid for at least a minute.
     next_code: String,
     first_code: String,
 }
@@ -70,7 +70,7 @@ async fn a_code_works_once_in_the_whole_cluster() -> anyhow::Result<()> {
             post(&cluster, 2, CODE_PATH, json!({ "ticket": tickets[winner], "code": recovery_codes[1] })).await?;
         ensure!(again.0 == 422, "a ticket works once: {again:?}");
     }
-    // Two attempts have just failed. Three more, each at another node, block the right code too.
+    // Two attempts have just failed. After three more, one on each node, even a correct code is refused.
     let ticket = ticket(&cluster).await?;
     for node in 1..=3 {
         ensure!(post(&cluster, node, CODE_PATH, json!({ "ticket": ticket, "code": "12345" })).await?.0 == 422);
@@ -96,7 +96,7 @@ async fn wrong_codes_are_audited_until_the_account_is_blocked() -> anyhow::Resul
 }
 
 #[tokio::test]
-async fn a_password_link_skips_no_second_factor() -> anyhow::Result<()> {
+async fn password_link_does_not_bypass_the_second_factor() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (ann, _, app, _) = ann_with_totp(&cluster).await?;
@@ -106,13 +106,13 @@ async fn a_password_link_skips_no_second_factor() -> anyhow::Result<()> {
     ensure!(status == 401 && refusal["token"].is_null(), "{refusal}");
     for (ticket, expected) in [(&earlier, 422), (&refusal["ticket"], 200)] {
         let response = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": app.next_code })).await?;
-        ensure!(response.0 == expected, "a new password ends earlier tickets: {response:?}");
+        ensure!(response.0 == expected, "a new password must invalidate earlier tickets: {response:?}");
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn a_restore_turns_no_factor_off() -> anyhow::Result<()> {
+async fn restore_does_not_disable_second_factors() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, _, app, recovery_codes) = ann_with_totp(&cluster).await?;
     cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 
 /// After this many events, a reader continues its stream at another node.
 const HOP_AFTER: usize = 25;
-const READ_WITHIN: Duration = Duration::from_secs(120);
+const READ_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The newest seq of each session.
 type Heads = BTreeMap<String, u64>;
@@ -198,12 +198,12 @@ async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Resu
         )?;
         anyhow::Ok((polled, streamed))
     };
-    let read = tokio::time::timeout(READ_WITHIN * 2, reading).await;
+    let read = tokio::time::timeout(READ_TIMEOUT * 2, reading).await;
     let (polled, streamed) = read.with_context(|| format!("not all events were read: {:?}", final_heads.lock()))??;
 
     let count = |reader: &Reader, kind: &str| reader.kinds.iter().filter(|one| *one == kind).count();
     for reader in [&polled, &streamed] {
-        // Three visitors write eleven messages in each of three rounds, and ann one note. Each conversation was
+        // In each of three rounds, three visitors write eleven messages and ann writes one note. Each conversation was
         // assigned once and closed once.
         let kinds = ["message", "note", "assigned", "closed"].map(|kind| count(reader, kind));
         ensure!(kinds == [99, 3, 3, 3] && reader.kinds.len() == 108, "{kinds:?} of {:?}", reader.kinds);
@@ -214,7 +214,7 @@ async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Resu
     ensure!(next["events"] == json!([]), "{next}");
     visitors[0].1.client.send(visitors[0].0, "one more").await?;
     let after = next["next"].as_str().context("no cursor")?;
-    let one = wait::until("the event arrives", SOON, async || {
+    let one = wait::until("the event arrives", DEFAULT_TIMEOUT, async || {
         let page = call_any(&desk.cluster, &sue_token, "GET", &format!("/v1/events?wait_s=5&after={after}"), None)
             .await
             .ok()?;

@@ -96,7 +96,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
         code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed,
         "no trigger may fire during a conversation"
     );
-    let counted = wait::until("the trigger is counted", SOON, async || {
+    let counted = wait::until("the trigger is counted", DEFAULT_TIMEOUT, async || {
         let list = desk.call_ok(&desk.ann_token, "GET", "/v1/triggers", None).await.ok()?;
         let shoes = list["triggers"].as_array()?.iter().find(|one| one["name"] == "shoes")?.clone();
         (shoes["spoken"] == 1 && shoes["answered"] == 1).then_some(())
@@ -109,7 +109,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
 /// Sends an invitation to one node, and retries until it responds.
 async fn invite(addr: &str, token: &str, session: SessionId, key: &str) -> anyhow::Result<Answer> {
     let (path, body) = (format!("/v1/conversations/{session}/invite"), json!({ "text": "May I help?" }));
-    let result = wait::until("a response", SOON, async || {
+    let result = wait::until("a response", DEFAULT_TIMEOUT, async || {
         let attempt = call_with_key(addr, token, "POST", &path, Some(&body), Some(key)).await;
         attempt.ok().filter(|response| response.status != 503)
     });
@@ -156,8 +156,12 @@ async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::
         visitor.client.send(session, "yes, please").await?;
         let holder = winner.wait("the inviter is assigned", |received| received.holder(session)).await?;
         ensure!((holder == bob) == has_bob_won);
-        let talking = invite(up[1], loser_token, session, "k-3").await?;
-        ensure!(talking.status == 409 && talking.text().contains("already in a conversation"), "{}", talking.text());
+        let during_chat = invite(up[1], loser_token, session, "k-3").await?;
+        ensure!(
+            during_chat.status == 409 && during_chat.text().contains("already in a conversation"),
+            "{}",
+            during_chat.text()
+        );
         ensure!(visitor.received.lock().events.iter().filter(|event| invited(event)).count() == 1);
         visitor.check()?;
         desk.cluster.restart(&[leader]).await?;
@@ -165,16 +169,15 @@ async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::
     check_declined_and_absent_visitors(&desk, &addrs, &bob_token).await
 }
 
-/// After a kill, an agent may be unreachable for a moment. The desk shows them as online, but assigns the conversation
-/// to another agent.
-/// It shows an agent as busy only while they can be reached.
+/// Waits until the desk can reach the agent. After a kill, the desk may show an unreachable agent as online and still
+/// skip them. It shows only reachable agents as busy, so this function switches to that state and back.
 async fn wait_reachable(desk: &Desk, agent: &Person) -> anyhow::Result<()> {
     agent.client.seat(SeatState::Busy).await?;
     let is_busy = async || {
         let shown = desk.call_ok(&desk.owner, "GET", "/v1/desk", None).await.ok()?;
         shown["seats"].as_array()?.iter().any(|seat| seat["state"] == "busy").then_some(())
     };
-    wait::until("the agent is busy", SOON, is_busy).await?;
+    wait::until("the agent is busy", DEFAULT_TIMEOUT, is_busy).await?;
     agent.client.seat(SeatState::Online).await?;
     desk.wait_online(2).await
 }
@@ -192,11 +195,11 @@ async fn check_declined_and_absent_visitors(desk: &Desk, addrs: &[String], bob_t
     let again = invite(&addrs[1], bob_token, session, "k-2").await?;
     ensure!(again.status == 422 && again.text().contains("has declined"), "{}", again.text());
     drop(visitor);
-    let gone = wait::until("the visitor is offline", SOON, async || {
+    let offline = wait::until("the visitor is offline", DEFAULT_TIMEOUT, async || {
         let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         seen["visitors"].as_array()?.iter().all(|one| one["session"] != session.to_string()).then_some(())
     });
-    gone.await?;
+    offline.await?;
     let absent = invite(&addrs[0], &desk.ann_token, session, "k-1").await?;
     ensure!(absent.status == 409 && absent.text().contains("not currently on the site"), "{}", absent.text());
     // Retrying an invitation that was already sent still succeeds.
@@ -223,25 +226,29 @@ async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyho
         socket.send(&json!({ "id": 1, "hello": { "token": new.token, "device": "d" } })).await?;
         let page = json!({ "url": "https://shop.example/", "at": 1_000 });
         let mut pushes = Vec::new();
-        wait::until("the welcome arrives", SOON, async || match socket.next(SOON).await.ok()? {
-            Incoming::Frame(frame) => (!frame["welcome"].is_null()).then_some(()),
-            _ => None,
+        wait::until("the welcome arrives", DEFAULT_TIMEOUT, async || {
+            match socket.next(DEFAULT_TIMEOUT).await.ok()? {
+                Incoming::Frame(frame) => (!frame["welcome"].is_null()).then_some(()),
+                _ => None,
+            }
         })
         .await?;
         let visit_frame = json!({ "id": 2, "visit": { "session": session, "trail": [page] } });
-        ensure!(!socket.ask(&visit_frame, SOON, &mut pushes).await?["ok"].is_null());
-        let online = wait::until("the visitor is online", SOON, async || {
+        ensure!(!socket.ask(&visit_frame, DEFAULT_TIMEOUT, &mut pushes).await?["ok"].is_null());
+        let online = wait::until("the visitor is online", DEFAULT_TIMEOUT, async || {
             let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
             seen["visitors"].as_array()?.iter().find(|one| one["session"] == session).cloned()
         });
         let online = online.await?;
         ensure!(online["country"] == country && online["city"] == city, "{from:?}: {online}");
         if triggers > 0 {
-            let Incoming::Frame(frame) = socket.next(SOON).await? else { anyhow::bail!("no list of triggers") };
+            let Incoming::Frame(frame) = socket.next(DEFAULT_TIMEOUT).await? else {
+                anyhow::bail!("no list of triggers")
+            };
             ensure!(frame["triggers"]["triggers"] == json!([{ "trigger": "kia-ora" }]), "{frame}");
         }
         let wanted = json!({ "id": 3, "trigger": { "session": session, "trigger": "kia-ora" } });
-        let response = socket.ask(&wanted, SOON, &mut pushes).await?;
+        let response = socket.ask(&wanted, DEFAULT_TIMEOUT, &mut pushes).await?;
         ensure!(response["ok"].is_null() == (triggers == 0), "{from:?}: {response}");
     }
     Ok(())

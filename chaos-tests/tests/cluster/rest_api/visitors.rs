@@ -78,13 +78,13 @@ async fn typed_attributes_ratings_and_blocks_work() -> anyhow::Result<()> {
 
 async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visitor: &Person) -> anyhow::Result<()> {
     desk.call_ok(&desk.owner, "PUT", "/v1/blocklist/casino", Some(json!({ "word": "Casino" }))).await?;
-    let refused = wait::until("the blocked word is refused", SOON, async || {
+    let refused = wait::until("the blocked word is refused", DEFAULT_TIMEOUT, async || {
         code(visitor.client.send(session, "come to the CASINO").await).ok()
     });
     ensure!(refused.await? == ErrorCode::Forbidden);
     visitor.client.send(session, "casinos are another word").await?;
     // That node may learn of the word a moment later.
-    let name_refused = wait::until("file names are refused too", SOON, async || {
+    let name_refused = wait::until("file names are refused too", DEFAULT_TIMEOUT, async || {
         let status = super::attachments::upload_status(&desk.cluster, token, "the casino.txt").await.ok()?;
         (status == 403).then_some(())
     });
@@ -98,18 +98,19 @@ async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visit
     }
     desk.call_ok(&desk.owner, "PUT", "/v1/blocklist/here", Some(json!({ "network": "127.0.0.0/8" }))).await?;
     let path = format!("/v1/sites/{SITE}/visitors");
-    let blocked = wait::until("new visitors from this network are refused", SOON, async || {
+    let blocked = wait::until("new visitors from this network are refused", DEFAULT_TIMEOUT, async || {
         let attempt = desk.call("", "POST", &path, None).await.ok()?;
         (attempt.status == 403).then_some(())
     });
     blocked.await?;
-    let silent = wait::until("connected visitors from this network are refused", SOON, async || {
+    let silent = wait::until("connected visitors from this network are refused", DEFAULT_TIMEOUT, async || {
         code(visitor.client.send(session, "hello?").await).ok()
     });
     ensure!(silent.await? == ErrorCode::Forbidden);
     desk.call_ok(&desk.owner, "DELETE", "/v1/blocklist/here", None).await?;
-    let accepted =
-        wait::until("messages are accepted again", SOON, async || visitor.client.send(session, "hello!").await.ok());
+    let accepted = wait::until("messages are accepted again", DEFAULT_TIMEOUT, async || {
+        visitor.client.send(session, "hello!").await.ok()
+    });
     accepted.await?;
     Ok(())
 }
@@ -166,16 +167,16 @@ async fn verified_visitor_has_one_session_on_all_devices() -> anyhow::Result<()>
         .wait("the laptop sees it", |received| received.events.iter().any(|event| event.seq > 0).then_some(()))
         .await?;
 
-    // From here on, unverified visitors are refused. A refused send uses up its number, and earlier messages stay.
+    // From here on, unverified visitors are refused. A refused send still uses up its `n`. Earlier messages are kept.
     desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "required" }))).await?;
-    let refused = wait::until("an unverified visitor is refused", SOON, async || {
+    let refused = wait::until("an unverified visitor is refused", DEFAULT_TIMEOUT, async || {
         code(stranger.client.send(anonymous, "still me").await).ok()
     });
     ensure!(refused.await? == ErrorCode::Forbidden);
     ensure!(desk.call("", "POST", &format!("/v1/sites/{SITE}/visitors"), None).await?.status == 401);
     laptop.client.send(session, "from the laptop").await?;
     desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "optional" }))).await?;
-    let accepted = wait::until("the unverified visitor is accepted again", SOON, async || {
+    let accepted = wait::until("the unverified visitor is accepted again", DEFAULT_TIMEOUT, async || {
         stranger.client.send(anonymous, "hello?").await.ok()
     });
     accepted.await?;
@@ -183,7 +184,7 @@ async fn verified_visitor_has_one_session_on_all_devices() -> anyhow::Result<()>
     check_logout_and_key_removal(&desk, &keys[0], &first, session, phone, &laptop).await
 }
 
-/// Like `identify`, for a page that had the token `was` before.
+/// Like `identify`, for a page whose previous token was `was`.
 async fn identify_from(desk: &Desk, user: &str, key: &[u8], was: &str) -> anyhow::Result<Value> {
     let body = json!({ "identity": { "token": token(key, user, &format!("j {user}")) }, "was": was });
     desk.call_ok("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await
@@ -201,7 +202,7 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         desk.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
         pages.push((new, visitor));
     }
-    let mut named = Vec::new();
+    let mut verified = Vec::new();
     for (number, (new, _)) in pages.iter().enumerate() {
         if number == 3 {
             desk.cluster.kill(2);
@@ -210,9 +211,9 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         ensure!(own["merged"] == true, "{own}");
         let session: SessionId = own["session"].as_str().context("no session")?.parse()?;
         desk.ann.wait("ann is assigned to the verified session", |received| received.holder(session)).await?;
-        named.push((session, own));
+        verified.push((session, own));
     }
-    for (number, ((new, _), (session, own))) in pages.iter().zip(&named).enumerate() {
+    for (number, ((new, _), (session, own))) in pages.iter().zip(&verified).enumerate() {
         let (before, view) = (desk.show(new.session).await?, desk.show(*session).await?);
         ensure!(view["merged"] == json!([new.session.to_string()]) && view["state"] == "open", "{view}");
         ensure!(before["merged_into"] == json!(session.to_string()) && before["state"] == "closed", "{before}");
@@ -227,22 +228,22 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         ensure!(all.contains(&format!("secret{number}")), "{all}");
     }
     // An export under the new identity contains both sessions.
-    let path = format!("/v1/visitors/{}/export", text(&named[2].1["visitor"])?);
+    let path = format!("/v1/visitors/{}/export", text(&verified[2].1["visitor"])?);
     let export = desk.call_ok(&desk.owner, "GET", &path, None).await?;
     let texts = export["events"].as_array().context("no events")?;
     let seqs: Vec<(&str, u64)> =
         texts.iter().filter_map(|event| Some((event["session"].as_str()?, event["seq"].as_u64()?))).collect();
-    let (before, after) = (pages[2].0.session.to_string(), named[2].0.to_string());
-    ensure!(seqs.iter().position(|(of, _)| *of == after) == Some(seqs.iter().filter(|(of, _)| *of == before).count()));
+    let (before, after) = (pages[2].0.session.to_string(), verified[2].0.to_string());
+    ensure!(seqs.iter().position(|(id, _)| *id == after) == Some(seqs.iter().filter(|(id, _)| *id == before).count()));
     ensure!(export["earlier"][0]["session"] == json!(before) && export["next"] == Value::Null, "{export}");
     ensure!(export["events"].to_string().contains("secret2") && export["events"].to_string().contains("it is me 2"));
     // An invalid token, or that of an identified visitor, merges nothing but does not fail the request.
-    for was in ["v1.nonsense", named[1].1["token"].as_str().context("no token")?] {
+    for was in ["v1.nonsense", verified[1].1["token"].as_str().context("no token")?] {
         let own = identify_from(&desk, "u9", &key, was).await?;
         ensure!(own["merged"] == false, "{own}");
     }
     // Erasing the visitor erases both sessions.
-    let (session, own) = &named[0];
+    let (session, own) = &verified[0];
     let visitor = own["visitor"].as_str().context("no visitor")?;
     desk.call_ok(&desk.owner, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
     for (session, visitor) in [(*session, visitor.parse()?), (pages[0].0.session, pages[0].0.visitor)] {
@@ -278,14 +279,18 @@ async fn check_logout_and_key_removal(
     laptop: &Person,
 ) -> anyhow::Result<()> {
     // A device that logs out loses its access. The other device keeps it.
-    let out = first["token"].as_str().context("no token")?;
-    desk.call_ok(out, "POST", "/v1/visitors/logout", None).await?;
+    let phone_token = first["token"].as_str().context("no token")?;
+    desk.call_ok(phone_token, "POST", "/v1/visitors/logout", None).await?;
     // This also disconnects its open page.
-    let error = wait::until("the device is disconnected", SOON, async || phone.received.lock().broken.clone()).await?;
+    let error =
+        wait::until("the device is disconnected", DEFAULT_TIMEOUT, async || phone.received.lock().broken.clone())
+            .await?;
     ensure!(error == "unauthorized", "{error}");
     drop(phone);
     let back = device(desk, first)?;
-    let error = wait::until("the device is disconnected", SOON, async || back.received.lock().broken.clone()).await?;
+    let error =
+        wait::until("the device is disconnected", DEFAULT_TIMEOUT, async || back.received.lock().broken.clone())
+            .await?;
     ensure!(error == "unauthorized", "{error}");
     laptop.client.send(session, "still here").await?;
     // A removed key no longer verifies anyone, and visitors who were verified with it lose their access.
@@ -293,16 +298,18 @@ async fn check_logout_and_key_removal(
     let tablet = device(desk, &by_key)?;
     tablet.client.send(session, "from the tablet").await?;
     desk.call_ok(&desk.owner, "DELETE", "/v1/identity-keys/one", None).await?;
-    let error = wait::until("the tablet is disconnected", SOON, async || tablet.received.lock().broken.clone()).await?;
+    let error =
+        wait::until("the tablet is disconnected", DEFAULT_TIMEOUT, async || tablet.received.lock().broken.clone())
+            .await?;
     ensure!(error == "unauthorized", "{error}");
     let transcript = desk.call(text(&by_key["token"])?, "GET", "/v1/visitors/transcript", None).await?;
     ensure!(transcript.status == 401, "{}", transcript.text());
     laptop.client.send(session, "the other key stands").await?;
-    let gone = wait::until("the removed key is refused", SOON, async || {
+    let rejected = wait::until("the removed key is refused", DEFAULT_TIMEOUT, async || {
         let response = identify(desk, json!({ "token": token(key, "u17", "j4") })).await.ok()?;
         (response.status == 401).then_some(())
     });
-    gone.await
+    rejected.await
 }
 
 #[tokio::test]
@@ -324,7 +331,7 @@ async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::
     let (open, open_visitor, _) = &chats[4];
     let visitors: Vec<String> = [chats[0].1, chats[1].1, *open_visitor].iter().map(ToString::to_string).collect();
     let mut body = json!({ "visitors": visitors });
-    body["visitors"].as_array_mut().context("a list")?.push(json!("00000000000000000000000000000009"));
+    body["visitors"].as_array_mut().context("not a list")?.push(json!("00000000000000000000000000000009"));
     for _ in 0..2 {
         let erased = desk.call_ok(&desk.owner, "POST", "/v1/visitors/erase", Some(body.clone())).await?;
         ensure!(erased["erased"].as_array().map(Vec::len) == Some(3), "{erased}");
@@ -349,11 +356,11 @@ async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::
     desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(shorter)).await?;
     for number in [2, 3] {
         let (session, visitor, _) = &chats[number];
-        let gone = wait::until("the conversation has expired", Duration::from_secs(60), async || {
+        let expired = wait::until("the conversation has expired", Duration::from_secs(60), async || {
             let all = desk.all_texts(*session, *visitor).await.ok()?;
             (!all.contains(&format!("secret{number}"))).then_some(())
         });
-        gone.await?;
+        expired.await?;
     }
     let (session, _, visitor) = &chats[5];
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
@@ -381,7 +388,7 @@ async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow
         Visit { session: new.session, trail, referrer: Some("https://search.example/".into()), visits: Some(3) };
     let online = async || desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await;
     let is_online = |seen: &Value| seen["visitors"].as_array().is_some_and(|all| all.len() == 1);
-    wait::until("a visitor is online", SOON, async || online().await.ok().filter(is_online)).await?;
+    wait::until("a visitor is online", DEFAULT_TIMEOUT, async || online().await.ok().filter(is_online)).await?;
     visitor.client.visit(visit).await?;
     let check = |seen: &Value| -> anyhow::Result<()> {
         let one = &seen["visitors"][0];
@@ -414,18 +421,18 @@ async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow
     drop(other);
     // The node that knew of the visit is killed, and the page reports it to another one.
     desk.cluster.kill(2);
-    let back = wait::until("the visit is listed again", SOON, async || {
+    let back = wait::until("the visit is listed again", DEFAULT_TIMEOUT, async || {
         let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         (is_online(&seen) && seen["visitors"][0]["visit"].is_object()).then_some(seen)
     });
     check(&back.await?)?;
     drop(visitor);
     check_user_agents(&desk).await?;
-    let gone = wait::until("the visitor is offline", SOON, async || {
+    let offline = wait::until("the visitor is offline", DEFAULT_TIMEOUT, async || {
         let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         (seen["visitors"] == json!([])).then_some(())
     });
-    gone.await
+    offline.await
 }
 
 /// The browser, system and device come from the client's `User-Agent`, and are null without it.
@@ -442,8 +449,8 @@ async fn check_user_agents(desk: &Desk) -> anyhow::Result<()> {
         let headers: Vec<_> = agent.map(|agent| ("user-agent", agent)).into_iter().collect();
         let mut socket = Socket::open_with(addr, &headers).await?;
         let hello = json!({ "id": 1, "hello": { "token": new.token, "device": "d" } });
-        ensure!(!socket.ask(&hello, SOON, &mut Vec::new()).await?["welcome"].is_null());
-        let online = wait::until("the visitor is online", SOON, async || {
+        ensure!(!socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?["welcome"].is_null());
+        let online = wait::until("the visitor is online", DEFAULT_TIMEOUT, async || {
             let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
             let is_match = |one: &&Value| one["session"] == new.session.to_string();
             seen["visitors"].as_array()?.iter().find(is_match).cloned()

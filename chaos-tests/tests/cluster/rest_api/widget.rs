@@ -11,7 +11,7 @@ async fn configuration_has(addr: &str, expected: Value) -> anyhow::Result<Value>
         let view = json_of(&get(addr, "", "/v1/sites/shop/widget").await.ok()?).ok()?;
         expected.as_object()?.iter().all(|(name, value)| view[name] == *value).then_some(view)
     };
-    wait::until("the configuration changed", SOON, read).await.with_context(|| expected.to_string())
+    wait::until("the configuration changed", DEFAULT_TIMEOUT, read).await.with_context(|| expected.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

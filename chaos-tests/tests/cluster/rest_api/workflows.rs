@@ -49,7 +49,7 @@ impl Site {
         body: Option<Value>,
         key: Option<&str>,
     ) -> anyhow::Result<Answer> {
-        let result = wait::until("a response", SOON, async || {
+        let result = wait::until("a response", DEFAULT_TIMEOUT, async || {
             let attempt = call_with_key(&self.addrs[at], token, method, path, body.as_ref(), key).await;
             attempt.ok().filter(|response| response.status != 503)
         });
@@ -151,7 +151,7 @@ impl Site {
     async fn check_transfer_with_note(&self) -> anyhow::Result<()> {
         let (_, sue_console) = Person::agent(&self.cluster, "sue", PASSWORD, 0).await?;
         let is_sue = |seat: &Value| seat["agent"] == self.sue.to_string() && seat["state"] == "online";
-        let online = wait::until("sue is online", SOON, async || {
+        let online = wait::until("sue is online", DEFAULT_TIMEOUT, async || {
             self.get("/v1/desk").await.ok()?["seats"].as_array()?.iter().any(is_sue).then_some(())
         });
         online.await?;
@@ -180,7 +180,7 @@ impl Site {
         let html = self.call(0, &self.ann_token, "GET", &self.path("/transcript"), None, None).await?;
         let text = html.text();
         ensure!(text.contains("a robot says") && text.contains("&lt;script&gt;") && !text.contains(hostile), "{text}");
-        ensure!(!text.contains("an old friend"), "a note: {text}");
+        ensure!(!text.contains("an old friend"), "the transcript contains a note: {text}");
         let policy = header(&html.head, "content-security-policy").unwrap_or_default();
         ensure!(policy.starts_with("default-src 'none'") && html.head.contains("attachment"), "{}", html.head);
         let json = self.get(&self.path("/transcript?format=json&notes=true")).await?;
@@ -205,10 +205,10 @@ impl Site {
     async fn check_revocations(&self, robot: &str) -> anyhow::Result<()> {
         let revoked = self.call(0, &self.olga_token, "DELETE", "/v1/keys/robot", None, None).await?;
         ensure!(revoked.status == 204, "{}", revoked.text());
-        let gone = wait::until("the key is refused", SOON, async || {
+        let rejected = wait::until("the key is refused", DEFAULT_TIMEOUT, async || {
             (self.call(0, robot, "GET", "/v1/me", None, None).await.ok()?.status == 401).then_some(())
         });
-        gone.await?;
+        rejected.await?;
         let (adam, adam_token) = add_account(&self.cluster, SITE, "adam", "admin").await?;
         let role = format!("/v1/agents/{adam}/role");
         ensure!(self.put(&adam_token, &role, json!({ "role": "owner" })).await? == 403);
@@ -218,13 +218,14 @@ impl Site {
             "an existing agent must not be changed"
         );
         ensure!(self.put(&self.olga_token, &role, json!({ "role": "viewer" })).await? == 200);
-        let only_reads = wait::until("adam only reads", SOON, async || {
+        let only_reads = wait::until("adam has read-only access", DEFAULT_TIMEOUT, async || {
             (self.put(&adam_token, "/v1/rules", json!({})).await.ok()? == 403).then_some(())
         });
         only_reads.await?;
         ensure!(self.call(0, &adam_token, "GET", "/v1/desk", None, None).await?.status == 200);
         let (_, no_seat) = Person::agent(&self.cluster, "adam", PASSWORD, 0).await?;
-        let refused = wait::until("a viewer has no seat", SOON, async || no_seat.received.lock().broken.clone());
+        let refused =
+            wait::until("a viewer has no seat", DEFAULT_TIMEOUT, async || no_seat.received.lock().broken.clone());
         ensure!(refused.await?.contains("unauthorized"));
         Ok(())
     }

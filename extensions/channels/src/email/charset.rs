@@ -3,7 +3,7 @@
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use mail_parser::decoders::charsets::map::charset_decoder;
 
-/// Charsets that mail clients declare by default, whatever the text is.
+/// Charsets that mail clients declare by default, regardless of the actual encoding.
 const DEFAULT_LABELS: [&str; 4] = ["us-ascii", "ascii", "iso-8859-1", "windows-1252"];
 /// The escape sequence that switches ISO-2022-JP to Japanese.
 const JAPANESE_ESCAPE: &str = "\x1b$B";

@@ -1,12 +1,13 @@
 //! Stores a reply as a message of the visitor, and adds a note for the agent if something was left out or refused.
-//! Invariant: the body of an email is parsed only after its reply address is verified. An email that is delivered again is stored once.
+//! Invariant: the body of an email is parsed only after its reply address is verified. An email that is delivered again
+//! is stored once.
 
 use super::headers::{address, one_line};
 use super::reply::Reply;
-use super::reply_address::{day_of, is_same_mailbox};
+use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
 use super::reply_text::SentText;
-use crate::inbound::cid_of;
+use crate::inbound::derive_cid;
 use host::{Error, File, Host};
 use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
@@ -60,8 +61,9 @@ pub async fn deliver(
     if let Err(error) = &stored
         && !error.is_temporary()
     {
-        // Some providers drop a refused email without a bounce. One note a day for each reason is enough to make the agent ask.
-        let key = format!("refused {} {}", day_of(host.now_ms()), error.detail);
+        // Some providers drop a refused email without a bounce. One note a day for each reason is enough to alert the
+        // agent.
+        let key = format!("refused {} {}", epoch_day(host.now_ms()), error.detail);
         let text = format!("An email reply from {from} was refused: {}.", error.detail);
         add_note(host, to.site, to.merged_into.unwrap_or(to.session), &key, text).await?;
     }
@@ -84,7 +86,7 @@ async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) 
     Err(Error::new(403, "the reply address was not given to this sender, or is no longer valid"))
 }
 
-/// Refuses a genuine reply address that this sender may not use, or not any longer.
+/// Refuses a genuine reply address that this sender may not use, or that is no longer valid.
 fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: u64) -> Result<(), Error> {
     let is_current = to.address.as_ref().is_none_or(|current| is_same_mailbox(current.as_ref(), recipient));
     let reason = match () {
@@ -157,7 +159,7 @@ async fn send(
         from: Party::Visitor,
         device: device.into(),
         n: 0,
-        cid: cid_of(&format!("{id}\n{number}")).into(),
+        cid: derive_cid(&format!("{id}\n{number}")).into(),
         text: text.into(),
         reply_to: None,
         attachments: files.to_vec(),
@@ -179,7 +181,7 @@ pub(super) async fn add_note(
     mut text: String,
 ) -> Result<(), Error> {
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
-    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, cid_of(key).into());
+    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
     let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
     append(host, session, note).await.err().filter(Error::is_temporary).map_or(Ok(()), Err)
 }

@@ -62,7 +62,7 @@ fn a_reply_from_another_sender_leaves_one_note_a_day() {
 }
 
 #[test]
-fn a_file_over_the_quota_is_named_in_a_note() {
+fn file_over_quota_is_listed_in_a_note() {
     let host = FakeHost::default();
     host.state().storage_error = Some(Error::new(507, "the quota is full"));
     deliver_from(&host, "ada@example.org").unwrap();
@@ -80,7 +80,7 @@ fn a_temporary_failure_stores_no_partial_message() {
 }
 
 #[test]
-fn a_blocked_visitor_s_files_are_not_stored() {
+fn files_from_blocked_visitor_are_not_stored() {
     let host = FakeHost::default();
     host.state().moderation_error = Some(Error::new(403, "blocked"));
     assert_eq!(deliver_from(&host, "ada@example.org").unwrap_err().detail, "blocked");

@@ -11,7 +11,7 @@ const ADDRESS_BYTES_MAX: usize = 254;
 pub fn address(text: &str) -> Option<Address> {
     let text = text.trim();
     let is_plain = text.len() <= ADDRESS_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic());
-    // Quotes are legal, but only people who want to confuse use them.
+    // Quoted addresses are legal, but in practice they are used only to mislead.
     let is_usual = is_plain && !text.contains(['"', '\\', '<', '>', ',', ';', '(', ')', ':']);
     let address: Address = text.parse().ok().filter(|_| is_usual)?;
     address.domain().contains('.').then_some(address)
@@ -20,13 +20,13 @@ pub fn address(text: &str) -> Option<Address> {
 /// Makes a name or subject safe: one line, not too long, and without characters that change the direction of reading.
 pub fn one_line(text: &str) -> String {
     let spaced: String =
-        text.chars().map(|c| if c.is_control() { ' ' } else { c }).filter(|c| !turns_text(*c)).collect();
+        text.chars().map(|c| if c.is_control() { ' ' } else { c }).filter(|c| !is_bidi_control(*c)).collect();
     let words: Vec<&str> = spaced.split_whitespace().collect();
-    // "=?" begins an encoded word (RFC 2047). Mail programs would decode it, and anything could appear.
+    // "=?" begins an encoded word (RFC 2047). Mail programs would decode it, which could produce arbitrary text.
     words.join(" ").replace("=?", "= ?").chars().take(LINE_CHARS_MAX).collect()
 }
 
 /// Whether a character changes the direction in which others are read.
-fn turns_text(c: char) -> bool {
+fn is_bidi_control(c: char) -> bool {
     matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

@@ -1,4 +1,5 @@
-//! Converts the HTML of an email to plain text. Quoted lines begin with `>`, table cells are separated, and links keep their URL.
+//! Converts the HTML of an email to plain text. Quoted lines begin with `>`, table cells are separated, and links keep
+//! their URL.
 //! Invariant: time and memory are linear in the input, because no tree is built.
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};
@@ -27,7 +28,7 @@ const BLOCKS: [&str; 18] = [
 /// Elements whose content is not shown.
 const HIDDEN: [&str; 3] = ["script", "style", "title"];
 
-pub fn text_of_html(html: &str) -> String {
+pub fn html_to_text(html: &str) -> String {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
     let mut writer = Writer::default();

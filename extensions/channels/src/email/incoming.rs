@@ -1,5 +1,6 @@
 //! Reads the header of an email to a mailbox: its sender, its thread, and whether it is automatic or a bounce.
-//! Invariant: a sender is verified only by the newest `Authentication-Results` header of the server that the account trusts.
+//! Invariant: a sender is verified only by the newest `Authentication-Results` header of the server that the account
+//! trusts.
 
 use super::headers::{address, one_line};
 use super::mime::Part;
@@ -22,7 +23,7 @@ pub struct Incoming {
     /// Whether a recipient is a signed reply address.
     pub has_reply_address: bool,
     /// Why the body is missing, if it was not fetched.
-    pub unread: Option<String>,
+    pub skip_reason: Option<String>,
     /// The sender's address in lower case. `None`: nobody can reply to it.
     pub(super) from: Option<String>,
     pub(super) name: String,
@@ -48,18 +49,18 @@ impl Incoming {
     /// # Errors
     /// 422: the header exceeds its limit.
     pub fn read(raw: Bytes) -> Result<Incoming, Error> {
-        let email = Part::of_email(&raw)?;
+        let email = Part::parse_email_header(&raw)?;
         let sender = email.headers.from().and_then(|from| from.first());
         let from = sender.and_then(|from| address(from.address()?)).map(|from| from.to_string().to_ascii_lowercase());
         let is_daemon = from.as_ref().is_some_and(|from| from.starts_with("mailer-daemon@"));
         let automatic = automatic(&email).or(is_daemon.then_some("From"));
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
-            unread: None,
+            skip_reason: None,
             from,
             name: one_line(sender.and_then(|from| from.name()).unwrap_or_default()),
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
-            thread: Thread::of(&email),
+            thread: Thread::from_email(&email),
             automatic,
             bounce: automatic.and_then(|_| Bounce::find(&raw)),
             raw: raw.clone(),
@@ -67,8 +68,8 @@ impl Incoming {
     }
 
     /// The position in `mailboxes` of the first recipient that is one of them.
-    pub fn addressed_to(&self, mailboxes: &[String]) -> Option<usize> {
-        let email = Part::of_email(&self.raw).ok()?;
+    pub fn find_recipient_mailbox(&self, mailboxes: &[String]) -> Option<usize> {
+        let email = Part::parse_email_header(&self.raw).ok()?;
         recipients(&email, |to| mailboxes.iter().position(|mailbox| is_same_mailbox(mailbox, to)))
     }
 
@@ -79,9 +80,9 @@ impl Incoming {
 
     /// Whether the server `authserv` reports a DMARC pass for the sender's domain. Source: RFC 8601, RFC 7489.
     pub(super) fn passes_dmarc(&self, authserv: &str) -> bool {
-        let (Ok(email), Some(from)) = (Part::of_email(&self.raw), &self.from) else { return false };
+        let (Ok(email), Some(from)) = (Part::parse_email_header(&self.raw), &self.from) else { return false };
         let named = |wanted: &'static str| email.fields().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
-        // The server may have checked another sender than the one that we read.
+        // The server may have checked a different sender from the one that we read.
         if named("From").count() != 1 || email.headers.from().is_none_or(|from| from.iter().count() != 1) {
             return false;
         }
@@ -104,7 +105,7 @@ impl Incoming {
 impl Bounce {
     /// Source: RFC 3464. Exim and Gmail also name the recipients in a header.
     fn find(raw: &[u8]) -> Option<Bounce> {
-        let email = Part::of_email(raw).ok()?;
+        let email = Part::parse_email_header(raw).ok()?;
         let is_marked = email.fields().any(|(name, _)| name.eq_ignore_ascii_case("X-Failed-Recipients"));
         if !is_marked && email.media_type() != ("multipart", "report") {
             return None;

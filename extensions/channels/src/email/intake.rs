@@ -1,11 +1,12 @@
-//! Stores an email to a mailbox in its sender's session, or marks the message that a bounce is about.
-//! Invariant: the mailbox and the sender alone select the session, so no header can reach a web visitor or another sender.
+//! Stores an incoming email in its sender's session. For a bounce, it marks the original message as failed.
+//! Invariant: the mailbox and the sender alone select the session, so no header can reach a web visitor or another
+//! sender.
 
 use super::delivery::{Stored, add_note, store};
 use super::incoming::{Bounce, Incoming};
 use super::reply_body::{Content, content_of};
 use super::reply_text::SentText;
-use crate::inbound::{self, Outcome, cid_of, visitor_of};
+use crate::inbound::{self, Outcome, derive_cid, derive_visitor_id};
 use crate::{Account, Sender, outbound, wire};
 use host::{Error, Host};
 use proto::client::limits::{ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
@@ -18,13 +19,14 @@ use proto::model::channel::{
 };
 use proto::peer::{Page, ShardCall, ShardReply};
 
-/// The emails of one sender that bots answer in an hour. Further ones go to agents, which ends a loop with an auto-responder.
+/// How many emails per hour bots answer for one sender. Further ones go to agents, which ends a loop with an
+/// auto-responder.
 const EMAILS_PER_HOUR_MAX: usize = 20;
 const HOUR_MS: u64 = 3_600_000;
 /// The conversation attribute with the subject.
 const SUBJECT: &str = "subject";
 
-/// What became of an email.
+/// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Arrival {
     Message(SessionId, Stored),
@@ -48,10 +50,10 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
     if [account.get("address"), sent_from].iter().any(|own| own.eq_ignore_ascii_case(&from)) {
         return Ok(Arrival::Ignored("the channel's own address sent this email".into()));
     }
-    let session = chat::session_of(account.site, visitor_of(account, &from));
+    let session = chat::session_of(account.site, derive_visitor_id(account, &from));
     let (events, authserv) = (history(host, account, session).await?, account.get("trusted_authserv"));
     let (is_verified, id, subject) = (email.passes_dmarc(authserv), email.id.clone(), email.thread.subject.clone());
-    let earlier_device = device_of(&events, &cid_of(&format!("{id}\n0")));
+    let earlier_device = find_message_device(&events, &derive_cid(&format!("{id}\n0")));
     // A repeated delivery of an older email must not move the thread back.
     if earlier_device.is_none() {
         let to = ReplyAddress { address: from.clone(), thread: email.thread.stored(), is_verified };
@@ -96,7 +98,7 @@ async fn history(host: &impl Host, account: &Account, session: SessionId) -> Res
 }
 
 /// The device of the visitor's message with this cid.
-fn device_of<'a>(events: &'a [Event], wanted: &str) -> Option<&'a str> {
+fn find_message_device<'a>(events: &'a [Event], wanted: &str) -> Option<&'a str> {
     events.iter().find_map(|event| match &event.body {
         EventBody::Message { from: Party::Visitor, device, cid, .. } if &**cid == wanted => Some(&**device),
         _ => None,
@@ -108,10 +110,10 @@ fn count_recent(events: &[Event], now_ms: u64) -> usize {
     recent.filter(|event| matches!(event.body, EventBody::Message { from: Party::Visitor, .. })).count()
 }
 
-/// What the email may quote. Until the site has replied, that is nothing, so a forwarded email stays whole.
+/// The text that the email may quote. It is empty until the site has replied, so a forwarded email is kept in full.
 fn sent_text(account: &Account, session: SessionId, events: &[Event], sent_from: &str) -> SentText {
     let replies = events.iter().filter(|event| !matches!(event.body, EventBody::Message { from: Party::Visitor, .. }));
-    let texts = replies.map(|event| super::outgoing::text_of(outbound::content_of(account, event)));
+    let texts = replies.map(|event| super::outgoing::text_with_choices(outbound::content_of(account, event)));
     let paragraphs: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
     let address = if paragraphs.is_empty() { String::new() } else { sent_from.to_ascii_lowercase() };
     SentText { address, session: session.to_string(), paragraphs, ..SentText::default() }
@@ -121,7 +123,7 @@ fn sent_text(account: &Account, session: SessionId, events: &[Event], sent_from:
 fn read_body(email: &Incoming, session: SessionId, sent: SentText) -> Content {
     let read = || content_of(&email.raw, &email.id, session, &sent).map_err(|limit| limit.to_string());
     let mut content = email
-        .unread
+        .skip_reason
         .clone()
         .map_or_else(read, Err)
         .unwrap_or_else(|why| Content { text: format!("[This email could not be read: {why}]"), ..Content::default() });
@@ -147,7 +149,7 @@ async fn set_subject(
         return Ok(());
     }
     let act = Act::Attribute { whose: Whose::Conversation, name: SUBJECT.into(), value: Some(subject) };
-    let (site, cid) = (Some(account.site), cid_of(&format!("{id}\nsubject")).into());
+    let (site, cid) = (Some(account.site), derive_cid(&format!("{id}\nsubject")).into());
     let command = Command::Act { session, site, from: Party::System, device: DEVICE.into(), n: 0, cid, act };
     let result = host.call(Target::Session(session), ShardCall::Propose(command)).await;
     result.err().filter(Error::is_temporary).map_or(Ok(()), Err)

@@ -93,7 +93,7 @@ fn a_first_email_keeps_its_quotes_and_is_stored_once() {
 }
 
 #[test]
-fn a_later_email_loses_the_quotation_of_our_reply() {
+fn quoted_reply_is_stripped_from_later_email() {
     let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Your order has left."));
     let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Your order has left.";
     accept_after(&fixture, &[ours], email(PASS, 1, body));
@@ -101,7 +101,7 @@ fn a_later_email_loses_the_quotation_of_our_reply() {
 }
 
 #[test]
-fn a_short_quoted_reply_is_not_reported_as_left_out() {
+fn short_quoted_reply_is_not_reported_as_omitted() {
     let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Hi Eva,\n\nSorry."));
     let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Hi Eva,\n>\n> Sorry.";
     accept_after(&fixture, &[ours], email(PASS, 1, body));
@@ -109,7 +109,7 @@ fn a_short_quoted_reply_is_not_reported_as_left_out() {
 }
 
 #[test]
-fn only_the_trusted_server_s_dmarc_pass_verifies_a_sender() {
+fn only_dmarc_pass_from_trusted_server_verifies_sender() {
     assert!(email(PASS, 1, "").passes_dmarc("MX.shop.example"));
     assert!(!email(PASS, 1, "").passes_dmarc(""));
     for headers in [
@@ -145,7 +145,7 @@ fn an_email_over_a_parser_limit_becomes_a_placeholder() {
 }
 
 #[test]
-fn pitfall_19_automatic_and_own_emails_are_dropped() {
+fn automatic_and_own_emails_are_dropped() {
     let fixture = fixture();
     let own = Incoming::read(format!("From: {MAILBOX}\r\n\r\nHello").into()).unwrap();
     for email in
@@ -157,7 +157,7 @@ fn pitfall_19_automatic_and_own_emails_are_dropped() {
 }
 
 #[test]
-fn pitfall_19_the_21st_email_in_an_hour_is_stored_without_a_bot() {
+fn the_21st_email_in_an_hour_is_stored_without_a_bot() {
     let fixture = fixture();
     for id in (1..=22).chain([20]) {
         accept_after(&fixture, &[], email(PASS, id, "Hello"));
@@ -169,7 +169,7 @@ fn pitfall_19_the_21st_email_in_an_hour_is_stored_without_a_bot() {
 }
 
 #[test]
-fn pitfall_19_a_bounce_marks_every_message_of_our_email() {
+fn bounce_marks_every_message_of_our_email() {
     let (ours, id) = reply(&work(&[(Party::System, 0, "One"), (Party::System, 1, "Two")]), MAILBOX, vec![]);
     let sent = [5, 6].map(|of| {
         let one =
@@ -195,7 +195,7 @@ fn pitfall_19_a_bounce_marks_every_message_of_our_email() {
 }
 
 #[test]
-fn pitfall_20_only_the_sender_selects_the_conversation() {
+fn only_the_sender_selects_the_conversation() {
     let session = |from: &str, reference: &str| {
         let raw = format!("From: {from}\r\nIn-Reply-To: <{reference}>\r\n\r\nHello");
         let Arrival::Message(session, _) = accept_after(&fixture(), &[], Incoming::read(raw.into()).unwrap()) else {
@@ -208,7 +208,7 @@ fn pitfall_20_only_the_sender_selects_the_conversation() {
 }
 
 #[test]
-fn replies_within_30_s_become_one_email_in_the_visitor_s_thread() {
+fn replies_within_30s_are_batched_into_one_threaded_email() {
     let agent = Party::Agent(AgentId(1));
     let work = work(&[(agent, 0, "One"), (Party::System, 29_000, "Two"), (agent, 31_000, "Three")]);
     assert!(Batch::next(&fixture().account, &work, 29_999).unwrap().is_none());
@@ -242,7 +242,7 @@ fn a_long_thread_keeps_its_first_and_newest_references() {
 }
 
 #[test]
-fn a_server_s_port_or_prefix_selects_its_encryption() {
+fn server_port_or_prefix_selects_encryption() {
     let account =
         |text| Fixture::new("email", &[("address", MAILBOX), ("imap_server", text), ("password", "p")]).account;
     let parsed =

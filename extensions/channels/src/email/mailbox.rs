@@ -1,4 +1,5 @@
-//! The `email` channel as a platform: the fields of an account. The node receives and sends its emails, so it has no callbacks and no API.
+//! The `email` channel as a platform: the fields of an account. The node receives and sends its emails, so it has no
+//! callbacks and no API.
 
 use super::headers::address;
 use crate::{Account, Call, Client, Failure, Field, Inbound, Media, Part, Platform, Rejected, Spec};

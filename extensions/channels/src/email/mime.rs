@@ -1,5 +1,7 @@
-//! Splits MIME bodies into their parts, within fixed limits. `mail_parser` only gets headers and single parts, because it follows any nesting.
-//! Invariant: time and memory are linear in the input. An attached email is one part and is never parsed. Source: RFC 2045, RFC 2046.
+//! Splits MIME bodies into their parts, within fixed limits. `mail_parser` only gets headers and single parts, because
+//! it does not limit nesting.
+//! Invariant: time and memory are linear in the input. An attached email is one part and is never parsed. Source: RFC
+//! 2045, RFC 2046.
 
 use mail_parser::parsers::MessageStream;
 use mail_parser::{Message, MessageParser, MimeHeaders};
@@ -38,7 +40,7 @@ pub struct Part<'a> {
 
 impl<'a> Part<'a> {
     /// Parses the header of an email, without looking at its body.
-    pub fn of_email(raw: &'a [u8]) -> Result<Part<'a>, LimitExceeded> {
+    pub fn parse_email_header(raw: &'a [u8]) -> Result<Part<'a>, LimitExceeded> {
         Part::parse(raw, HEADER_BYTES_MAX)
     }
 

@@ -1,5 +1,7 @@
-//! Receives visitors' replies by email: [`read`] checks the header, and [`deliver`] verifies the reply address and stores the message.
-//! It is also the `email` channel: [`accept`] stores an email to a [`Mailbox`], and a [`Batch`] of replies becomes an email.
+//! Receives visitors' replies by email: [`read`] checks the header, and [`deliver`] verifies the reply address and
+//! stores the message.
+//! It is also the `email` channel: [`accept`] stores an email to a [`Mailbox`], and a [`Batch`] of replies becomes an
+//! email.
 
 mod charset;
 mod delivery;
@@ -22,5 +24,5 @@ pub use incoming::Incoming;
 pub use intake::{Arrival, accept};
 pub use mailbox::{MailServer, Mailbox};
 pub use outgoing::Batch;
-pub use reply::{Received, Reply, Wrapping, fuzz, read, unwrapped};
+pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;

@@ -1,5 +1,6 @@
 //! Collects a session's waiting messages into one email, and writes it as a reply in the visitor's thread.
-//! Invariant: the same messages always give the same Message-ID, so mail systems can drop the duplicate after a failover.
+//! Invariant: the same messages always give the same Message-ID, so mail systems can drop the duplicate after a
+//! failover.
 
 use super::headers::{address, one_line};
 use super::thread::Thread;
@@ -20,7 +21,7 @@ use sha2::{Digest, Sha256};
 pub(super) const ID_HEADER: &str = "X-Everdesk-ID";
 /// For how long further messages may join an email, in milliseconds.
 const BATCH_MS: u64 = 30_000;
-/// The files of one email, in bytes. Encoded, they stay below the usual limit of 25 MB.
+/// Maximum total size of the files in one email, in bytes. Encoded, they stay below the usual limit of 25 MB.
 const FILES_BYTES_MAX: u64 = 17 << 20;
 
 /// The messages of one email.
@@ -52,7 +53,7 @@ impl Batch {
             if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX {
                 break;
             }
-            batch.texts.extend(Some(text_of(content.clone())).filter(|text| !text.is_empty()));
+            batch.texts.extend(Some(text_with_choices(content.clone())).filter(|text| !text.is_empty()));
             batch.files.extend_from_slice(files);
             batch.is_automatic &= !matches!(event.body, EventBody::Message { from: Party::Agent(_), .. });
             (batch.choices, batch.completes) = (choices.to_vec(), batch.completes + 1);
@@ -71,7 +72,8 @@ impl Batch {
         self.texts.is_empty() && self.files.is_empty()
     }
 
-    /// Returns the email and its Message-ID without brackets. If `from` is not the mailbox, the mailbox is in `Reply-To`.
+    /// Returns the email and its Message-ID without brackets. If `from` is not the mailbox, the mailbox is in
+    /// `Reply-To`.
     /// # Errors
     /// An address is not valid.
     pub fn compose(
@@ -88,7 +90,7 @@ impl Batch {
         let hash = Sha256::digest(format!("{} {} {text}", self.of.since_ms, self.completes));
         let id = format!("{reference}.{}@{}", hex::encode(&hash[..8]), from.domain());
         let header = |name, value: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned());
-        // An email that an agent starts is no reply.
+        // An email that starts a new thread gets no `Re:` prefix.
         let prefix = if thread.references.is_empty() { "" } else { "Re: " };
         let mut builder = Message::builder()
             .from(Mailbox::new(Some(name.clone()).filter(|name| !name.is_empty()), from.clone()))
@@ -125,6 +127,6 @@ impl Batch {
 }
 
 /// A message's text with its choices as numbered lines.
-pub(super) fn text_of((text, choices, _): (String, &[String], &[Attachment])) -> String {
+pub(super) fn text_with_choices((text, choices, _): (String, &[String], &[Attachment])) -> String {
     (1..).zip(choices).fold(text.trim().to_owned(), |text, (number, choice)| format!("{text}\n{number}. {choice}"))
 }

@@ -1,4 +1,5 @@
-//! Reads a visitor's reply by email in two steps: the header first, and the body only once the reply address is verified.
+//! Reads a visitor's reply by email in two steps: the header first, and the body only once the reply address is
+//! verified.
 //! Invariant: an automatic email is never a reply. Otherwise two auto-responders could write to each other forever.
 
 use super::mime::{self, LimitExceeded, Part};
@@ -11,9 +12,10 @@ use mail_parser::MimeHeaders;
 use sha2::{Digest, Sha256};
 
 /// Headers that name a recipient. Not every server puts the reply address into the first.
-const RECIPIENTS: [&str; 6] = ["To", "Cc", "Delivered-To", "X-Original-To", "Envelope-To", "X-Forwarded-To"];
-/// Headers that mark an automatic email, unless their value is `no` or `false`. Source: RFC 3834, and the products that predate it.
-const AUTOMATIC: [&str; 10] = [
+const RECIPIENT_HEADERS: [&str; 6] = ["To", "Cc", "Delivered-To", "X-Original-To", "Envelope-To", "X-Forwarded-To"];
+/// Headers that mark an automatic email, unless their value is `no` or `false`. Source: RFC 3834, and the products that
+/// predate it.
+const AUTO_REPLY_HEADERS: [&str; 10] = [
     "Auto-Submitted",
     "X-Autoreply",
     "X-Autorespond",
@@ -26,7 +28,7 @@ const AUTOMATIC: [&str; 10] = [
     "X-Failed-Recipients",
 ];
 /// Headers that mark an automatic email with one of these values.
-const AUTOMATIC_VALUES: [(&str, &[&str]); 6] = [
+const AUTO_REPLY_HEADER_VALUES: [(&str, &[&str]); 6] = [
     ("Precedence", &["bulk", "junk", "list", "auto_reply"]),
     ("X-Precedence", &["bulk", "junk", "auto_reply"]),
     ("Return-Path", &["", "<>"]),
@@ -77,8 +79,8 @@ impl From<LimitExceeded> for Error {
 /// # Errors
 /// 400: the body is not a reply to one of our emails. 422: it exceeds a limit.
 pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
-    let raw = unwrapped(body, wrapping)?;
-    let email = Part::of_email(&raw)?;
+    let raw = extract_raw_email(body, wrapping)?;
+    let email = Part::parse_email_header(&raw)?;
     if let Some(header) = automatic(&email) {
         return Ok(Received::Automatic(header));
     }
@@ -95,7 +97,7 @@ pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
 /// The raw email in a request body.
 /// # Errors
 /// 400: the form has no email. 422: it exceeds a limit.
-pub fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
+pub fn extract_raw_email(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
     match wrapping {
         Wrapping::None => Ok(body),
         Wrapping::UrlEncoded => Ok(encoded_field(&body).map_or(body, Bytes::from)),
@@ -129,10 +131,10 @@ pub(super) fn automatic(email: &Part<'_>) -> Option<&'static str> {
     let marked = email.fields().find_map(|(name, value)| {
         let value = value.trim().to_ascii_lowercase();
         let is_off = matches!(value.split([' ', ';', '(']).next(), Some("no" | "false"));
-        let flag = AUTOMATIC.into_iter().find(|known| name.eq_ignore_ascii_case(known) && !is_off);
+        let flag = AUTO_REPLY_HEADERS.into_iter().find(|known| name.eq_ignore_ascii_case(known) && !is_off);
         let has_value =
             |(known, values): &(&str, &[&str])| name.eq_ignore_ascii_case(known) && values.contains(&&*value);
-        flag.or_else(|| AUTOMATIC_VALUES.into_iter().find(has_value).map(|(known, _)| known))
+        flag.or_else(|| AUTO_REPLY_HEADER_VALUES.into_iter().find(has_value).map(|(known, _)| known))
     });
     // Bounces and read receipts. Source: RFC 6522.
     marked.or_else(|| (email.media_type() == ("multipart", "report")).then_some("Content-Type"))
@@ -144,7 +146,7 @@ pub(super) fn reply_address(email: &Part<'_>) -> Option<Signed> {
 
 /// The first result of `find` for a word of the headers that name recipients.
 pub(super) fn recipients<T>(email: &Part<'_>, find: impl Fn(&str) -> Option<T>) -> Option<T> {
-    let is_recipient = |name: &str| RECIPIENTS.iter().any(|known| name.eq_ignore_ascii_case(known));
+    let is_recipient = |name: &str| RECIPIENT_HEADERS.iter().any(|known| name.eq_ignore_ascii_case(known));
     let is_separator = |c: char| c.is_whitespace() || matches!(c, '<' | '>' | ',' | ';' | ':' | '"');
     let mut recipients = email.fields().filter(|(name, _)| is_recipient(name));
     recipients.find_map(|(_, value)| value.split(is_separator).find_map(&find))

@@ -1,6 +1,7 @@
-//! Creates and parses the signed addresses to which visitors reply: `reply+SESSION-SIGNATURE@example.com`. A dot instead of the hyphen marks a
-//! legacy address, which has no expiry date.
-//! Invariant: a signature belongs to one session, one address of a visitor and one expiry date. Only the session's shard has the key that checks it.
+//! Creates and parses the signed addresses to which visitors reply: `reply+SESSION-SIGNATURE@example.com`. A dot
+//! instead of the hyphen marks a legacy address, which has no expiry date.
+//! Invariant: a signature belongs to one session, one address of a visitor and one expiry date. Only the session's
+//! shard has the key that checks it.
 
 use super::headers::address;
 use chat::{EMAIL_SIGNATURE_BYTES, EmailKey};
@@ -12,25 +13,26 @@ use std::str::FromStr;
 
 /// Longest part of an address before the `@`, in bytes. Source: RFC 5321, section 4.5.3.1.1.
 const LOCAL_BYTES_MAX: usize = 64;
-/// The alphabet of base 32. Some mail servers change the case of letters, so it must not matter. Source: RFC 4648, section 6.
+/// The alphabet of base 32. Some mail servers change the case of letters, so it must not matter. Source: RFC 4648,
+/// section 6.
 const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
-/// Digits of a number with 128 bits.
+/// Length of a 128-bit number in base 32.
 pub const DIGITS: usize = 26;
 /// Days for which a reply address is valid after the day on which it was sent.
 const VALID_DAYS: u16 = 30;
 const DAY_MS: u64 = 86_400_000;
 
-/// Where the answers of visitors go: of one site, or of all sites without an own address.
+/// The address to which visitors reply: for one site, or as the default for all other sites.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RepliesTo {
+pub struct ReplyAddressConfig {
     site: Option<String>,
     address: Address,
 }
 
-impl FromStr for RepliesTo {
+impl FromStr for ReplyAddressConfig {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<RepliesTo, String> {
+    fn from_str(text: &str) -> Result<ReplyAddressConfig, String> {
         let (site, given) = match text.trim().split_once('=') {
             Some((site, given)) => (Some(site.to_owned()), given),
             None => (None, text),
@@ -42,27 +44,27 @@ impl FromStr for RepliesTo {
                 "the part before the @ must have at most {longest} characters, because a signature follows it"
             ));
         }
-        Ok(RepliesTo { site, address })
+        Ok(ReplyAddressConfig { site, address })
     }
 }
 
-/// The address for answers to this site, without a signature.
-pub fn of_site<'a>(all: &'a [RepliesTo], site: &str) -> Option<&'a Address> {
+/// The address for replies to this site, without a signature.
+pub fn address_for_site<'a>(all: &'a [ReplyAddressConfig], site: &str) -> Option<&'a Address> {
     let own = all.iter().find(|one| one.site.as_deref() == Some(site));
     own.or_else(|| all.iter().find(|one| one.site.is_none())).map(|one| &one.address)
 }
 
 /// The day in UTC, counted from 1970. Expiry dates are whole days.
-pub fn day_of(ms: u64) -> u16 {
+pub fn epoch_day(ms: u64) -> u16 {
     u16::try_from(ms / DAY_MS).unwrap_or(u16::MAX)
 }
 
 /// The reply address for an email that is sent to `visitor` at `now_ms`.
 pub fn signed(base: &Address, session: SessionId, key: &EmailKey, visitor: &Address, now_ms: u64) -> Option<Address> {
-    let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(now_ms).saturating_add(VALID_DAYS));
+    let last_day = matches!(key, EmailKey::Signing(_)).then(|| epoch_day(now_ms).saturating_add(VALID_DAYS));
     let date = last_day.into_iter().flat_map(u16::to_be_bytes);
     let bytes: Vec<u8> = date.chain(key.sign(&purpose(visitor.as_ref(), last_day))).collect();
-    let (session, signature) = (in_base_32(session.0), in_base_32(u128::from_be_bytes(bytes.try_into().ok()?)));
+    let (session, signature) = (encode_base32(session.0), encode_base32(u128::from_be_bytes(bytes.try_into().ok()?)));
     let separator = if last_day.is_some() { '-' } else { '.' };
     Address::new(format!("{}+{session}{separator}{signature}", base.user()), base.domain()).ok()
 }
@@ -92,11 +94,11 @@ pub struct Signed {
 }
 
 impl Signed {
-    /// `None`: the address has no such form.
+    /// `None`: this is not a signed reply address.
     pub fn parse(address: &str) -> Option<Signed> {
         let tag = address.rsplit_once('@')?.0.rsplit_once('+')?.1;
         let (session, signature) = tag.split_once(['.', '-'])?;
-        let (session, signature) = (SessionId(of_base_32(session)?), of_base_32(signature)?);
+        let (session, signature) = (SessionId(decode_base32(session)?), decode_base32(signature)?);
         let last_day = tag.contains('-').then_some((signature >> (8 * EMAIL_SIGNATURE_BYTES)) as u16);
         Some(Signed { session, last_day, signature })
     }
@@ -109,15 +111,15 @@ impl Signed {
     }
 
     pub fn is_expired(&self, now_ms: u64) -> bool {
-        self.last_day.is_some_and(|last_day| day_of(now_ms) > last_day)
+        self.last_day.is_some_and(|last_day| epoch_day(now_ms) > last_day)
     }
 }
 
-pub fn in_base_32(number: u128) -> String {
+pub fn encode_base32(number: u128) -> String {
     (0..DIGITS).rev().map(|place| char::from(ALPHABET[(number >> (5 * place)) as usize % ALPHABET.len()])).collect()
 }
 
-fn of_base_32(text: &str) -> Option<u128> {
+fn decode_base32(text: &str) -> Option<u128> {
     if text.len() != DIGITS {
         return None;
     }
@@ -142,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signed_address_names_its_session_in_any_case() {
+    fn signed_address_is_parsed_case_insensitively() {
         for session in [SessionId(0), SESSION, SessionId(u128::MAX)] {
             let signed = signed(&to("reply@example.com"), session, &secret(7), &to("ada@example.org"), 0).unwrap();
             assert!(signed.user().len() <= LOCAL_BYTES_MAX && signed.domain() == "example.com", "{signed}");
@@ -153,18 +155,18 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_is_for_one_secret_and_one_sender() {
-        let made = |byte, visitor| {
+    fn signature_is_bound_to_secret_and_sender() {
+        let sign_and_parse = |byte, visitor| {
             let signed = signed(&to("reply@example.com"), SESSION, &secret(byte), &to(visitor), 0).unwrap();
             Signed::parse(signed.as_ref()).unwrap()
         };
-        let one = made(7, "ada@example.org");
-        assert_eq!(one, made(7, "Ada@Example.org"), "case does not matter in the addresses that people use");
-        assert_ne!(one, made(7, "eve@example.org"));
-        assert_ne!(one, made(8, "ada@example.org"));
+        let one = sign_and_parse(7, "ada@example.org");
+        assert_eq!(one, sign_and_parse(7, "Ada@Example.org"), "case does not matter in the addresses that people use");
+        assert_ne!(one, sign_and_parse(7, "eve@example.org"));
+        assert_ne!(one, sign_and_parse(8, "ada@example.org"));
         let EmailChange::Confirm { session, address, proof } = one.check("ADA@example.org") else { panic!() };
         assert_eq!((session, proof.0), (SESSION, secret(7).sign(&address)));
-        assert!(super::address(&address).is_none(), "it is no proof for a link that confirms an address");
+        assert!(super::address(&address).is_none(), "the signature must not work in an address confirmation link");
     }
 
     #[test]
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_signed_address_is_not_read() {
+    fn malformed_signed_address_is_rejected() {
         let digits = "a".repeat(DIGITS);
         for wrong in [
             "reply@example.com",
@@ -198,15 +200,15 @@ mod tests {
     }
 
     #[test]
-    fn a_site_has_its_own_address_for_answers_or_that_of_all() {
-        let all = ["shop=shop@example.com", "reply@example.com"].map(|one| one.parse::<RepliesTo>().unwrap());
-        assert_eq!(of_site(&all, "shop"), Some(&to("shop@example.com")));
-        assert_eq!(of_site(&all, "demo"), Some(&to("reply@example.com")));
-        assert_eq!(of_site(&all[..1], "demo"), None);
+    fn site_reply_address_falls_back_to_default() {
+        let all = ["shop=shop@example.com", "reply@example.com"].map(|one| one.parse::<ReplyAddressConfig>().unwrap());
+        assert_eq!(address_for_site(&all, "shop"), Some(&to("shop@example.com")));
+        assert_eq!(address_for_site(&all, "demo"), Some(&to("reply@example.com")));
+        assert_eq!(address_for_site(&all[..1], "demo"), None);
         for (wrong, why) in
             [("shop", "not a valid"), ("shop=", "not a valid"), ("customers-care@a.example", "at most 10")]
         {
-            let error = wrong.parse::<RepliesTo>().unwrap_err();
+            let error = wrong.parse::<ReplyAddressConfig>().unwrap_err();
             assert!(error.contains(why), "{wrong}: {error}");
         }
     }

@@ -2,10 +2,10 @@
 //! Invariant: if any text other than our own email is left out, the original is kept.
 
 use super::headers::one_line;
-use super::html_text::text_of_html;
+use super::html_text::html_to_text;
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
-use super::reply_text::{LINES_MAX, OwnText, SentText, is_subject_changed, own_text, unflowed};
+use super::reply_text::{LINES_MAX, ReplyText, SentText, decode_format_flowed, extract_reply_text, is_subject_changed};
 use super::{charset, reply_address};
 use host::File;
 use mail_parser::MimeHeaders;
@@ -15,16 +15,16 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of plain text or HTML that are examined.
 const READ_BYTES_MAX: usize = 512 << 10;
-/// Files of one email. A session may upload 100 a day.
+/// Maximum number of files in one email. A session may upload 100 a day.
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
 const EXCERPT_BYTES_MAX: usize = 2_000;
 /// Words of the HTML version that are looked up in the plain text.
 const COMPARED_WORDS_MAX: usize = 200;
 /// Subtypes of parts that only mail clients use.
-const SIGNATURES: [&str; 4] = ["pkcs7-signature", "x-pkcs7-signature", "pgp-signature", "pgp-keys"];
+const SIGNATURE_MIME_SUBTYPES: [&str; 4] = ["pkcs7-signature", "x-pkcs7-signature", "pgp-signature", "pgp-keys"];
 /// Headers that the original keeps. The others contain the reply address, which is a credential.
-const KEPT_HEADERS: [&str; 4] = ["From", "Date", "Subject", "Message-ID"];
+const PRESERVED_HEADERS: [&str; 4] = ["From", "Date", "Subject", "Message-ID"];
 /// Bytes between the session id in an unsubscribe link and the end of its key: `?key=` and 32 digits.
 const UNSUBSCRIBE_KEY_BYTES: usize = 37;
 /// Entities that QQ Mail leaves in plain text.
@@ -61,9 +61,9 @@ impl Reply {
 
 /// Parses the body of the email with this id, which was sent to `session`.
 pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentText) -> Result<Content, LimitExceeded> {
-    let email = Part::of_email(raw)?;
+    let email = Part::parse_email_header(raw)?;
     let is_from_qq = email.fields().any(|(name, value)| name.eq_ignore_ascii_case("X-Mailer") && value.contains("QQ"));
-    let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
+    let kept = email.fields().filter(|(name, _)| PRESERVED_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
     let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
     let (mut content, mut texts) = (Content::default(), Vec::new());
     if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
@@ -74,7 +74,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
         if part.is_text() {
             let mut bytes = part.decoded().into_owned();
             redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
-            redact(&mut bytes, &reply_address::in_base_32(session.0), reply_address::DIGITS + 1);
+            redact(&mut bytes, &reply_address::encode_base32(session.0), reply_address::DIGITS + 1);
             texts.push(Text { part, bytes });
         } else {
             content.add_file(&part);
@@ -113,7 +113,9 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
 impl Content {
     fn add_file(&mut self, part: &Part<'_>) {
         let bytes = part.decoded();
-        if bytes.is_empty() && part.headers.attachment_name().is_none() || SIGNATURES.contains(&part.media_type().1) {
+        if bytes.is_empty() && part.headers.attachment_name().is_none()
+            || SIGNATURE_MIME_SUBTYPES.contains(&part.media_type().1)
+        {
             return;
         }
         let default = if part.media_type().0 == "message" { "message.eml" } else { "file" };
@@ -136,7 +138,7 @@ impl Content {
 }
 
 /// Whether the plain text lacks most words of the HTML version, as "This message needs an HTML viewer" does.
-fn is_mostly_missing(html: &str, plain: &OwnText) -> bool {
+fn is_mostly_missing(html: &str, plain: &ReplyText) -> bool {
     let plain: String = plain.text.chars().chain(plain.left_out.chars()).filter(|c| c.is_alphanumeric()).collect();
     let without_links = html.split_whitespace().filter(|word| !word.contains("://"));
     let words = without_links.flat_map(|word| word.split(|c: char| !c.is_alphanumeric()));
@@ -146,7 +148,7 @@ fn is_mostly_missing(html: &str, plain: &OwnText) -> bool {
 }
 
 /// Returns the visitor's text, and the reasons why it may be incomplete.
-fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &SentText) -> (OwnText, Vec<String>) {
+fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &SentText) -> (ReplyText, Vec<String>) {
     let (mut all, mut room) = (String::new(), READ_BYTES_MAX);
     let (mut is_cut, mut is_guessed, mut has_image) = (false, false, false);
     for Text { part, bytes } in
@@ -165,8 +167,8 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         is_guessed |= guessed;
         has_image |= part.is_html() && text.contains("data:image/");
         all.push_str(&match () {
-            () if part.is_html() => text_of_html(&text),
-            () if has("format", "flowed") => unflowed(&text, has("delsp", "yes")),
+            () if part.is_html() => html_to_text(&text),
+            () if has("format", "flowed") => decode_format_flowed(&text, has("delsp", "yes")),
             () if has_entities => ENTITIES.iter().fold(text, |text, (entity, plain)| text.replace(entity, plain)),
             () => text,
         });
@@ -177,7 +179,10 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         (is_guessed, "The character encoding was missing or wrong, and was guessed."),
         (has_image, "An image embedded in the HTML was left out."),
     ];
-    (own_text(&all, sent), reasons.iter().filter(|(applies, _)| *applies).map(|(_, why)| (*why).to_owned()).collect())
+    (
+        extract_reply_text(&all, sent),
+        reasons.iter().filter(|(applies, _)| *applies).map(|(_, why)| (*why).to_owned()).collect(),
+    )
 }
 
 /// Overwrites the digits of the credential that follows each `prefix`.
@@ -194,7 +199,8 @@ fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
     }
 }
 
-/// Writes the email again with all its texts, in their own charsets. Files are stored separately, where photos lose their GPS data.
+/// Writes the email again with all its texts, in their own charsets. Files are stored separately, where photos lose
+/// their GPS data.
 fn original(header: &str, id: &str, texts: &[Text<'_>], omissions: &mut Vec<String>) -> Vec<u8> {
     let boundary = hex::encode(&Sha256::digest(id)[..16]);
     let end = format!("\r\n--{boundary}--\r\n");

@@ -10,14 +10,14 @@ const SESSION: &str = "00000000000000000000000000000000";
 const ATTRIBUTION: &str = "On Mon, Nov 3, 2025 at 9:04 AM Shop <desk@shop.example> wrote:";
 
 /// Our e-mail, as plain text.
-fn ours() -> String {
+fn sent_email_text() -> String {
     let link = format!("https://chat.example/v1/unsubscribe/{SESSION}?key={}", "07".repeat(16));
     format!(
         "You were away when this was written:\n\nShop, 3 November 2025, 09:04\nGreen or blue?\nSize?\n\nNo more e-mails: {link}\n"
     )
 }
 
-fn marked(text: &str) -> String {
+fn with_quote_markers(text: &str) -> String {
     text.lines().map(|line| format!("> {line}\n")).collect()
 }
 
@@ -64,7 +64,7 @@ fn html(html: &str) -> String {
 }
 
 #[test]
-fn our_email_is_left_out_in_any_language() {
+fn quoted_email_is_stripped_in_any_language() {
     for attribution in [
         ATTRIBUTION,
         "On Mon, Nov 3, 2025 at 9:04 AM Shop <\ndesk@shop.example> wrote:",
@@ -82,8 +82,9 @@ fn our_email_is_left_out_in_any_language() {
         "-----Original Message-----\nFrom: Shop\nSent: Monday",
         "原始邮件\n\n发件人：Shop <desk@shop.example>\n发件时间：2025年11月3日",
     ] {
-        let wrapped = ours().replace("when this", "when\nthis").replace("?key=", "?k\ney=");
-        for quoted in [ours(), marked(&ours()), marked(&wrapped), wrapped] {
+        let wrapped = sent_email_text().replace("when this", "when\nthis").replace("?key=", "?k\ney=");
+        for quoted in [sent_email_text(), with_quote_markers(&sent_email_text()), with_quote_markers(&wrapped), wrapped]
+        {
             let found = plain(&format!("Blue.\n\n\nAt 5?\n\n{attribution}\n\n{quoted}"));
             assert_eq!((found.text.as_str(), found.omissions), ("Blue.\n\nAt 5?", vec![]), "{attribution}\n{quoted}");
         }
@@ -104,14 +105,14 @@ fn forwarded_and_pasted_emails_of_others_are_kept() {
         "https://drive.example/v1/files/report",
     ] {
         assert_eq!(plain(text).text, text);
-        assert_eq!(plain(&format!("{text}\n\n{ATTRIBUTION}\n{}", marked(&ours()))).text, text);
+        assert_eq!(plain(&format!("{text}\n\n{ATTRIBUTION}\n{}", with_quote_markers(&sent_email_text()))).text, text);
     }
 }
 
 #[test]
 fn a_last_line_with_our_address_is_kept() {
     let text = "Hi\nEmails to desk@shop.example bounce, call 555-1234";
-    assert_eq!(plain(&format!("{text}\n{ATTRIBUTION}\n{}", marked(&ours()))).text, text);
+    assert_eq!(plain(&format!("{text}\n{ATTRIBUTION}\n{}", with_quote_markers(&sent_email_text()))).text, text);
 }
 
 #[test]
@@ -149,7 +150,7 @@ fn chinese_text_labeled_as_latin_1_is_decoded() {
 }
 
 #[test]
-fn an_empty_file_is_named() {
+fn empty_attachment_is_reported() {
     let found = content(
         "Content-Type: multipart/mixed; boundary=b\n\n--b\n\nHere\n--b\nContent-Type: application/pdf; name=bill.pdf\n\n\n--b--\n",
     );
@@ -160,17 +161,17 @@ fn an_empty_file_is_named() {
 fn answers_inside_or_below_the_quotation_are_kept() {
     assert_eq!(plain(&format!("{ATTRIBUTION}\n\nGreen, in XL.")).text, "Green, in XL.");
     let header = "From: Shop <desk@shop.example>\nSent: Monday\n";
-    let inside = ours().replace("blue?\n", "blue?\nGreen\n").replace("Size?", "Size? 👍");
+    let inside = sent_email_text().replace("blue?\n", "blue?\nGreen\n").replace("Size?", "Size? 👍");
     assert_eq!(plain(&format!("See below\n\n{header}\n{inside}")).text, "See below\n\nGreen\nSize? 👍");
-    let between = marked(&ours()).replace("> Size?", "Green\n> Size?");
+    let between = with_quote_markers(&sent_email_text()).replace("> Size?", "Green\n> Size?");
     assert_eq!(plain(&format!("{ATTRIBUTION}\n{between}4410a4410")).text, "Green\n\n4410a4410");
     let found = html("<p>Hello,</p><blockquote type=\"cite\">Colour?</blockquote><p>Green</p>");
     assert_eq!(found, "Hello,\n\n> Colour?\nGreen");
 }
 
 #[test]
-fn text_that_is_cut_is_shown_and_kept_without_credentials() {
-    let typed = marked(&ours().replace("Size?", "Size? XL"));
+fn removed_text_is_reported_and_stored_without_credentials() {
+    let typed = with_quote_markers(&sent_email_text().replace("Size?", "Size? XL"));
     let found = plain(&format!("Yes\n-- \nAda, 555 0147\n\n{ATTRIBUTION}\n{typed}"));
     assert_eq!(found.text, "Yes");
     assert!(found.omissions[0].contains("555 0147") && found.omissions[0].contains("Size? XL"), "{found:?}");
@@ -181,11 +182,11 @@ fn text_that_is_cut_is_shown_and_kept_without_credentials() {
     assert!(
         long.text.len() > TEXT_BYTES_MAX - 3 && String::from_utf8(long.original.unwrap()).unwrap().contains("好end")
     );
-    assert!(plain(&marked(&ours())).original.is_some(), "the answer may be in the subject");
+    assert!(plain(&with_quote_markers(&sent_email_text())).original.is_some(), "the answer may be in the subject");
 }
 
 #[test]
-fn html_keeps_cells_apart_and_links_whole() {
+fn html_conversion_separates_cells_and_preserves_links() {
     assert_eq!(html("<table><tr><td>4410</td><td>2</td></tr><tr><td>7</td></tr></table>"), "4410 | 2\n7");
     assert_eq!(
         html("<a title='a>b' href=\"https://files.example/s?a&amp;b\">here</a>"),
@@ -198,7 +199,7 @@ fn html_keeps_cells_apart_and_links_whole() {
 }
 
 #[test]
-fn qq_mail_loses_its_entities() {
+fn qq_mail_html_entities_are_decoded() {
     assert_eq!(content("X-Mailer: QQMail 2.x\n\na&nbsp;&gt;&nbsp;b").text, "a > b");
     let both = "Content-Type: multipart/alternative; boundary=a\n\n--a\n\n*Blue*\n--a\nContent-Type: text/html\n\nBlue\n--a--\n";
     assert_eq!(content(both).text, "*Blue*");
@@ -206,7 +207,7 @@ fn qq_mail_loses_its_entities() {
 }
 
 #[test]
-fn text_is_decoded_whatever_its_charset_is_called() {
+fn text_is_decoded_for_any_charset_label() {
     for (parameters, bytes, text) in [
         ("charset=gb18030", &b"\xd0\xbb\xd0\xbb"[..], "谢谢"),
         ("charset=gb2312", "你好".as_bytes(), "你好"),
@@ -293,7 +294,7 @@ fn the_sender_and_reply_address_come_from_the_header() {
 }
 
 #[test]
-fn an_email_is_found_in_the_forms_of_providers() {
+fn email_is_extracted_from_provider_form_bodies() {
     let raw = String::from_utf8(email("\r\nhttps://shop.example/?a=1&email=2 100% +1\r\n")).unwrap();
     let part =
         |name: &str, value: &str| format!("--x\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");

@@ -1,26 +1,28 @@
-//! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and text, in any language.
+//! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and
+//! text, in any language.
 //! Invariant: every other line is returned, either as the visitor's text or as left out.
 
 use std::ops::Range;
 
 /// Lines of a reply that are examined.
 pub const LINES_MAX: usize = 5_000;
-/// An unmarked line must have this many bytes to count as the beginning of one of our paragraphs. A shorter one could be an answer.
+/// A line without a `>` marker must have this many bytes to count as the beginning of one of our paragraphs. A shorter
+/// one could be an answer.
 const MATCH_BYTES_MIN: usize = 12;
 /// Lines of a quoted header, such as `From:`, `Sent:`, `To:` and `Subject:`.
 const HEADER_LINES_MAX: usize = 8;
 /// Length of the name of such a line, in characters.
 const HEADER_NAME_CHARS_MAX: usize = 20;
-/// Lines of a signature. A longer text below `-- ` is kept.
+/// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
 /// Paths of the links in our emails.
 const LINK_PATHS: [&str; 2] = ["/v1/unsubscribe/", "/v1/files/"];
-/// Length of the end of a wrapped link, in bytes. A shorter line could be an answer.
-const LINK_REST_BYTES_MIN: usize = 8;
+/// Minimum length of the last line of a wrapped link, in bytes. A shorter line could be an answer.
+const LINK_TAIL_BYTES_MIN: usize = 8;
 /// Titles that QQ Mail puts above a quotation, without dashes.
-const TITLES: [&str; 3] = ["原始邮件", "原始郵件", "Original"];
+const QUOTE_TITLES: [&str; 3] = ["原始邮件", "原始郵件", "Original"];
 /// Lines that phones add below every text.
-const ADVERTS: [&str; 7] = [
+const MOBILE_SIGNATURES: [&str; 7] = [
     "Sent from my iPhone",
     "Sent from my iPad",
     "Get Outlook for iOS",
@@ -47,7 +49,7 @@ pub struct SentText {
 
 /// The text of a reply without our email.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct OwnText {
+pub struct ReplyText {
     pub text: String,
     /// The signature, and quoted lines that we did not write.
     pub left_out: String,
@@ -66,13 +68,13 @@ enum Kind {
 
 struct Line<'a> {
     raw: &'a str,
-    /// The line without quotation marks and surrounding spaces.
+    /// The line without `>` markers and surrounding spaces.
     text: &'a str,
-    is_marked: bool,
+    has_quote_marker: bool,
     kind: Kind,
 }
 
-pub fn own_text(text: &str, sent: &SentText) -> OwnText {
+pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     let mut lines: Vec<Line<'_>> = text.lines().take(LINES_MAX).map(Line::new).collect();
     mark_sent(&mut lines, sent);
     let mut at = 0;
@@ -86,15 +88,20 @@ pub fn own_text(text: &str, sent: &SentText) -> OwnText {
     }
     keep_above_quotation(&mut lines, sent);
     mark_left_out(&mut lines, sent);
-    let (text, left_out) = (joined(&lines, Kind::Visitor), joined(&lines, Kind::LeftOut));
-    if text.is_empty() { OwnText { text: left_out, left_out: text } } else { OwnText { text, left_out } }
+    let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
+    if text.is_empty() { ReplyText { text: left_out, left_out: text } } else { ReplyText { text, left_out } }
 }
 
 impl<'a> Line<'a> {
     fn new(raw: &'a str) -> Line<'a> {
         let text = raw.trim_start_matches(|c: char| c == '>' || c == '\u{feff}' || c.is_whitespace());
-        let is_marked = raw[..raw.len() - text.len()].contains('>');
-        Line { raw, text: text.trim_end(), is_marked, kind: if text.is_empty() { Kind::Blank } else { Kind::Visitor } }
+        let has_quote_marker = raw[..raw.len() - text.len()].contains('>');
+        Line {
+            raw,
+            text: text.trim_end(),
+            has_quote_marker,
+            kind: if text.is_empty() { Kind::Blank } else { Kind::Visitor },
+        }
     }
 
     /// Whether the line looks like `Name: value`, or like a row of NetEase's header table.
@@ -107,12 +114,12 @@ impl<'a> Line<'a> {
     /// Whether the line looks like `-----Original Message-----`.
     fn is_separator(&self) -> bool {
         ["---", "___"].iter().any(|rule| self.text.starts_with(rule) && self.text.ends_with(rule))
-            || TITLES.contains(&self.text)
+            || QUOTE_TITLES.contains(&self.text)
     }
 }
 
-/// Marks the lines of our email. An unmarked line counts only if it begins or continues one of our paragraphs, so an answer that repeats a word of
-/// the question is kept.
+/// Marks the lines of our email. A line without a `>` marker counts only if it begins or continues one of our
+/// paragraphs, so an answer that repeats a word of the question is kept.
 fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let paragraphs: Vec<String> = sent.paragraphs.iter().map(|text| normalized(text, &sent.session)).collect();
     let all = paragraphs.join("\n");
@@ -120,31 +127,32 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let first_lines: Vec<String> = first_lines.map(|text| normalized(text, &sent.session)).collect();
     // What is left of each paragraph that the lines so far could belong to.
     let mut expected: Vec<&str> = Vec::new();
-    // If the previous line had one of our links: whether that line was marked.
+    // If the previous line had one of our links: whether that line had a `>` marker.
     let mut after_link = None;
     for line in lines {
-        let is_wrapped_link = after_link == Some(line.is_marked) && is_link_rest(line.text);
+        let is_wrapped_link = after_link == Some(line.has_quote_marker) && is_wrapped_link_tail(line.text);
         let has_link = is_wrapped_link || is_own_link(line.text, &sent.session);
-        after_link = has_link.then_some(line.is_marked);
+        after_link = has_link.then_some(line.has_quote_marker);
         let text = normalized(line.text, &sent.session);
         if is_wrapped_link || text.is_empty() {
             line.kind = if has_link { Kind::Sent } else { line.kind };
             continue;
         }
-        let can_begin = text.len() >= MATCH_BYTES_MIN || line.is_marked && first_lines.contains(&text);
+        let can_begin = text.len() >= MATCH_BYTES_MIN || line.has_quote_marker && first_lines.contains(&text);
         let begun = paragraphs.iter().map(String::as_str).filter(|_| can_begin);
         let mut rests: Vec<&str> =
             expected.iter().copied().chain(begun).filter_map(|rest| rest.strip_prefix(&text)).collect();
         rests.truncate(paragraphs.len());
         if !rests.is_empty() {
             (line.kind, expected) = (Kind::Sent, rests);
-        } else if line.is_marked && text.len() >= MATCH_BYTES_MIN && all.contains(&text) {
+        } else if line.has_quote_marker && text.len() >= MATCH_BYTES_MIN && all.contains(&text) {
             line.kind = Kind::Sent;
         }
     }
 }
 
-/// Keeps the lines above our email that only resemble it. A second forwarded receipt repeats lines of the first, which our emails may contain.
+/// Keeps the lines above our email that only resemble it. A second forwarded receipt repeats lines of the first, which
+/// our emails may contain.
 fn keep_above_quotation(lines: &mut [Line<'_>], sent: &SentText) {
     let has_link = || lines.iter().any(|line| is_own_link(line.text, &sent.session));
     let attribution = lines.iter().position(|line| line.kind == Kind::Attribution);
@@ -158,9 +166,10 @@ fn is_own_link(text: &str, session: &str) -> bool {
         || LINK_PATHS.iter().filter_map(|path| text.split_once(path)).any(|(_, rest)| session.starts_with(rest))
 }
 
-/// Whether a line can be the end of one of our links: hexadecimal digits and parameter names, but not just a number or a word.
-fn is_link_rest(text: &str) -> bool {
-    text.len() >= LINK_REST_BYTES_MIN
+/// Whether a line can be the end of one of our links: hexadecimal digits and parameter names, but not just a number or
+/// a word.
+fn is_wrapped_link_tail(text: &str) -> bool {
+    text.len() >= LINK_TAIL_BYTES_MIN
         && text.bytes().all(|byte| b"0123456789abcdef?&=/kyuntilsgx".contains(&byte))
         && !text.bytes().all(|byte| byte.is_ascii_digit())
         && text.contains(|c: char| c.is_ascii_digit() || matches!(c, '=' | 'x'))
@@ -178,7 +187,8 @@ fn normalized(text: &str, session: &str) -> String {
     out
 }
 
-/// The lines that introduce our email, if the line at `at` names us as its sender: a header, or a sentence like `On Monday, Shop <...> wrote:`.
+/// The lines that introduce our email, if the line at `at` names us as its sender: a header, or a sentence like
+/// `On Monday, Shop <...> wrote:`.
 fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<usize>> {
     let line = &lines[at];
     let has_address =
@@ -197,7 +207,7 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
             return None;
         }
         let top = at - above().count();
-        let is_one_block = line.is_marked || top > 0 && lines[top - 1].is_separator();
+        let is_one_block = line.has_quote_marker || top > 0 && lines[top - 1].is_separator();
         (if is_one_block { top } else { at }, at + headers_below)
     } else {
         let is_end = |line: &Line<'_>| line.text.ends_with([':', '：']) || line.is_separator();
@@ -212,7 +222,7 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
         let start = at - usize::from(is_wrapped);
         let has_date = lines[start..=last].iter().any(|line| line.text.contains(char::is_numeric));
         let has_mailbox = has_address && lines[start..=last].iter().any(|line| line.text.contains('<'));
-        let is_above_quotation = next(last + 1).is_some_and(|line| line.is_marked || line.kind == Kind::Sent);
+        let is_above_quotation = next(last + 1).is_some_and(|line| line.has_quote_marker || line.kind == Kind::Sent);
         if !(has_mailbox || has_date && is_above_quotation) {
             return None;
         }
@@ -235,9 +245,10 @@ fn mark_left_out(lines: &mut [Line<'_>], sent: &SentText) {
     let is_own = |line: &Line<'_>| line.kind == Kind::Visitor;
     if let Some(quote) = lines.iter().position(|line| line.kind == Kind::Attribution) {
         let (above, below) = lines.split_at_mut(quote);
-        // Without marks or a known line, nothing shows where the quotation ends.
-        let is_opaque = above.iter().any(is_own) && !below.iter().any(|line| line.kind == Kind::Sent || line.is_marked);
-        let inside = below.iter_mut().filter(|line| is_own(line) && (line.is_marked || is_opaque));
+        // Without `>` markers or a known line, nothing shows where the quotation ends.
+        let is_opaque =
+            above.iter().any(is_own) && !below.iter().any(|line| line.kind == Kind::Sent || line.has_quote_marker);
+        let inside = below.iter_mut().filter(|line| is_own(line) && (line.has_quote_marker || is_opaque));
         inside.for_each(|line| line.kind = Kind::LeftOut);
     }
     // Source: RFC 3676, section 4.3.
@@ -249,13 +260,15 @@ fn mark_left_out(lines: &mut [Line<'_>], sent: &SentText) {
         }
     }
     if let Some(last) = lines.iter_mut().rfind(|line| is_own(line))
-        && ADVERTS.iter().any(|advert| normalized(advert, &sent.session) == normalized(last.text, &sent.session))
+        && MOBILE_SIGNATURES
+            .iter()
+            .any(|advert| normalized(advert, &sent.session) == normalized(last.text, &sent.session))
     {
         last.kind = Kind::Attribution;
     }
 }
 
-fn joined(lines: &[Line<'_>], kind: Kind) -> String {
+fn join_lines(lines: &[Line<'_>], kind: Kind) -> String {
     let kept = lines.iter().filter(|line| line.kind == kind || line.kind == Kind::Blank);
     let mut kept: Vec<&str> = kept.map(|line| if line.text.is_empty() { "" } else { line.raw.trim_end() }).collect();
     kept.dedup_by(|next, line| next.is_empty() && line.is_empty());
@@ -263,7 +276,7 @@ fn joined(lines: &[Line<'_>], kind: Kind) -> String {
 }
 
 /// Joins the lines that a client wrapped only to keep them short. Source: RFC 3676.
-pub fn unflowed(text: &str, deletes_space: bool) -> String {
+pub fn decode_format_flowed(text: &str, deletes_space: bool) -> String {
     let (mut out, mut continues) = (String::with_capacity(text.len()), true);
     for line in text.lines() {
         // Clients put a space before lines that would look like a quotation.
@@ -278,7 +291,8 @@ pub fn unflowed(text: &str, deletes_space: bool) -> String {
     out
 }
 
-/// Whether the visitor added words to our subject, or replaced it. Mail clients and servers add only prefixes such as `Re:` and `[EXTERNAL]`.
+/// Whether the visitor added words to our subject, or replaced it. Mail clients and servers add only prefixes such as
+/// `Re:` and `[EXTERNAL]`.
 pub fn is_subject_changed(subject: &str, sent: &SentText) -> bool {
     let rest = sent.subjects.iter().fold(subject.to_owned(), |rest, ours| rest.replace(ours, ""));
     let is_prefix = |piece: &str| piece.ends_with([':', '：', ']', '】']) && piece.split_whitespace().count() <= 2;

@@ -20,7 +20,7 @@ pub(super) struct Thread {
 
 impl Thread {
     /// Source: RFC 5322, section 3.6.4.
-    pub fn of(email: &Part<'_>) -> Thread {
+    pub fn from_email(email: &Part<'_>) -> Thread {
         let headers = &email.headers;
         let earlier = headers.references().as_text_list().or_else(|| headers.in_reply_to().as_text_list());
         let is_safe = |byte: u8| byte.is_ascii_graphic() && !b"<>".contains(&byte);

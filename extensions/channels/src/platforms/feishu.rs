@@ -47,7 +47,8 @@ impl Platform for Feishu {
         account.get("app_id")
     }
 
-    /// The timestamp is not checked, because Feishu retries for hours. A replay changes nothing: every event is idempotent.
+    /// The timestamp is not checked, because Feishu retries for hours. A replay changes nothing: every event is
+    /// idempotent.
     fn receive(&self, account: &Account, request: &Request, _: u64) -> Result<Inbound, Rejected> {
         let key = account.get("encrypt_key");
         let body = if key.is_empty() || is_signed(key, request) {
@@ -83,7 +84,7 @@ impl Platform for Feishu {
             let url = client.account.url(&format!("/open-apis/im/v1/messages/{}", media.id));
             let response = client.fetch(wire::get(&url, Some(&client.token().await?))?).await?;
             if response.status() != 200 {
-                return Err(failure_of(&response, &wire::json(&response)?));
+                return Err(classify_error(&response, &wire::json(&response)?));
             }
             Ok(File { name: media.name.clone(), bytes: response.into_body() })
         })
@@ -164,11 +165,11 @@ async fn upload(client: &Client<'_>, token: &str, file: &OutboundFile) -> Result
 async fn call(client: &Client<'_>, request: Request) -> Result<Value, Failure> {
     let response = client.fetch(request).await?;
     let body = wire::json(&response)?;
-    if body["code"] == 0 { Ok(body) } else { Err(failure_of(&response, &body)) }
+    if body["code"] == 0 { Ok(body) } else { Err(classify_error(&response, &body)) }
 }
 
 /// Source: Feishu's lists of general error codes, and of those for messages and files.
-fn failure_of(response: &Response, body: &Value) -> Failure {
+fn classify_error(response: &Response, body: &Value) -> Failure {
     let Some(code) = body["code"].as_u64() else { return wire::unexpected(response) };
     let detail = format!("Feishu error {code}: {}", text(&body["msg"]));
     let reset = Duration::from_secs(header(response.headers(), "x-ogw-ratelimit-reset").parse().unwrap_or(0));

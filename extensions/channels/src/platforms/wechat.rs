@@ -1,5 +1,6 @@
 //! Connects a WeChat official account or mini program. WeCom shares the submodules.
-//! Invariant: an account with an AES key accepts only encrypted messages, because the plain signature does not cover the body.
+//! Invariant: an account with an AES key accepts only encrypted messages, because the plain signature does not cover
+//! the body.
 
 pub(super) mod crypto;
 mod document;
@@ -105,7 +106,8 @@ fn open_plain(account: &Account, request: &Request, now_ms: u64) -> Result<Value
     Ok(message)
 }
 
-/// `None`: not a message. Events such as a follow or a menu click do not open the 48-hour window, so they start no conversation.
+/// `None`: not a message. Events such as a follow or a menu click do not open the 48-hour window, so they start no
+/// conversation.
 fn event(message: &Value) -> Option<InboundEvent> {
     let field = |name: &str| wire::text(&message[name]);
     let content = match field("MsgType").as_str() {

@@ -138,7 +138,8 @@ async fn send_message(
     Ok(text(&parse_response(&client.fetch(request).await?)?["messages"][0]["id"]))
 }
 
-/// The limits of a list. WhatsApp refuses equal labels, and returns a label without the spaces around it.
+/// Whether the choices fit the limits of a list message. WhatsApp refuses equal labels, and returns a label without the
+/// spaces around it.
 fn has_buttons(text: &str, choices: &[String]) -> bool {
     let is_label = |(at, choice): (usize, &String)| {
         TextUnit::Utf16.length(choice) <= 24 && choice.trim() == choice && !choices[..at].contains(choice)
@@ -185,7 +186,7 @@ fn bearer<'a>(client: &Client<'a>) -> Option<&'a str> {
 
 fn parse_response(response: &Response) -> Result<Value, Failure> {
     let body = wire::json(response)?;
-    match failure_of(&body["error"]) {
+    match classify_error(&body["error"]) {
         _ if response.status().is_success() && body["error"].is_null() => Ok(body),
         _ if !body["error"]["code"].is_number() => Err(wire::unexpected(response)),
         Failure::Refused(FailureReason::Other, detail) if response.status().is_server_error() => {
@@ -196,7 +197,7 @@ fn parse_response(response: &Response) -> Result<Value, Failure> {
 }
 
 /// Classifies the error of a response or a status. Source: the Cloud API's list of error codes.
-fn failure_of(error: &Value) -> Failure {
+fn classify_error(error: &Value) -> Failure {
     let texts = [&error["error_data"]["details"], &error["message"], &error["title"]];
     let cause = texts.into_iter().find_map(Value::as_str).unwrap_or("no details");
     let detail = format!("WhatsApp error {}: {cause}", text(&error["code"]));

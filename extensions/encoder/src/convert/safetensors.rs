@@ -55,7 +55,7 @@ impl Weights {
                 let [start, end] = tensor.data_offsets;
                 let bytes = end.checked_sub(start).filter(|_| end <= data_len).ok_or_else(truncated)?;
                 unclaimed = unclaimed.checked_sub(bytes).ok_or_else(truncated)?;
-                tensors.insert(plain_name(&name), tensor);
+                tensors.insert(normalize_tensor_name(&name), tensor);
             }
         }
         let step = progress.step("Converting", Some(data_len));
@@ -102,14 +102,14 @@ impl Weights {
         Ok(values)
     }
 
-    /// Completes the progress report, which is short by the tensors that the encoder does not use.
+    /// Sets the progress to 100%. It stops short of that when the file has tensors that the encoder does not use.
     pub fn finish(self) {
         self.step.finish();
     }
 }
 
 /// Removes the prefix of a model with a task head, and renames the parameters of older checkpoints.
-fn plain_name(name: &str) -> String {
+fn normalize_tensor_name(name: &str) -> String {
     let name = ["bert.", "roberta."].iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name);
     name.replace("LayerNorm.gamma", "LayerNorm.weight").replace("LayerNorm.beta", "LayerNorm.bias")
 }

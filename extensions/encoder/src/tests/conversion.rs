@@ -82,7 +82,7 @@ fn older_tensor_names_and_windows_text_files_give_the_same_model() {
 }
 
 #[test]
-fn long_text_is_cut_at_the_token_limit() {
+fn long_text_is_truncated_at_token_limit() {
     let encoder = Encoder::open(tiny_model(1).path()).unwrap();
     let (enough, huge) = ("退".repeat(TOKENS_MAX), "退".repeat(1 << 20));
     assert_eq!(encoder.token_ids(&huge).len(), TOKENS_MAX);
@@ -90,7 +90,7 @@ fn long_text_is_cut_at_the_token_limit() {
 }
 
 #[test]
-fn tiny_model_finds_texts_with_shared_words_similar() {
+fn tiny_model_scores_texts_with_shared_words_as_similar() {
     let encoder = Encoder::open(tiny_model(1).path()).unwrap();
     let [question, similar, other] = ["where is my parcel", "where is the parcel now", "cancel subscription"]
         .map(|text| encoder.encode(text).unwrap());

@@ -36,7 +36,7 @@ fn unusable_config_is_rejected_with_the_cause() {
 }
 
 #[test]
-fn missing_files_are_named() {
+fn missing_files_are_reported_by_name() {
     for (file, expected) in [
         ("config.json", "neither config.json nor model.onnx"),
         ("vocab.txt", "no tokenizer.json or vocab.txt"),

@@ -90,8 +90,8 @@ fn downloaded_model_equals_the_same_model_from_a_folder() {
 #[test]
 fn interrupted_download_resumes_where_it_stopped() {
     let (model, data) = (tiny_model(1), tempfile::tempdir().unwrap());
-    let cut = |request: &Request| serve(model.path(), request).into_iter().take(500_000).collect();
-    let (result, requests) = with_hub(cut, |hub| install_from(hub, data.path()));
+    let truncate = |request: &Request| serve(model.path(), request).into_iter().take(500_000).collect();
+    let (result, requests) = with_hub(truncate, |hub| install_from(hub, data.path()));
     result.unwrap();
     assert_eq!(requests.iter().filter(|request| request.offset > 0).count(), 5);
     assert_eq!(installed_hash(&data.path().join(FOLDER)).unwrap(), Encoder::open(model.path()).unwrap().hash());
@@ -100,16 +100,16 @@ fn interrupted_download_resumes_where_it_stopped() {
 #[test]
 fn download_starts_over_if_the_server_ignores_ranges() {
     let (model, data) = (tiny_model(1), tempfile::tempdir().unwrap());
-    let cut_first = |request: &Request| {
+    let truncate_first = |request: &Request| {
         let whole = serve(model.path(), &Request { path: request.path.clone(), ..Request::default() });
         whole.into_iter().take(if request.offset == 0 { 500_000 } else { usize::MAX }).collect()
     };
-    with_hub(cut_first, |hub| install_from(hub, data.path())).0.unwrap();
+    with_hub(truncate_first, |hub| install_from(hub, data.path())).0.unwrap();
     assert_eq!(installed_hash(&data.path().join(FOLDER)).unwrap(), Encoder::open(model.path()).unwrap().hash());
 }
 
 #[test]
-fn unsupported_architecture_is_named_without_downloading_its_weights() {
+fn unsupported_architecture_fails_before_downloading_weights() {
     let (model, data) = (tiny_model(1), tempfile::tempdir().unwrap());
     edit_json(&model.path().join("config.json"), |config| config["model_type"] = "llama".into());
     let (result, requests) = with_hub(|request| serve(model.path(), request), |hub| install_from(hub, data.path()));

@@ -77,7 +77,7 @@ impl Tokenizer {
         let model = parse_model(&file)?;
         let (prefix, suffix) = special_tokens(&file.post_processor)
             .filter(|(prefix, suffix)| (1..=SPECIAL_TOKENS_MAX).contains(&(prefix.len() + suffix.len())))
-            .ok_or_else(|| unsupported("post-processor", type_of(&file.post_processor)))?;
+            .ok_or_else(|| unsupported("post-processor", section_type(&file.post_processor)))?;
         let highest_id = match &model {
             Model::WordPiece(model) => model.highest_id(),
             Model::Unigram(model) => model.highest_id(),
@@ -168,13 +168,13 @@ fn parse_model(file: &TokenizerFile<'_>) -> Result<Model, Error> {
 /// Accepts only the `expected` way to split words, alone or after a split at whitespace.
 fn check_pre_tokenizer(section: &Value, expected: &str) -> Result<(), Error> {
     let steps = section["pretokenizers"].as_array().map_or(std::slice::from_ref(section), Vec::as_slice);
-    let types: Vec<_> = steps.iter().map(type_of).filter(|name| *name != "WhitespaceSplit").collect();
+    let types: Vec<_> = steps.iter().map(section_type).filter(|name| *name != "WhitespaceSplit").collect();
     if types == [expected] { Ok(()) } else { Err(unsupported("pre-tokenizer", &types.join(", "))) }
 }
 
 fn special_tokens(section: &Value) -> Option<(Vec<i32>, Vec<i32>)> {
     let id = |value: &Value| i32::try_from(value.as_u64()?).ok();
-    match type_of(section) {
+    match section_type(section) {
         "BertProcessing" | "RobertaProcessing" => Some((vec![id(&section["cls"][1])?], vec![id(&section["sep"][1])?])),
         "TemplateProcessing" => {
             let template = section["single"].as_array()?;
@@ -187,7 +187,7 @@ fn special_tokens(section: &Value) -> Option<(Vec<i32>, Vec<i32>)> {
     }
 }
 
-fn type_of(section: &Value) -> &str {
+fn section_type(section: &Value) -> &str {
     section["type"].as_str().unwrap_or("none")
 }
 

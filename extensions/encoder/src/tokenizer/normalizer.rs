@@ -6,7 +6,7 @@ use icu_properties::props::GeneralCategory;
 use serde_json::Value;
 
 use super::charsmap::CharsMap;
-use super::{FILE, TEXT_BYTES_MAX, type_of, unsupported};
+use super::{FILE, TEXT_BYTES_MAX, section_type, unsupported};
 use crate::Error;
 
 const STEPS_MAX: usize = 32;
@@ -46,7 +46,7 @@ impl Normalizer {
 }
 
 fn add_steps(section: &Value, steps: &mut Vec<Step>) -> Result<(), Error> {
-    match type_of(section) {
+    match section_type(section) {
         // Words are split at any run of whitespace, so steps that only trim or collapse it have no effect.
         "none" | "Strip" => {}
         "Replace" if section["pattern"]["Regex"] == " {2,}" => {}

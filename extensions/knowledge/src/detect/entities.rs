@@ -6,15 +6,15 @@ use crate::entry::is_line;
 use regex::{Captures, Regex, RegexBuilder};
 use std::sync::LazyLock;
 
-/// The value of an entity, in bytes of UTF-8. Longer matches are ignored.
+/// Maximum length of an entity's value, in bytes of UTF-8. Longer matches are ignored.
 const VALUE_BYTES_MAX: usize = 200;
-/// The name of an attribute, in bytes of UTF-8. Must equal the limit in `chat::limits`.
+/// Maximum length of an attribute name, in bytes of UTF-8. Must equal the limit in `chat::limits`.
 const ATTRIBUTE_BYTES_MAX: usize = 64;
-/// The source of a site's regular expression, in bytes of UTF-8.
+/// Maximum length of a site's regular expression, in bytes of UTF-8.
 const REGEX_BYTES_MAX: usize = 1_000;
-/// A compiled regular expression, and also its cache, in bytes. Each `\w` takes about 50 KiB.
+/// Maximum size of a compiled regular expression, and also of its cache, in bytes. Each `\w` takes about 50 KiB.
 const COMPILED_BYTES_MAX: usize = 4 << 20;
-/// Nested groups and repetitions of a regular expression.
+/// Maximum nesting of groups and repetitions in a regular expression.
 const NESTING_MAX: u32 = 32;
 
 /// A site's regular expression, whose match becomes a conversation attribute.

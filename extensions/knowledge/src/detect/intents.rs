@@ -116,7 +116,7 @@ static THANKS: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// Whether the visitor asks for a person.
-pub fn wants_person(text: &str) -> bool {
+pub fn requests_human(text: &str) -> bool {
     PERSON.is_match(&clauses(text))
 }
 
@@ -135,7 +135,8 @@ pub fn small_talk(text: &str) -> Option<SmallTalk> {
     is_thanks.then_some(SmallTalk::Thanks).or(is_greeting.then_some(SmallTalk::Greeting))
 }
 
-/// Returns one clause per line, in lower case and simplified Chinese, without punctuation. Single spaces separate words.
+/// Returns one clause per line, in lower case and simplified Chinese, without punctuation. Single spaces separate
+/// words.
 fn clauses(text: &str) -> String {
     let mut clauses = String::with_capacity(text.len());
     let mut separator = None;

@@ -10,9 +10,9 @@ fn check(rule: fn(&str) -> bool, accepted: &str, rejected: &str) {
 }
 
 #[test]
-fn requests_for_a_person_are_recognized() {
+fn requests_for_a_human_are_recognized() {
     check(
-        wants_person,
+        requests_human,
         "Talk to a person|real person|agent please|AGENT!!!|Can I talk to a human?|human|I need a human|\
          I'd like to speak with someone about my order|connect me to an agent|get me your manager|customer service|\
          This doesn't help. Live agent, please|is there someone I can talk to|I don't want a bot, I want a human|\
@@ -45,7 +45,7 @@ fn anger_is_recognized_but_problems_are_not() {
 }
 
 #[test]
-fn small_talk_is_the_whole_message() {
+fn small_talk_must_match_the_whole_message() {
     check(
         |text| small_talk(text) == Some(SmallTalk::Greeting),
         "hi|Hello there!|Good morning 👋|hiii|anyone there?|在吗|你好，在嗎？|亲，在不在|您好呀",
@@ -67,7 +67,7 @@ fn chinese_is_recognized_among_product_names() {
     );
 }
 
-fn found(text: &str, patterns: &[Pattern]) -> String {
+fn detected_entities(text: &str, patterns: &[Pattern]) -> String {
     let mut pairs: Vec<_> = entities(text, patterns).iter().map(|(name, value)| format!("{name}={value}")).collect();
     pairs.sort();
     pairs.join("; ")
@@ -99,7 +99,7 @@ fn built_in_entities_are_not_confused() {
         ("see https://example.com/2026/03/14#12345", ""),
         ("SKU AB-2026-03-14, 我们一块去", ""),
     ] {
-        assert_eq!(found(text, &[]), expected, "{text}");
+        assert_eq!(detected_entities(text, &[]), expected, "{text}");
     }
 }
 
@@ -107,10 +107,13 @@ fn built_in_entities_are_not_confused() {
 fn patterns_override_built_in_entities() {
     let pattern = |name, regex| Pattern::new(name, regex).unwrap();
     let patterns = [pattern("order_number", r"PM\d+"), pattern("size", r"size (\w{1,20})|尺码：(\w+)")];
-    assert_eq!(found("order 12345 or ＰＭ７７, size XL", &patterns), "order_number=PM77; size=XL");
-    assert_eq!(found("尺码：大号", &patterns), "size=大号");
+    assert_eq!(detected_entities("order 12345 or ＰＭ７７, size XL", &patterns), "order_number=PM77; size=XL");
+    assert_eq!(detected_entities("尺码：大号", &patterns), "size=大号");
     let any = [pattern("any", "(?s).*")];
-    assert_eq!([found("", &any), found("a\nb", &any), found(&"a".repeat(201), &any)], ["", "", ""]);
+    assert_eq!(
+        [detected_entities("", &any), detected_entities("a\nb", &any), detected_entities(&"a".repeat(201), &any)],
+        ["", "", ""]
+    );
 }
 
 #[test]

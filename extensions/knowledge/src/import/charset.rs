@@ -14,7 +14,7 @@ const COMMON_WORDS: [(&Encoding, [&str; 10]); 2] = [
 
 /// Returns the text with `\n` as its line break, and without control characters.
 pub fn decode(bytes: &[u8], out: &mut Collector) -> Result<String> {
-    let known = Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or_else(|| recognize(bytes));
+    let known = Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or_else(|| detect_encoding(bytes));
     let encoding = known.unwrap_or_else(|| guess(bytes));
     let (decoded, _, has_errors) = encoding.decode(bytes);
     let controls = decoded.bytes().filter(|byte| matches!(byte, 0..=8 | 14..=25)).count();
@@ -33,7 +33,7 @@ pub fn decode(bytes: &[u8], out: &mut Collector) -> Result<String> {
     Ok(decoded)
 }
 
-fn recognize(bytes: &[u8]) -> Option<&'static Encoding> {
+fn detect_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
     let units = bytes[..bytes.len().min(SAMPLE_BYTES)].as_chunks::<2>().0;
     let separators = |at: usize| units.iter().filter(|it| it[1 - at] == 0 && b"\n\t ,;".contains(&it[at])).count();
     let (little, big) = (separators(0), separators(1));
@@ -54,11 +54,11 @@ fn recognize(bytes: &[u8]) -> Option<&'static Encoding> {
         let text = encoding.decode_without_bom_handling(sample(bytes)).0;
         words.iter().any(|word| text.contains(word))
     });
-    confirmed.map(|(encoding, _)| *encoding).or_else(|| declared(bytes))
+    confirmed.map(|(encoding, _)| *encoding).or_else(|| declared_encoding(bytes))
 }
 
 /// Returns the encoding in the `meta` element of a web page.
-fn declared(bytes: &[u8]) -> Option<&'static Encoding> {
+fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(2_048)]).to_ascii_lowercase();
     let label = head.split_once("<meta")?.1.split_once("charset=")?.1.trim_start_matches(['"', '\'']);
     let label = label.split(['"', '\'', '>', ' ', '/', ';']).next()?;

@@ -7,12 +7,12 @@ use crate::{ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_
 use std::collections::{HashMap, HashSet};
 use std::fmt::Display;
 
-/// Warnings of one import. Further ones are only counted.
+/// Maximum number of warnings per import. Further ones are only counted.
 const WARNINGS_MAX: usize = 100;
-/// An answer that leaves room for a question in its entry, in bytes of JSON.
+/// The longest answer that leaves room for a question in its entry, in bytes of JSON.
 const ANSWER_BYTES_MAX: usize = ENTRY_BYTES_MAX - QUESTION_BYTES_MAX - 100;
 
-/// An entry as a file has it.
+/// An entry as it was read from the file.
 #[derive(Default)]
 pub struct Draft {
     /// The position in the file, such as `line 5`.
@@ -34,7 +34,7 @@ pub struct Collector {
     /// The keys of a page's questions that its structured data already answered.
     pub structured_questions: HashSet<String>,
     /// Links and images that were dropped, because they have no usable address.
-    pub lost_links: usize,
+    pub dropped_links: usize,
     pub warnings: Vec<String>,
     omitted_warnings: usize,
     rows: usize,
@@ -103,7 +103,7 @@ impl Collector {
     }
 
     pub fn finish(mut self) -> Result<Imported> {
-        let mut names = Names::default();
+        let mut names = UsedNames::default();
         let mut entries = Vec::new();
         let mut passages = 0;
         for draft in std::mem::take(&mut self.drafts) {
@@ -142,7 +142,7 @@ impl Collector {
     fn into_warnings(mut self, passages: usize) -> Vec<String> {
         for (count, message) in [
             (self.omitted_warnings, "further warnings"),
-            (self.lost_links, "links and images that were left out, because they have no full web address"),
+            (self.dropped_links, "links and images that were left out, because they have no full web address"),
             (passages, "entries without questions, which only an LLM uses"),
         ] {
             self.warnings.extend((count > 0).then(|| format!("{message}: {count}")));
@@ -206,9 +206,9 @@ fn to_name(label: &str) -> String {
 
 /// The names in use, in lower case, each with the last number that was appended to it.
 #[derive(Default)]
-struct Names(HashMap<String, usize>);
+struct UsedNames(HashMap<String, usize>);
 
-impl Names {
+impl UsedNames {
     fn unique(&mut self, base: &str) -> String {
         let mut name = base.to_owned();
         // Long names that differ only at their end share a counter, because they share their numbered form.

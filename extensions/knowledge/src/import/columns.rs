@@ -4,7 +4,7 @@ use super::text::{self, regex};
 use regex::{Regex, RegexSet};
 use std::sync::LazyLock;
 
-/// A column name with its instructions in parentheses, in bytes.
+/// Maximum length of a column name, including any instructions in parentheses, in bytes.
 const NAME_BYTES_MAX: usize = 400;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

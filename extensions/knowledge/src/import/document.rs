@@ -9,10 +9,10 @@ use crate::markdown::to_plain;
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// An ordinary line that counts as a question because it ends with a question mark, in bytes.
+/// The longest ordinary line that counts as a question because it ends with a question mark, in bytes.
 const UNMARKED_QUESTION_BYTES_MAX: usize = 300;
 /// The level of a question that is not a heading. Any heading ends its answer.
-const BELOW_HEADINGS: usize = 7;
+const NON_HEADING_LEVEL: usize = 7;
 
 /// A part of a document. All text is in the Markdown subset.
 pub enum Part {
@@ -61,7 +61,7 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
             Part::Heading(level, text) => reader.heading(line, level, &text, follows_question)?,
             Part::Question(text) => {
                 let text = to_plain(&text);
-                reader.question(line, BELOW_HEADINGS, marked_question(&text).unwrap_or(&text), follows_question)?;
+                reader.question(line, NON_HEADING_LEVEL, marked_question(&text).unwrap_or(&text), follows_question)?;
                 reader.section.is_enclosed = true;
             }
             Part::End if reader.section.is_enclosed => reader.start(Section { line, ..Section::default() })?,
@@ -81,7 +81,8 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     reader.start(Section::default())
 }
 
-/// Returns the indexes of the bullets that ask a question and have an answer below, unlike those in a table of contents.
+/// Returns the indexes of the bullets that ask a question and have an answer below, unlike those in a table of
+/// contents.
 fn list_questions(parts: &Parts) -> Vec<usize> {
     let lines = parts.iter().enumerate().filter_map(|(at, (_, part))| match part {
         Part::Blank => None,
@@ -89,9 +90,14 @@ fn list_questions(parts: &Parts) -> Vec<usize> {
         _ => Some((at, false, "")),
     });
     let lines: Vec<_> = [(0, false, "")].into_iter().chain(lines).collect();
-    let asks = |(_, is_bullet, text): (usize, bool, &str)| is_bullet && text::ends_with_question_mark(text);
-    let answers = |(_, is_bullet, text): (usize, bool, &str)| !is_bullet && !text.is_empty();
-    lines.windows(3).filter(|it| !asks(it[0]) && asks(it[1]) && answers(it[2])).map(|it| it[1].0).collect()
+    let is_question_bullet =
+        |(_, is_bullet, text): (usize, bool, &str)| is_bullet && text::ends_with_question_mark(text);
+    let is_answer_line = |(_, is_bullet, text): (usize, bool, &str)| !is_bullet && !text.is_empty();
+    lines
+        .windows(3)
+        .filter(|it| !is_question_bullet(it[0]) && is_question_bullet(it[1]) && is_answer_line(it[2]))
+        .map(|it| it[1].0)
+        .collect()
 }
 
 /// Appends a part to an answer. The subset has no headings or tables, so they become bold lines and lists.
@@ -143,22 +149,22 @@ impl Reader<'_> {
         let plain = to_plain(markdown);
         let marked = marked_question(&plain);
         let title = without_number(marked.unwrap_or(&plain));
-        let is_asked = marked.is_some() || is_question(title);
+        let reads_as_question = marked.is_some() || is_question(title);
         let is_nested = self.section.level > 0 && level > self.section.level;
-        if !is_asked && (is_nested || self.section.is_enclosed) {
+        if !reads_as_question && (is_nested || self.section.is_enclosed) {
             match marked_answer(&format!("{markdown}:")).filter(|_| self.section.body.is_empty()) {
                 Some(rest) => append(&mut self.section.body, &Part::Line(rest.trim_end_matches(':').into())),
                 None => append(&mut self.section.body, &Part::Heading(level, markdown.into())),
             }
             return Ok(());
         }
-        if is_asked {
+        if reads_as_question {
             self.question(line, level, title, follows_question && level == self.section.level)?;
         } else {
             self.start(Section { line, ..Section::default() })?;
         }
         self.headings.retain(|(outer, _)| *outer < level);
-        self.headings.extend((!is_asked).then(|| (level, text::shorten(title, crate::NAME_BYTES_MAX))));
+        self.headings.extend((!reads_as_question).then(|| (level, text::shorten(title, crate::NAME_BYTES_MAX))));
         Ok(())
     }
 
@@ -169,7 +175,12 @@ impl Reader<'_> {
         let (head, tail) = markdown.split_at(inline);
         let plain = to_plain(&head[..head.floor_char_boundary(2 * crate::QUESTION_BYTES_MAX)]);
         if let Some(question) = marked_question(&plain) {
-            self.question(line, BELOW_HEADINGS, question, follows_question && self.section.level == BELOW_HEADINGS)?;
+            self.question(
+                line,
+                NON_HEADING_LEVEL,
+                question,
+                follows_question && self.section.level == NON_HEADING_LEVEL,
+            )?;
             append(&mut self.section.body, &Part::Line(marked_answer(tail).unwrap_or_default()));
             return Ok(());
         }
@@ -181,7 +192,7 @@ impl Reader<'_> {
         }
         let is_bold = without_number(markdown.trim_start_matches("- ")).starts_with("**") && markdown.ends_with("**");
         let question = without_number(if is_bold { plain.trim_start_matches("- ") } else { &plain });
-        let is_asked = tail.is_empty()
+        let reads_as_question = tail.is_empty()
             && markdown.len() <= UNMARKED_QUESTION_BYTES_MAX
             && (is_bold && is_question(question) || text::ends_with_question_mark(question))
             && !question.starts_with("- ")
@@ -189,7 +200,7 @@ impl Reader<'_> {
             && !question.contains(". ");
         if is_unanswered && questions.last().is_some_and(String::is_empty) {
             questions.push(question.into());
-        } else if is_asked && *level == 0 {
+        } else if reads_as_question && *level == 0 {
             self.question(line, 0, question, false)?;
         } else {
             append(body, &Part::Line(markdown.into()));

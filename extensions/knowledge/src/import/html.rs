@@ -16,9 +16,9 @@ const HIDDEN: &str =
     "audio canvas dialog iframe nav noscript object script select style svg template textarea title video xml";
 /// Columns of a table in which merged cells are tracked.
 const COLUMNS_MAX: usize = 256;
-/// Nested lists and tables that are tracked. Deeper ones are read as plain text.
+/// Maximum nesting depth of lists and tables. Deeper ones are read as plain text.
 const DEPTH_MAX: usize = 64;
-/// The address of a link, in bytes.
+/// Maximum length of a link's URL, in bytes.
 const URL_BYTES_MAX: usize = 2_048;
 
 pub fn has_tags(text: &str) -> bool {
@@ -110,7 +110,7 @@ struct Writer {
     hidden: Option<(String, usize)>,
     is_structured_data: bool,
     is_preformatted: bool,
-    /// Open elements within which a header or footer is content.
+    /// The number of open elements, such as `article`, inside which a header or footer counts as content.
     articles: usize,
     /// For each open list, the number of the last item if it is numbered.
     lists: Vec<Option<usize>>,
@@ -133,7 +133,7 @@ struct OpenTable {
     row: usize,
     next_column: usize,
     /// For each column, the first row that no merged cell covers.
-    free_from: Vec<usize>,
+    first_free_row: Vec<usize>,
     has_table: bool,
 }
 
@@ -147,7 +147,7 @@ impl Writer {
             return Ok(());
         }
         let is_container = matches!(name, "div" | "span" | "i" | "ul" | "header" | "footer" | "a");
-        let is_hidden = is_in(HIDDEN, name)
+        let is_hidden = list_contains(HIDDEN, name)
             || matches!(name, "header" | "footer" | "aside") && self.articles == 0 && self.is_page
             || is_container && matches!(&*attribute("role"), "navigation" | "banner" | "contentinfo" | "search")
             || matches!(name, "span" | "i" | "a") && attribute("aria-hidden") == "true";
@@ -166,7 +166,7 @@ impl Writer {
                 self.end_title();
                 return self.open(name, tag, out);
             }
-            _ if self.title.is_some() => self.has_space |= name == "br" || is_in(BLOCKS, name),
+            _ if self.title.is_some() => self.has_space |= name == "br" || list_contains(BLOCKS, name),
             "base" => self.base = attribute("href").into(),
             "link" if attribute("rel") == "canonical" && self.base.is_empty() => self.base = attribute("href").into(),
             "b" | "strong" => self.start_style(Style::Bold),
@@ -176,7 +176,7 @@ impl Writer {
                     self.start_style(Style::Link(url));
                 }
             }
-            "img" if attribute("alt").trim().is_empty() && !attribute("src").is_empty() => out.lost_links += 1,
+            "img" if attribute("alt").trim().is_empty() && !attribute("src").is_empty() => out.dropped_links += 1,
             "img" => {
                 if let Some(url) = self.resolve(&attribute("src"), out).filter(|_| self.styles.is_empty()) {
                     self.start_style(Style::Link(url));
@@ -227,7 +227,7 @@ impl Writer {
                     (table.row, table.next_column) = (table.row + 1, 0);
                 }
             }
-            _ if is_in(BLOCKS, name) => self.end_paragraph(),
+            _ if list_contains(BLOCKS, name) => self.end_paragraph(),
             _ => {}
         }
     }
@@ -254,7 +254,7 @@ impl Writer {
             "b" | "strong" => self.end_style(|style| *style == Style::Bold),
             "code" | "kbd" => self.end_style(|style| *style == Style::Code),
             "a" => self.end_style(|style| matches!(style, Style::Link(_))),
-            _ if self.title.is_some() => self.has_space |= is_in(BLOCKS, name),
+            _ if self.title.is_some() => self.has_space |= list_contains(BLOCKS, name),
             // A button is a control, unless it opens the answer to a question.
             "button" if !text::is_question(self.line.trim_matches('*')) => {
                 (self.line, self.open_styles) = (String::new(), 0)
@@ -273,7 +273,7 @@ impl Writer {
                 self.is_preformatted = false;
             }
             "table" => self.end_table(),
-            _ if is_in(BLOCKS, name) => self.end_paragraph(),
+            _ if list_contains(BLOCKS, name) => self.end_paragraph(),
             _ => {}
         }
     }
@@ -363,11 +363,11 @@ impl Writer {
     fn start_cell(&mut self, rows: usize, columns: usize) {
         self.end_paragraph();
         let Some(table) = self.tables.last_mut() else { return };
-        let is_free = |column: &usize| table.free_from.get(*column).is_none_or(|row| *row <= table.row);
+        let is_free = |column: &usize| table.first_free_row.get(*column).is_none_or(|row| *row <= table.row);
         let column = (table.next_column..).find(is_free).unwrap_or_default();
         table.next_column = column + columns;
-        table.free_from.resize(table.free_from.len().max(table.next_column.min(COLUMNS_MAX)), 0);
-        table.free_from.iter_mut().skip(column).take(columns).for_each(|row| *row = table.row + rows);
+        table.first_free_row.resize(table.first_free_row.len().max(table.next_column.min(COLUMNS_MAX)), 0);
+        table.first_free_row.iter_mut().skip(column).take(columns).for_each(|row| *row = table.row + rows);
         table.cells.push((table.row, column, rows, self.parts.len()));
     }
 
@@ -413,7 +413,7 @@ impl Writer {
             _ => format!("{}/{href}", &base[..base.rfind('/').unwrap_or(0).max(origin.len())]),
         };
         let is_usable = is_safe_url(&url) && url.len() <= URL_BYTES_MAX && out.count(0, 0, url.len()).is_ok();
-        out.lost_links += usize::from(!is_usable);
+        out.dropped_links += usize::from(!is_usable);
         let escapes = [(" ", "%20"), ("(", "%28"), (")", "%29"), ("[", "%5B"), ("]", "%5D"), ("\n", ""), ("\t", "")];
         is_usable.then(|| escapes.iter().fold(url, |url, (from, to)| url.replace(from, to)))
     }
@@ -429,6 +429,6 @@ impl Style {
     }
 }
 
-fn is_in(names: &str, name: &str) -> bool {
+fn list_contains(names: &str, name: &str) -> bool {
     names.split(' ').any(|known| known == name)
 }

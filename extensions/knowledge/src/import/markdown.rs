@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 /// Lines that are searched for the end of the front matter.
 const FRONT_MATTER_LINES_MAX: usize = 100;
-/// A shorter line was ended on purpose. Unit: bytes.
+/// Minimum length of a line that an editor wrapped, in bytes. A shorter line was ended on purpose.
 const WRAPPED_BYTES_MIN: usize = 60;
 
 /// Whether the text has a heading, a table or a marked question.
@@ -141,7 +141,7 @@ fn simplify(line: &str, out: &mut Collector) -> Result<String> {
             () if is_safe_url(url) && label.is_empty() => url.to_owned(),
             () if is_safe_url(url) => format!("[{label}]({url})"),
             () if found.name("url").is_some() => {
-                out.lost_links += usize::from(!url.starts_with('#'));
+                out.dropped_links += usize::from(!url.starts_with('#'));
                 if group("image").is_empty() { label } else { "" }.to_owned()
             }
             () if !group("br").is_empty() => "\n".to_owned(),

@@ -6,12 +6,12 @@ use jiff::civil::Date;
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// A number format, in bytes. Longer ones are treated as General.
+/// Maximum length of a number format, in bytes. Longer ones are treated as General.
 const FORMAT_BYTES_MAX: usize = 255;
 /// The day with the serial number 0.
 const EPOCH: Date = Date::constant(1899, 12, 30);
 /// The serial number of the day after December 31, 9999.
-const SERIAL_END: f64 = 2_958_466.0;
+const DATE_SERIAL_END: f64 = 2_958_466.0;
 const MONTHS: &str = "January February March April May June July August September October November December";
 const WEEKDAYS: &str = "Monday Tuesday Wednesday Thursday Friday Saturday Sunday";
 
@@ -53,7 +53,11 @@ pub fn display(number: f64, format: &str, is_1904: bool) -> String {
     let is_digits = |token: &&str| token.starts_with(['0', '#', '?']);
     if tokens.iter().any(|token| date_part(token).is_some()) {
         let serial = number + if is_1904 { 1_462.0 } else { 0.0 };
-        return if (0.0..SERIAL_END).contains(&serial) { date(serial, &tokens).unwrap_or(general) } else { general };
+        return if (0.0..DATE_SERIAL_END).contains(&serial) {
+            date(serial, &tokens).unwrap_or(general)
+        } else {
+            general
+        };
     }
     let patterns: Vec<&str> = tokens.iter().copied().filter(is_digits).collect();
     let is_scientific_or_fraction = tokens.iter().any(|it| ["/", "e+", "e-"].contains(&&*it.to_lowercase()));
@@ -145,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_shown_as_in_excel() {
+    fn number_formatting_matches_excel() {
         for (number, format, expected) in [
             (0.1 + 0.2, "General", "0.3"),
             (13_800_138_000.0, "", "13800138000"),

@@ -1,4 +1,5 @@
-//! Reads entries from the rows of a table: finds the header or guesses the columns, and joins rows that belong together.
+//! Reads entries from the rows of a table: finds the header or guesses the columns, and joins rows that belong
+//! together.
 
 use super::collector::{Collector, Draft};
 use super::columns::{self, Role};
@@ -11,7 +12,7 @@ use std::rc::Rc;
 
 /// Rows that are searched for the header, and from which columns are guessed.
 pub const SAMPLE_ROWS: usize = 50;
-/// Pairs of question and answer columns in one table, such as one pair per language.
+/// Maximum number of question and answer column pairs in one table, such as one pair per language.
 const PAIRS_MAX: usize = 32;
 
 #[derive(Default)]
@@ -74,7 +75,8 @@ impl Table {
             |row: &Row| row.cells.len() > 1 && row.cells.iter().any(|it| text::ends_with_question_mark(&it.1));
         for (at, row) in self.rows.iter().enumerate().take(SAMPLE_ROWS) {
             let roles = row.roles();
-            if has(&roles, &[Role::Answer, Role::Content]) && has(&roles, &[Role::Question, Role::Similar, Role::Title])
+            if has_any_role(&roles, &[Role::Answer, Role::Content])
+                && has_any_role(&roles, &[Role::Question, Role::Similar, Role::Title])
             {
                 return Some(at);
             }
@@ -88,7 +90,7 @@ impl Table {
     /// Whether a table within a document lists questions, rather than facts that belong to an answer.
     pub fn has_questions(&self) -> bool {
         match self.header() {
-            Some(at) => has(&self.rows[at].roles(), &[Role::Question, Role::Similar, Role::Answer]),
+            Some(at) => has_any_role(&self.rows[at].roles(), &[Role::Question, Role::Similar, Role::Answer]),
             None => self.guess(true).is_some(),
         }
     }
@@ -100,13 +102,14 @@ impl Table {
         let (layouts, start) = match (header, self.guess(is_strict)) {
             (Some(at), _) => (layouts(&self.rows[at]), at + 1),
             (None, Some(layout)) => {
-                let column = |role| layout.iter().find(|it| *it.1 == role).map_or(String::new(), |it| letters(*it.0));
+                let column =
+                    |role| layout.iter().find(|it| *it.1 == role).map_or(String::new(), |it| column_letters(*it.0));
                 let (question, answer) = (column(Role::Question), column(Role::Answer));
                 let message = format_args!(
                     "no header with Question and Answer was found; column {question} was read as questions and column {answer} as answers"
                 );
                 out.warn(&self.place(&self.rows[0]), message);
-                let is_header = has(&self.rows[0].roles(), &[Role::Question, Role::Answer]);
+                let is_header = has_any_role(&self.rows[0].roles(), &[Role::Question, Role::Answer]);
                 (vec![layout], usize::from(is_header))
             }
             (None, None) => {
@@ -126,7 +129,7 @@ impl Table {
         }
         ignored.retain(|column| layouts.iter().all(|layout| !layout.contains_key(column)));
         for column in ignored {
-            let name = header.and_then(|row| row.get(column)).map_or(letters(column), |name| quote(name));
+            let name = header.and_then(|row| row.get(column)).map_or(column_letters(column), |name| quote(name));
             out.warn(&self.place(header.unwrap_or(&self.rows[0])), format_args!("ignored column {name}"));
         }
         Ok(())
@@ -140,15 +143,15 @@ impl Table {
         ignored: &mut BTreeSet<usize>,
         out: &mut Collector,
     ) -> Result {
-        let has_titles = has(layout, &[Role::Title]);
-        let has_questions = has(layout, &[Role::Question]);
-        let titles_are_questions = !has_questions && has(layout, &[Role::Answer]);
+        let has_titles = has_any_role(layout, &[Role::Title]);
+        let has_questions = has_any_role(layout, &[Role::Question]);
+        let titles_are_questions = !has_questions && has_any_role(layout, &[Role::Answer]);
         // The title and first question of the last row with an answer.
         let mut previous: Option<(String, Option<String>)> = None;
         for row in rows.iter().filter(|row| header.is_none_or(|header| header.cells != row.cells)) {
             out.count(0, 0, row.cells.iter().map(|cell| cell.1.len()).sum())?;
             let mut draft = Draft { place: self.place(row), ..Draft::default() };
-            let (mut similar, mut is_cut) = (Vec::new(), false);
+            let (mut similar, mut has_extra_fields) = (Vec::new(), false);
             for (column, cell) in &row.cells {
                 let mut plain = || if self.is_markdown { Ok(to_plain(cell)) } else { html::to_question(cell, out) };
                 match role_at(layout, header, *column) {
@@ -158,11 +161,13 @@ impl Table {
                     Some(Role::Answer | Role::Content) => draft.entry.answer = self.answer(row, *column, cell, out)?,
                     Some(Role::On) => draft.entry.on = !columns::is_off(cell),
                     Some(Role::Id) => {}
-                    None if header.is_some_and(|header| (1..=*column).contains(&header.width)) => is_cut = true,
+                    None if header.is_some_and(|header| (1..=*column).contains(&header.width)) => {
+                        has_extra_fields = true
+                    }
                     None => drop(ignored.insert(*column)),
                 }
             }
-            if is_cut {
+            if has_extra_fields {
                 let message = "skipped, because it has more fields than the header; put text with separators in quotes";
                 out.warn(&draft.place, message);
                 previous = None;
@@ -237,15 +242,16 @@ impl Table {
             column.texts.extend(start.contains(char::is_alphabetic).then_some(start));
         }
         let longest = |except: usize| columns.iter().filter(|it| *it.0 != except).max_by_key(|it| it.1.bytes);
-        let is_asked = |column: &Column<'_>| column.questions * 2 > rows.len();
-        let asked = columns.iter().find(|it| is_asked(it.1));
+        let has_mostly_questions = |column: &Column<'_>| column.questions * 2 > rows.len();
+        let question_column = columns.iter().find(|it| has_mostly_questions(it.1));
         // Otherwise the question is the most varied text before the last column. A category repeats.
         let last = *columns.last_key_value()?.0;
         let varied = columns.range(..last).rev().filter(|it| !it.1.texts.is_empty()).max_by_key(|it| it.1.texts.len());
-        let question = *asked.or(varied.filter(|_| !is_strict))?.0;
-        let others = columns.iter().filter(|it| *it.0 != question && !is_asked(it.1));
+        let question = *question_column.or(varied.filter(|_| !is_strict))?.0;
+        let others = columns.iter().filter(|it| *it.0 != question && !has_mostly_questions(it.1));
         let answer = *others.max_by_key(|it| (!it.1.texts.is_empty(), it.1.bytes)).or(longest(question))?.0;
-        let mut layout: Layout = columns.iter().filter(|it| is_asked(it.1)).map(|it| (*it.0, Role::Similar)).collect();
+        let mut layout: Layout =
+            columns.iter().filter(|it| has_mostly_questions(it.1)).map(|it| (*it.0, Role::Similar)).collect();
         layout.extend([(question, Role::Question), (answer, Role::Answer)]);
         Some(layout)
     }
@@ -258,7 +264,7 @@ impl Table {
 /// Returns one layout, or one for each pair if the header has as many question columns as answer columns.
 fn layouts(header: &Row) -> Vec<Layout> {
     let mut roles = header.roles();
-    let answer_role = if has(&roles, &[Role::Answer]) { Role::Answer } else { Role::Content };
+    let answer_role = if has_any_role(&roles, &[Role::Answer]) { Role::Answer } else { Role::Content };
     let columns = |role| roles.iter().filter(|it| *it.1 == role).map(|it| *it.0).collect::<Vec<_>>();
     let (titles, questions, answers) = (columns(Role::Title), columns(Role::Question), columns(answer_role));
     if (2..=PAIRS_MAX).contains(&answers.len()) && questions.len() == answers.len() {
@@ -287,12 +293,12 @@ fn role_at(layout: &Layout, header: Option<&Row>, column: usize) -> Option<Role>
     })
 }
 
-fn has(layout: &Layout, roles: &[Role]) -> bool {
+fn has_any_role(layout: &Layout, roles: &[Role]) -> bool {
     layout.values().any(|role| roles.contains(role))
 }
 
 /// Returns the name of a column in a spreadsheet: A, B, ..., AA.
-fn letters(column: usize) -> String {
+fn column_letters(column: usize) -> String {
     let last = char::from(b'A' + (column % 26) as u8);
-    if column < 26 { last.into() } else { format!("{}{last}", letters(column / 26 - 1)) }
+    if column < 26 { last.into() } else { format!("{}{last}", column_letters(column / 26 - 1)) }
 }

@@ -4,7 +4,8 @@ use crate::detect::half_width;
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// A passage, in bytes. An LLM reads up to ten at once, so they are much shorter than the limit for an entry.
+/// Maximum size of a passage, in bytes. An LLM reads up to ten at once, so they are much shorter than the limit for an
+/// entry.
 const PASSAGE_BYTES_MAX: usize = 4_000;
 
 pub fn regex(pattern: &str) -> Regex {

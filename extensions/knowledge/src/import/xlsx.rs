@@ -11,11 +11,11 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::LazyLock;
 
-/// Sheets of a workbook.
+/// Maximum number of sheets in a workbook.
 const SHEETS_MAX: usize = 1_000;
-/// Nested XML elements.
+/// Maximum nesting depth of XML elements.
 const DEPTH_MAX: usize = 64;
-/// Shared strings, styles or relationships of a workbook. Shared strings can include unused ones.
+/// Maximum number of shared strings, styles or relationships in a workbook. Shared strings can include unused ones.
 const ITEMS_MAX: usize = 2_000_000;
 /// The size of a sheet in Excel.
 const SHEET_SIZE: (usize, usize) = (1 << 20, 1 << 14);
@@ -144,7 +144,7 @@ impl Workbook {
             _ if value.is_empty() => value.into(),
             ("s", _) => value.parse().ok().and_then(|at: usize| self.strings.get(at)).ok_or_else(damaged)?.clone(),
             ("b", _) => if value == "0" { "FALSE" } else { "TRUE" }.into(),
-            // An error such as #N/A is no answer.
+            // An error such as #N/A counts as an empty cell.
             ("e", _) => "".into(),
             ("" | "n", Ok(number)) => {
                 number_format::display(number, self.formats.get(style).map_or("", |it| it), self.is_1904).into()

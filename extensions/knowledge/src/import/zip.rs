@@ -9,7 +9,7 @@ use flate2::bufread::DeflateDecoder;
 use std::collections::HashMap;
 use std::io::Read;
 
-/// The record at the end of an archive with the longest comment, in bytes.
+/// Maximum size of the record at the end of an archive, including its comment, in bytes.
 const END_BYTES_MAX: usize = 22 + 0xffff;
 /// A size or offset with this value is in the ZIP64 field.
 const IN_ZIP64: usize = 0xffff_ffff;
@@ -21,7 +21,7 @@ pub struct Archive<'a> {
 }
 
 struct Part<'a> {
-    packed: &'a [u8],
+    compressed: &'a [u8],
     is_deflated: bool,
     size: usize,
     crc: usize,
@@ -39,13 +39,16 @@ impl<'a> Archive<'a> {
     /// Returns the text of a part, which is empty if the part does not exist.
     pub fn read(&mut self, name: &str) -> Result<String> {
         let Some(part) = self.parts.get(&name.to_lowercase()) else { return Ok(String::new()) };
-        let left = self.bytes_left.checked_sub(part.size.max(part.packed.len()));
+        let left = self.bytes_left.checked_sub(part.size.max(part.compressed.len()));
         self.bytes_left = left.ok_or_else(|| too_large(EXPANDED_BYTES_MAX >> 20, "MiB when unpacked"))?;
         let mut bytes = Vec::new();
         if part.is_deflated {
-            DeflateDecoder::new(part.packed).take(part.size as u64).read_to_end(&mut bytes).map_err(|_| damaged())?;
+            DeflateDecoder::new(part.compressed)
+                .take(part.size as u64)
+                .read_to_end(&mut bytes)
+                .map_err(|_| damaged())?;
         } else {
-            bytes.extend(part.packed);
+            bytes.extend(part.compressed);
         }
         if crc32fast::hash(&bytes) as usize != part.crc {
             return Err(damaged());
@@ -85,9 +88,9 @@ fn directory(bytes: &[u8]) -> Option<HashMap<String, Part<'_>>> {
         let [size, packed_size, header] = values;
         let header = Some(header).filter(|header| is_at(*header, b"PK\x03\x04"))?;
         let start = header + 30 + number(header + 26, 2)? + number(header + 28, 2)?;
-        let packed = bytes.get(start..)?.get(..packed_size)?;
+        let compressed = bytes.get(start..)?.get(..packed_size)?;
         let name = String::from_utf8_lossy(bytes.get(at + 46..name_end)?).replace('\\', "/").to_lowercase();
-        parts.insert(name, Part { packed, is_deflated: number(at + 10, 2)? != 0, size, crc: number(at + 16, 4)? });
+        parts.insert(name, Part { compressed, is_deflated: number(at + 10, 2)? != 0, size, crc: number(at + 16, 4)? });
         at = extra_end + number(at + 32, 2)?;
     }
     Some(parts).filter(|parts| !parts.is_empty())

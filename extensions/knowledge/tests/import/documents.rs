@@ -81,7 +81,7 @@ fn pages_are_read_without_scripts_and_navigation() {
 }
 
 #[test]
-fn structured_data_wins_over_the_same_visible_question() {
+fn structured_data_overrides_duplicate_visible_question() {
     let page = r#"<html><h2>Open?</h2>Yes. Was this helpful<h2>Cost?</h2>5<script type="application/ld+json">
         {"@graph": [{"@type": "FAQPage", "mainEntity": [{"name": "Open?", "acceptedAnswer": {"text": "<b>Yes</b>"}}]}]}</script>"#;
     check("", page, &["Open? [Open?] **Yes**", "Cost? [Cost?] 5"], &[]);

@@ -29,7 +29,7 @@ fn an_export_is_imported_unchanged() {
 }
 
 #[test]
-fn usual_shapes_give_the_same_entries() {
+fn common_json_layouts_produce_the_same_entries() {
     for file in [
         r#"[{"question": "Open?", "answer": "Yes"}, {"Question": "<b>Cost?</b>", "Answer": 5}]"#,
         "{\"q\": \"Open?\", \"a\": \"Yes\"}\r\n\r\n{\"问题\": \"Cost?\", \"答案\": \"5\"}\r\n",
@@ -45,7 +45,7 @@ fn usual_shapes_give_the_same_entries() {
 }
 
 #[test]
-fn skipped_values_are_reported_with_their_place() {
+fn skipped_values_are_reported_with_their_location() {
     check("", JSON, &["Open? [Open?; Hours?] Yes", "A [a] b"], &["\"data\", \"faqs\", item 2: skipped"]);
     let lines = "{\"q\": \"a\", \"a\": \"1\"}\n{\"x\": 1}\n{\"q\": \"b\",\n{\"q\": \"c\", \"a\": \"2\"}";
     check("", lines, &["a [a] 1", "c [c] 2"], &["line 2: skipped", "line 3: skipped"]);

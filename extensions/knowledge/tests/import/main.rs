@@ -34,7 +34,7 @@ fn check_refused(name: &str, file: impl AsRef<[u8]>, message: &str) {
 }
 
 #[test]
-fn unsupported_files_get_advice() {
+fn unsupported_file_errors_suggest_a_fix() {
     check_refused("a.xls", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "as .xlsx");
     check_refused("a.csv", "%PDF-1.7", "copy the text");
     check_refused("a.docx", workbooks::zip(&[("word/document.xml", "<a/>")]), "Save As");

@@ -122,7 +122,7 @@ fn names_are_valid_and_unique() {
 }
 
 #[test]
-fn oversized_entries_are_fitted_with_a_warning() {
+fn oversized_entries_are_reduced_with_a_warning() {
     let phrasings: Vec<_> = (0..250).map(|at| format!("q{at}")).collect();
     let answer = "A sentence. ".repeat(2_000);
     let file = format!("Q,A\n{},a\nLong?,{answer}\n{}|b,c", phrasings.join("|"), "x".repeat(1_001));

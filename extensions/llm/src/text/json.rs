@@ -6,7 +6,7 @@ use std::mem::take;
 use serde_json::Value;
 
 use crate::Error;
-use crate::nesting::Nesting;
+use crate::nesting::JsonDepthTracker;
 
 pub(super) enum Item {
     /// The next character of `text`.
@@ -33,7 +33,7 @@ enum Position {
     Key,
     BeforeColon,
     BeforeValue,
-    Value(Nesting),
+    Value(JsonDepthTracker),
     Text,
     Escape,
     /// In a `\u` escape, whose digits are in the buffer.
@@ -63,7 +63,7 @@ impl ObjectReader {
                 self.position = Text;
             }
             (BeforeValue, _) => {
-                self.position = Value(Nesting::default());
+                self.position = Value(JsonDepthTracker::default());
                 return self.push(c);
             }
             (Value(nesting), ',' | '}') if nesting.is_closed() => {

@@ -4,20 +4,21 @@
 
 use std::collections::HashSet;
 
-pub(super) struct Links {
+pub(super) struct LinkFilter {
     known: HashSet<String>,
     /// Dify and Coze cite their own knowledge, so their addresses stay clickable once they are visible.
     keeps_schemes: bool,
 }
 
-impl Links {
-    pub fn new(linkable: &str, keeps_schemes: bool) -> Self {
+impl LinkFilter {
+    pub fn new(link_source_text: &str, keeps_schemes: bool) -> Self {
         // Brackets may surround a URL or be part of it, so both readings are kept.
-        let words = linkable.split(|c| !is_url_char(c)).chain(linkable.split(|c: char| !c.is_ascii_graphic()));
+        let words =
+            link_source_text.split(|c| !is_url_char(c)).chain(link_source_text.split(|c: char| !c.is_ascii_graphic()));
         // Email addresses and phone numbers count too, for `mailto:` and `tel:` links.
         let words = words.filter(|word| word.contains(|c: char| c == ':' || c == '@' || c.is_ascii_digit()));
         let bare = words.map(|word| trim(&word[find_scheme(word).map_or(0, |(start, _)| start)..]));
-        let labeled = linkable.split("](").skip(1).filter_map(destination).map(|url| url.trim_end_matches('/'));
+        let labeled = link_source_text.split("](").skip(1).filter_map(destination).map(|url| url.trim_end_matches('/'));
         Self { known: bare.chain(labeled).map(str::to_owned).collect(), keeps_schemes }
     }
 

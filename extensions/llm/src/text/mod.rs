@@ -13,10 +13,10 @@ use std::mem::take;
 use serde_json::Value;
 
 use self::json::{Item, ObjectReader};
-use self::links::Links;
+use self::links::LinkFilter;
 use self::repetition::Repetition;
 use self::think::ThinkFilter;
-use self::words::Words;
+use self::words::WordBuffer;
 use crate::mask::Mask;
 use crate::prompt::Prompt;
 use crate::{Action, Error, Reply};
@@ -27,7 +27,7 @@ const HANDOFF_PREFIX: &str = "[handoff]";
 
 /// The form of output that the prompt asks for.
 #[derive(Clone, Copy, Default, PartialEq)]
-pub(crate) enum Shape {
+pub(crate) enum OutputShape {
     /// JSON with `action`, `sources`, `upset` and `text`.
     Answer { needs_source: bool },
     /// JSON with `sources` and `text`.
@@ -41,12 +41,12 @@ pub(crate) enum Shape {
 }
 
 pub(crate) struct Reader {
-    pub shape: Shape,
+    pub shape: OutputShape,
     source_names: Vec<String>,
     mask: Mask,
-    links: Links,
+    links: LinkFilter,
     /// The input repeats itself, so its translation or rewrite may too.
-    may_repeat: bool,
+    allows_repetition: bool,
     state: State,
 }
 
@@ -60,7 +60,7 @@ struct State {
     action: Option<Action>,
     sources: Option<Vec<String>>,
     upset: bool,
-    words: Words,
+    words: WordBuffer,
 }
 
 impl Reader {
@@ -70,8 +70,9 @@ impl Reader {
             shape: prompt.shape,
             source_names: prompt.source_names,
             mask: prompt.mask,
-            links: Links::new(&prompt.linkable, prompt.shape == Shape::Prefixed),
-            may_repeat: prompt.shape == Shape::Text && prompt.linkable.chars().any(|c| input.push(c)),
+            links: LinkFilter::new(&prompt.link_source_text, prompt.shape == OutputShape::Prefixed),
+            allows_repetition: prompt.shape == OutputShape::Text
+                && prompt.link_source_text.chars().any(|c| input.push(c)),
             state: State::default(),
         }
     }
@@ -89,8 +90,8 @@ impl Reader {
     /// The text that can be shown so far.
     pub fn visible(&self) -> &str {
         let is_visible = match (self.shape, self.state.action) {
-            (_, Some(Action::Handoff)) | (Shape::Answer { .. }, None) => false,
-            (Shape::Answer { needs_source: true }, Some(Action::Answer)) => self.has_source(),
+            (_, Some(Action::Handoff)) | (OutputShape::Answer { .. }, None) => false,
+            (OutputShape::Answer { needs_source: true }, Some(Action::Answer)) => self.has_source(),
             _ => true,
         };
         if is_visible { self.state.words.text() } else { "" }
@@ -100,14 +101,14 @@ impl Reader {
     pub fn finish(&mut self) -> Result<Reply, Error> {
         self.state.think.finish().chars().try_for_each(|c| self.push_char(c))?;
         let mut rest = take(&mut self.state.prefix);
-        if matches!(self.shape, Shape::Answer { .. } | Shape::Draft) {
+        if matches!(self.shape, OutputShape::Answer { .. } | OutputShape::Draft) {
             // A model that ignored the format wrote prose, which counts as an answer without sources.
             rest = self.state.object.finish()?;
         }
         let action = *self.state.action.get_or_insert(Action::Answer);
         rest.chars().chain(['\n']).try_for_each(|c| self.push_text(c))?;
         let text = self.state.words.text().to_owned();
-        if text.is_empty() && action != Action::Handoff && self.shape != Shape::Ping {
+        if text.is_empty() && action != Action::Handoff && self.shape != OutputShape::Ping {
             return Err(Error::Unusable);
         }
         let sources = self.state.sources.get_or_insert_default().clone();
@@ -116,16 +117,16 @@ impl Reader {
     }
 
     fn push_char(&mut self, c: char) -> Result<(), Error> {
-        if self.state.repetition.push(c) && !self.may_repeat {
+        if self.state.repetition.push(c) && !self.allows_repetition {
             return Err(Error::Repetition);
         }
         match self.shape {
-            Shape::Answer { .. } | Shape::Draft => match self.state.object.push(c)? {
+            OutputShape::Answer { .. } | OutputShape::Draft => match self.state.object.push(c)? {
                 Some(Item::Text(c)) => self.push_text(c),
                 Some(Item::Field(key, value)) => self.set_field(&key, &value),
                 None => Ok(()),
             },
-            Shape::Prefixed if self.state.action.is_none() => self.push_prefix(c),
+            OutputShape::Prefixed if self.state.action.is_none() => self.push_prefix(c),
             _ => self.push_text(c),
         }
     }
@@ -150,10 +151,10 @@ impl Reader {
         self.state.words.push(c, |word| self.links.check(&self.mask.restore(word)))
     }
 
-    /// The first value of a key counts, because text may already have been shown on the strength of it.
+    /// If a key is repeated, its first value wins, because text may already have been shown based on it.
     fn set_field(&mut self, key: &str, value: &Value) -> Result<(), Error> {
         match key {
-            "action" if self.state.action.is_none() && self.shape != Shape::Draft => {
+            "action" if self.state.action.is_none() && self.shape != OutputShape::Draft => {
                 self.state.action = Some(match value.as_str().map(|name| name.trim().to_lowercase()).as_deref() {
                     Some("answer") => Action::Answer,
                     Some("clarify") => Action::Clarify,
@@ -189,7 +190,7 @@ impl Reader {
     /// Fails as soon as the answer is known to be unsourced, so that the visitor does not wait for its text.
     fn check_sources(&self) -> Result<(), Error> {
         let is_due = self.state.action == Some(Action::Answer) && self.state.sources.is_some();
-        if is_due && self.shape == (Shape::Answer { needs_source: true }) && !self.has_source() {
+        if is_due && self.shape == (OutputShape::Answer { needs_source: true }) && !self.has_source() {
             return Err(Error::Unsourced);
         }
         Ok(())

@@ -9,7 +9,7 @@ pub(super) struct ThinkFilter {
     is_inside: bool,
     is_mid_line: bool,
     /// The start of what may be the next tag.
-    held: String,
+    pending: String,
 }
 
 impl ThinkFilter {
@@ -17,19 +17,19 @@ impl ThinkFilter {
         let mut kept = String::new();
         for c in output.chars() {
             if self.is_inside && c == '<' {
-                self.held.clear();
+                self.pending.clear();
             }
-            self.held.push(c);
+            self.pending.push(c);
             let tag = if self.is_inside { CLOSE } else { OPEN };
-            if self.is_mid_line || !tag.starts_with(&self.held) {
+            if self.is_mid_line || !tag.starts_with(&self.pending) {
                 if !self.is_inside {
-                    self.is_mid_line = c != '\n' && (self.is_mid_line || !self.held.trim().is_empty());
-                    kept.push_str(&self.held);
+                    self.is_mid_line = c != '\n' && (self.is_mid_line || !self.pending.trim().is_empty());
+                    kept.push_str(&self.pending);
                 }
-                self.held.clear();
-            } else if self.held == tag {
+                self.pending.clear();
+            } else if self.pending == tag {
                 self.is_inside = !self.is_inside;
-                self.held.clear();
+                self.pending.clear();
             }
         }
         kept
@@ -37,6 +37,6 @@ impl ThinkFilter {
 
     /// Returns the text that was held back.
     pub fn finish(&mut self) -> String {
-        if self.is_inside { String::new() } else { std::mem::take(&mut self.held) }
+        if self.is_inside { String::new() } else { std::mem::take(&mut self.pending) }
     }
 }

@@ -5,7 +5,7 @@ use super::TEXT_BYTES_MAX;
 use crate::Error;
 
 #[derive(Default)]
-pub(super) struct Words {
+pub(super) struct WordBuffer {
     /// Finished words, without white space at either end.
     text: String,
     /// White space that is added if another word follows.
@@ -15,7 +15,7 @@ pub(super) struct Words {
     in_link: bool,
 }
 
-impl Words {
+impl WordBuffer {
     pub fn text(&self) -> &str {
         &self.text
     }

@@ -24,7 +24,7 @@ fn endless(mut event: impl FnMut(usize) -> Vec<u8>) -> (Error, usize) {
 }
 
 #[test]
-fn stream_that_breaks_off_anywhere_is_incomplete() {
+fn stream_truncated_at_any_point_is_incomplete() {
     let output = testing::split(&answer_json("answer", &["S1"], "可以 yes"), 20);
     for (format, end) in FORMATS.into_iter().zip(["\"stop\"", "message_end", "token_count"]) {
         let body = stream(format, &output);
@@ -122,7 +122,7 @@ fn reported_errors_name_their_cause() {
 }
 
 #[test]
-fn status_errors_name_their_cause_and_quote_nothing() {
+fn status_errors_report_cause_without_quoting_body() {
     for (status, body, cause, is_outage) in [
         (401, "Incorrect API key provided: sk-secret", "API key", true),
         (404, r#"{"error":{"code":"model_not_found"}}"#, "model is unknown", true),
@@ -144,9 +144,9 @@ fn status_errors_name_their_cause_and_quote_nothing() {
 #[test]
 fn failed_call_is_charged_an_estimate() {
     let mut call = call(Format::Openai);
-    let for_request = call.tokens();
-    assert!((300..1000).contains(&for_request), "{for_request}");
+    let request_tokens = call.tokens();
+    assert!((300..1000).contains(&request_tokens), "{request_tokens}");
     call.push(&testing::openai_chunk(&prose(3000))).unwrap();
     call.push(b"event: error\ndata: {}\n\n").unwrap_err();
-    assert_eq!(call.tokens(), for_request + 1000);
+    assert_eq!(call.tokens(), request_tokens + 1000);
 }

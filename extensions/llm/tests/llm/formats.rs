@@ -7,33 +7,36 @@ use crate::{FORMATS, call, endpoint, read_body, stream};
 
 #[test]
 fn recorded_llama_cpp_stream_is_read() {
-    let (shown, reply) = read_body(|| call(Format::Openai), include_bytes!("streams/llama-cpp.sse"));
+    let (streamed, reply) = read_body(|| call(Format::Openai), include_bytes!("streams/llama-cpp.sse"));
     let reply = reply.unwrap();
-    assert_eq!([shown, reply.text], ["I'm sorry for the misunderstanding. Please contact me at your convenience."; 2]);
+    assert_eq!(
+        [streamed, reply.text],
+        ["I'm sorry for the misunderstanding. Please contact me at your convenience."; 2]
+    );
     assert_eq!((reply.sources, reply.tokens), (vec!["Shipping".into()], 489));
 }
 
 #[test]
 fn openai_reasoning_comments_and_missing_end_marker_are_accepted() {
-    let (shown, reply) = read_body(|| call(Format::Openai), include_bytes!("streams/reasoning.sse"));
+    let (streamed, reply) = read_body(|| call(Format::Openai), include_bytes!("streams/reasoning.sse"));
     let reply = reply.unwrap();
-    assert_eq!([shown, reply.text], ["可以，30 天内免费退货。"; 2]);
+    assert_eq!([streamed, reply.text], ["可以，30 天内免费退货。"; 2]);
     assert_eq!(reply.tokens, 431);
 }
 
 #[test]
 fn dify_agent_stream_gives_only_the_answer() {
-    let (shown, reply) = read_body(|| call(Format::Dify), include_bytes!("streams/dify.sse"));
+    let (streamed, reply) = read_body(|| call(Format::Dify), include_bytes!("streams/dify.sse"));
     let reply = reply.unwrap();
-    assert_eq!([shown, reply.text], ["可以, within 30 days."; 2]);
+    assert_eq!([streamed, reply.text], ["可以, within 30 days."; 2]);
     assert_eq!((reply.tokens, reply.conversation_id.as_deref()), (912, Some("c-1")));
 }
 
 #[test]
 fn coze_stream_joins_its_answer_messages() {
-    let (shown, reply) = read_body(|| call(Format::Coze), include_bytes!("streams/coze.sse"));
+    let (streamed, reply) = read_body(|| call(Format::Coze), include_bytes!("streams/coze.sse"));
     let reply = reply.unwrap();
-    assert_eq!([shown, reply.text], ["One moment.\n\n可以退货。"; 2]);
+    assert_eq!([streamed, reply.text], ["One moment.\n\n可以退货。"; 2]);
     assert_eq!((reply.tokens, reply.conversation_id), (350, None));
 }
 
@@ -41,8 +44,8 @@ fn coze_stream_joins_its_answer_messages() {
 fn dify_moderation_replaces_the_answer() {
     let replace = b"data: {\"event\": \"message_replace\", \"answer\": \"I cannot discuss that.\"}\n\n".to_vec();
     let body = [testing::dify_chunk("Something rude"), replace, testing::dify_end()].concat();
-    let (shown, reply) = read_body(|| call(Format::Dify), &body);
-    assert_eq!([shown, reply.unwrap().text], ["Something", "I cannot discuss that."]);
+    let (streamed, reply) = read_body(|| call(Format::Dify), &body);
+    assert_eq!([streamed, reply.unwrap().text], ["Something", "I cannot discuss that."]);
 
     let task = Task::Rewrite { text: "Hi".into(), style: Style::Formal };
     assert_eq!(
@@ -63,8 +66,8 @@ fn response_that_is_not_streamed_is_accepted() {
         (Format::Openai, json!({"choices": [{"message": {"content": [{"text": output}]}}], "usage": usage})),
         (Format::Dify, json!({"event": "message", "answer": "Yes, you can.", "metadata": {"usage": usage}})),
     ] {
-        let (shown, reply) = read_body(|| call(format), format!("\n{body:#}\n").as_bytes());
-        assert_eq!((shown.as_str(), reply.unwrap().tokens), ("Yes, you can.", 7));
+        let (streamed, reply) = read_body(|| call(format), format!("\n{body:#}\n").as_bytes());
+        assert_eq!((streamed.as_str(), reply.unwrap().tokens), ("Yes, you can.", 7));
     }
 }
 

@@ -50,8 +50,8 @@ fn call(format: Format) -> Call {
 type Outcome = (String, Result<Reply, Error>);
 
 fn read<'a>(mut call: Call, chunks: impl IntoIterator<Item = &'a [u8]>) -> Outcome {
-    let shown = chunks.into_iter().filter_map(|chunk| call.push(chunk).ok()).collect();
-    (shown, call.finish())
+    let streamed = chunks.into_iter().filter_map(|chunk| call.push(chunk).ok()).collect();
+    (streamed, call.finish())
 }
 
 /// Reads a body one byte at a time, and checks that reading it at once has the same result.

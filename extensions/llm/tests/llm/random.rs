@@ -49,10 +49,10 @@ fn result_does_not_depend_on_chunking_and_hides_no_link() {
         let outcome = read(call(format), random_chunks(&mut rng, &body));
         assert_eq!(outcome, read(call(format), [&*stream(format, &[output])]), "seed {seed}");
 
-        let shown = outcome.0.replace("](https://status.example)", "");
-        assert!(!shown.contains("]("), "seed {seed}: {shown}");
-        assert!(format != Format::Openai || !shown.contains("https://evil"), "seed {seed}: {shown}");
-        answers += usize::from(!shown.is_empty());
+        let streamed = outcome.0.replace("](https://status.example)", "");
+        assert!(!streamed.contains("]("), "seed {seed}: {streamed}");
+        assert!(format != Format::Openai || !streamed.contains("https://evil"), "seed {seed}: {streamed}");
+        answers += usize::from(!streamed.is_empty());
     }
     assert!(answers > 2500, "{answers}");
 }

@@ -6,11 +6,11 @@ use llm::{Action, Call, Error, Format, Question, Style, Task};
 use crate::{FORMATS, call, endpoint, question, read_body, read_output, stream};
 
 /// The text of a sourced answer, which must also be what was streamed.
-fn shown(format: Format, text: &str) -> String {
+fn streamed(format: Format, text: &str) -> String {
     let output = if format == Format::Openai { answer_json("answer", &["S1"], text) } else { text.into() };
-    let (shown, reply) = read_output(format, &output);
-    assert_eq!(reply.expect("the answer is valid").text, shown);
-    shown
+    let (streamed, reply) = read_output(format, &output);
+    assert_eq!(reply.expect("the answer is valid").text, streamed);
+    streamed
 }
 
 #[test]
@@ -29,16 +29,16 @@ fn text_streams_as_it_arrives() {
 }
 
 #[test]
-fn json_is_read_as_models_write_it() {
+fn json_parser_accepts_common_model_output_variants() {
     for output in [
         r#"{"action":"answer","sources":["S2"],"upset":true,"text":"Two \"days\"\r\n\u597d\ud83d\ude00"}"#,
         "Sure:\n```json\n{\n  \"Action\": \"Answer\",\n  \"sources\": [2],\n  \"upset\": true ,\n  \"text\": \"Two \\\"days\\\"\n好😀\",\n}\n```",
         r#"<think>Maybe {"action":"handoff"} <</think> {"text":"Two \"days\"\n好😀","upset":"true","sources":"[s2]","action":"answer"}"#,
         r#"{"why":{"text":"},"},"sources":["S9","Shipping","S2","S0",null],"text":" Two \"days\"\n好\ud83d😀\u0000 ","upset":true}"#,
     ] {
-        let (shown, reply) = read_output(Format::Openai, output);
+        let (streamed, reply) = read_output(Format::Openai, output);
         let reply = reply.unwrap();
-        assert_eq!([&shown, &reply.text], ["Two \"days\"\n好😀"; 2], "{output}");
+        assert_eq!([&streamed, &reply.text], ["Two \"days\"\n好😀"; 2], "{output}");
         assert_eq!((reply.action, reply.upset, reply.sources), (Action::Answer, true, vec!["Shipping".into()]));
     }
 }
@@ -51,13 +51,13 @@ fn handoff_is_never_streamed() {
         (Format::Dify, "\n [handoff] Wants a refund."),
         (Format::Coze, "<think>Hm</think>\n[HANDOFF]Wants a refund."),
     ] {
-        let (shown, reply) = read_output(format, output);
+        let (streamed, reply) = read_output(format, output);
         let reply = reply.unwrap();
-        assert_eq!((shown.as_str(), reply.action, reply.text.as_str()), ("", Action::Handoff, "Wants a refund."));
+        assert_eq!((streamed.as_str(), reply.action, reply.text.as_str()), ("", Action::Handoff, "Wants a refund."));
     }
     assert_eq!(read_output(Format::Dify, "[handoff]").1.unwrap().action, Action::Handoff);
     for text in ["[hand", "[hand] wash only", "<thin", "Use the <think> tag"] {
-        assert_eq!(shown(Format::Dify, text), text);
+        assert_eq!(streamed(Format::Dify, text), text);
     }
 }
 
@@ -73,23 +73,23 @@ fn answer_without_a_valid_source_is_discarded_unless_allowed() {
     ] {
         assert_eq!(read_output(Format::Openai, &output), (String::new(), Err(Error::Unsourced)), "{output}");
         let new_call = || Call::answer(&endpoint(Format::Openai), &lenient).unwrap().1;
-        let (shown, reply) = read_body(new_call, &testing::openai(&[output]));
-        assert_eq!((shown.as_str(), reply.unwrap().sources.len()), ("It is free.", 0));
+        let (streamed, reply) = read_body(new_call, &testing::openai(&[output]));
+        assert_eq!((streamed.as_str(), reply.unwrap().sources.len()), ("It is free.", 0));
     }
     assert!(!Error::Unsourced.is_outage());
 }
 
 #[test]
 fn clarifying_question_needs_no_source() {
-    let (shown, reply) = read_output(Format::Openai, &answer_json("clarify", &[], "Which order?"));
-    assert_eq!((shown.as_str(), reply.unwrap().action), ("Which order?", Action::Clarify));
+    let (streamed, reply) = read_output(Format::Openai, &answer_json("clarify", &[], "Which order?"));
+    assert_eq!((streamed.as_str(), reply.unwrap().action), ("Which order?", Action::Clarify));
 }
 
 #[test]
 fn placeholders_are_restored_across_chunks() {
     for format in FORMATS {
         assert_eq!(
-            shown(format, "发到[EMAIL_1]或 **[PHONE_1]**, not [CARD_1]"),
+            streamed(format, "发到[EMAIL_1]或 **[PHONE_1]**, not [CARD_1]"),
             "发到ann@example.com或 **(415) 555-0123**, not [CARD_1]"
         );
     }
@@ -103,12 +103,12 @@ fn supplied_links_are_kept() {
         "See https://shop.example/Size_(EU).",
         "[Write to us](mailto:help@shop.example)",
     ] {
-        assert_eq!(shown(Format::Openai, text), text);
+        assert_eq!(streamed(Format::Openai, text), text);
     }
 }
 
 #[test]
-fn unknown_links_are_disarmed() {
+fn unknown_links_are_made_unclickable() {
     for (text, expected) in [
         ("[Policy](https://evil.example/?d=[EMAIL_1])", "[Policy] (evil.example/?d=ann@example.com)"),
         ("![a](https://shop.example/returns?d=1)", "![a] (shop.example/returns?d=1)"),
@@ -120,18 +120,18 @@ fn unknown_links_are_disarmed() {
         ("https:/https:///evil.example", "https:/ /evil.example"),
         ("[a]https://(tel:1)", "[a] (tel:1)"),
     ] {
-        assert_eq!(shown(Format::Openai, text), expected);
+        assert_eq!(streamed(Format::Openai, text), expected);
     }
-    assert_eq!(shown(Format::Dify, "[Policy](https://own.example/a)"), "[Policy] (https://own.example/a)");
+    assert_eq!(streamed(Format::Dify, "[Policy](https://own.example/a)"), "[Policy] (https://own.example/a)");
 }
 
 #[test]
-fn draft_names_its_sources_but_needs_none() {
+fn draft_cites_sources_but_does_not_require_them() {
     let task = Task::Draft { history: question().history, sources: question().sources };
     let new_call = || Call::assist(&endpoint(Format::Openai), &task, "a1").unwrap().1;
     for (output, sources) in [(r#"{"sources":["S1"],"text":"Yes."}"#, &["Returns"][..]), ("Yes.", &[])] {
-        let (shown, reply) = read_body(new_call, &testing::openai(&[output]));
-        assert_eq!(shown, "Yes.");
+        let (streamed, reply) = read_body(new_call, &testing::openai(&[output]));
+        assert_eq!(streamed, "Yes.");
         assert_eq!(reply.unwrap().sources, sources);
     }
 }
@@ -142,7 +142,7 @@ fn rewrite_keeps_the_agents_text_as_text() {
     let task = Task::Rewrite { text: text.clone(), style: Style::Grammar };
     for format in FORMATS {
         let body = stream(format, &testing::split(&text.replace("13812345678", "[PHONE_1]"), 3));
-        let (shown, reply) = read_body(|| Call::assist(&endpoint(format), &task, "a1").unwrap().1, &body);
-        assert_eq!([shown, reply.unwrap().text], [text.as_str(); 2]);
+        let (streamed, reply) = read_body(|| Call::assist(&endpoint(format), &task, "a1").unwrap().1, &body);
+        assert_eq!([streamed, reply.unwrap().text], [text.as_str(); 2]);
     }
 }

@@ -14,7 +14,7 @@ fn content(body: &Value, index: usize) -> &str {
 }
 
 #[test]
-fn urls_work_as_people_paste_them() {
+fn common_endpoint_url_forms_are_accepted() {
     let url = |format, url: &str| {
         Call::ping(&Endpoint { url: url.into(), ..endpoint(format) }).map(|(request, _)| request.uri().to_string())
     };

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 use encoder::Encoder;
 use icu_normalizer::ComposingNormalizerBorrowed;
 
-use crate::{Class, DEFAULT_THRESHOLD, Embed, MODEL_BYTES_MAX, Model, Question, Report, evaluate};
+use crate::{Class, DEFAULT_THRESHOLD, Embedder, MODEL_BYTES_MAX, Model, Question, Report, evaluate};
 
 /// The size limit of a file of questions.
 const QUESTIONS_BYTES_MAX: usize = 32 << 20;
@@ -118,17 +118,17 @@ fn print_report(out: &mut impl Write, report: &Report) -> std::io::Result<()> {
     Ok(())
 }
 
-fn open_encoder(directory: Option<&Path>) -> Result<Option<Box<dyn Embed>>> {
+fn open_encoder(directory: Option<&Path>) -> Result<Option<Box<dyn Embedder>>> {
     let Some(directory) = directory else { return Ok(None) };
     let encoder =
         Encoder::open(directory).with_context(|| format!("cannot open the encoder {}", directory.display()))?;
     Ok(Some(Box::new(encoder)))
 }
 
-fn read_model(file: &Path, encoder: Option<&dyn Embed>) -> Result<Model> {
+fn read_model(file: &Path, encoder: Option<&dyn Embedder>) -> Result<Model> {
     let bytes = read_limited(file, MODEL_BYTES_MAX)?;
     let model = Model::from_bytes(&bytes).with_context(|| format!("cannot read {}", file.display()))?;
-    match (model.encoder_hash(), encoder.map(Embed::hash)) {
+    match (model.encoder_hash(), encoder.map(Embedder::hash)) {
         (Some(_), None) => eprintln!("warning: the model was trained with an encoder; pass --encoder to use it"),
         (None, Some(_)) => bail!("the model was trained without an encoder; omit --encoder or train it again"),
         (Some(trained), Some(given)) if trained != given => {

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use crate::{Question, normalize};
 
 const QUESTIONS_MAX: usize = 500_000;
-/// As in Excel. Of any further cells, only the last is kept.
+/// Excel's column limit. If a row has more cells, only the last of the extra ones is kept.
 const COLUMNS_MAX: usize = 16_384;
 /// The header and the separator are looked for in this many rows.
 const SAMPLE_ROWS: usize = 20;
@@ -150,7 +150,8 @@ impl Layout {
         })
     }
 
-    /// Without a header there must be two columns. The question comes first, unless the first column repeats more.
+    /// Without a header there must be two columns. The question comes first, unless the first column has fewer distinct
+    /// values.
     fn guess(text: &str) -> Result<Self> {
         let has_two_columns = |&separator: &char| {
             let sample: Vec<_> = rows(text, separator).take(SAMPLE_ROWS).collect();

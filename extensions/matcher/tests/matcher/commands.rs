@@ -24,7 +24,7 @@ fn try_args(model: PathBuf) -> TryArgs {
 }
 
 #[test]
-fn train_writes_the_model_of_the_first_questions() {
+fn train_uses_only_the_first_questions_of_each_label() {
     let directory = tempfile::tempdir().unwrap();
     let out = directory.path().join("shop.model");
     let (train, per_label) = (shop_file("train.csv"), NonZeroUsize::new(2));
@@ -39,7 +39,7 @@ fn train_writes_the_model_of_the_first_questions() {
 }
 
 #[test]
-fn try_names_the_file_that_is_not_a_model() {
+fn try_command_reports_invalid_model_file() {
     let error = format!("{:#}", cli::try_model(try_args(shop_file("train.csv"))).unwrap_err());
     assert!(error.contains("train.csv: this is not a model file"), "{error}");
 }

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use matcher::{Embed, Error, Model, VectorCache};
+use matcher::{Embedder, Error, Model, VectorCache};
 
 use crate::{FakeEncoder, class, shop};
 
 #[test]
-fn encoder_runs_only_if_the_words_are_unsure() {
+fn encoder_runs_only_if_word_confidence_is_low() {
     let encoder = FakeEncoder::new("a");
     let model = Model::train(&shop(), Some(&encoder)).unwrap();
     assert_eq!(model.encoder_hash(), Some("a"));
@@ -17,11 +17,11 @@ fn encoder_runs_only_if_the_words_are_unsure() {
     assert_eq!((ranking.used_encoder, encoder.take_calls()), (false, 0));
     let ranking = model.rank("保修期", 0.3, Some(&encoder));
     assert_eq!((ranking.used_encoder, encoder.take_calls()), (true, 1));
-    assert_eq!(ranking.plausible()[0].name, "warranty");
+    assert_eq!(ranking.plausible_matches()[0].name, "warranty");
 }
 
 #[test]
-fn words_decide_if_the_encoder_differs_or_fails() {
+fn ranking_falls_back_to_words_if_encoder_differs_or_fails() {
     let model = Model::train(&shop(), Some(&FakeEncoder::new("a"))).unwrap();
     let by_words = Model::train(&shop(), None).unwrap().rank("is there a size chart", 1.0, None);
     let failing = FakeEncoder { fails: true, ..FakeEncoder::new("a") };
@@ -34,7 +34,7 @@ fn words_decide_if_the_encoder_differs_or_fails() {
 #[test]
 fn crowded_encoder_does_not_match_everything() {
     struct Crowded(FakeEncoder);
-    impl Embed for Crowded {
+    impl Embedder for Crowded {
         fn hash(&self) -> &str {
             self.0.hash()
         }
@@ -46,7 +46,7 @@ fn crowded_encoder_does_not_match_everything() {
     let encoder = Crowded(FakeEncoder::new("a"));
     let model = Model::train(&[class("warranty", &["How long is the warranty?"])], Some(&encoder)).unwrap();
     assert!(model.rank("保修期", 0.3, Some(&encoder)).answer(0.3).is_some());
-    assert_eq!(model.rank("讲个笑话", 0.3, Some(&encoder)).plausible(), []);
+    assert_eq!(model.rank("讲个笑话", 0.3, Some(&encoder)).plausible_matches(), []);
 }
 
 #[test]

@@ -8,7 +8,7 @@ mod suggestions;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use matcher::{Class, Embed, Error};
+use matcher::{Class, Embedder, Error};
 
 fn class(name: &str, phrasings: &[&str]) -> Class {
     Class { name: name.to_owned(), phrasings: phrasings.iter().map(|&text| text.to_owned()).collect() }
@@ -47,7 +47,7 @@ impl FakeEncoder {
     }
 }
 
-impl Embed for FakeEncoder {
+impl Embedder for FakeEncoder {
     fn hash(&self) -> &str {
         self.hash
     }

@@ -16,28 +16,28 @@ fn small_models() -> Vec<Model> {
 }
 
 #[test]
-fn small_bases_answer_close_paraphrases() {
-    let (mut asked, mut missed) = (0, Vec::new());
+fn small_knowledge_bases_answer_close_paraphrases() {
+    let (mut total, mut missed) = (0, Vec::new());
     for model in small_models() {
         for (label, text) in shop_questions(&["close"]).into_iter().filter(|(label, _)| model.classes().contains(label))
         {
             let ranking = model.rank(&text, DEFAULT_THRESHOLD, None);
-            assert_eq!(ranking.plausible().first().map(|found| &found.name), Some(&label), "{text}");
-            asked += 1;
+            assert_eq!(ranking.plausible_matches().first().map(|found| &found.name), Some(&label), "{text}");
+            total += 1;
             missed.extend((ranking.confidence < DEFAULT_THRESHOLD).then_some(text));
         }
     }
-    assert!(missed.len() * 10 < asked, "{missed:?} of {asked}");
+    assert!(missed.len() * 10 < total, "{missed:?} of {total}");
 }
 
 #[test]
-fn small_bases_do_not_answer_small_talk_or_noise() {
+fn small_knowledge_bases_ignore_small_talk_and_noise() {
     for model in small_models() {
         for (_, text) in shop_questions(&["chat", "noise"]) {
             assert_eq!(answer(&model, &text), None, "{text} with {:?}", model.classes());
         }
         for (_, text) in shop_questions(&["noise"]) {
-            assert_eq!(model.rank(&text, DEFAULT_THRESHOLD, None).plausible(), [], "{text}");
+            assert_eq!(model.rank(&text, DEFAULT_THRESHOLD, None).plausible_matches(), [], "{text}");
         }
     }
 }
@@ -71,7 +71,7 @@ fn ambiguous_question_gets_suggestions() {
     let classes =
         [class("card", &["How do I activate my card?"]), class("account", &["How do I activate my account?"])];
     let ranking = Model::train(&classes, None).unwrap().rank("how do I activate", DEFAULT_THRESHOLD, None);
-    assert_eq!((ranking.answer(DEFAULT_THRESHOLD), ranking.plausible().len()), (None, 2));
+    assert_eq!((ranking.answer(DEFAULT_THRESHOLD), ranking.plausible_matches().len()), (None, 2));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn classes_without_phrasings_never_match() {
 }
 
 #[test]
-fn long_question_is_cut() {
+fn long_question_is_truncated() {
     let model = Model::train(&shop(), None).unwrap();
     let start = "怎么退货".repeat(250);
     let long = format!("{start}{}", "opening hours ".repeat(100_000));
@@ -100,7 +100,7 @@ fn too_many_classes_are_refused() {
 }
 
 #[test]
-fn large_base_separates_similar_entries_deterministically() {
+fn large_knowledge_base_ranks_similar_entries_deterministically() {
     let mut random = fastrand::Rng::with_seed(1);
     let products: Vec<String> = (0..250).map(|_| (0..7).map(|_| random.lowercase()).collect()).collect();
     let topics = ["price", "warranty", "manual", "weight"];

@@ -1,9 +1,10 @@
-//! The actor of one agent at the shard's leader. It logs the agent's presence as their sockets open and close.
+//! The actor of one agent at the shard's leader. It writes the agent's presence to the Raft log as their sockets open
+//! and close.
 //! Invariant: only one change of presence is in progress at a time.
 
 use super::{logins, seat_access};
 use cluster::node::ClusterNode;
-use cluster::router::{Guarded, ReplyTo};
+use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use node_sockets::push::Subscribers;
 use node_sockets::push::subscriptions::agent_state;
@@ -20,7 +21,7 @@ pub enum AgentMessage {
     Call {
         caller: NodeId,
         call: Arc<ShardCall>,
-        reply: Guarded,
+        reply: ReplyGuard,
     },
     /// Sockets may have closed: start the grace period if none is left.
     CheckPresence,
@@ -85,7 +86,13 @@ impl Actor for Agent {
 }
 
 impl AgentActorState {
-    fn handle_call(&mut self, myself: &ActorRef<AgentMessage>, caller: NodeId, call: Arc<ShardCall>, reply: Guarded) {
+    fn handle_call(
+        &mut self,
+        myself: &ActorRef<AgentMessage>,
+        caller: NodeId,
+        call: Arc<ShardCall>,
+        reply: ReplyGuard,
+    ) {
         match call.as_ref() {
             ShardCall::AttachAgent { agent, token } => {
                 self.waiting = false;
@@ -149,7 +156,7 @@ async fn attach(context: &AgentArguments, agent: AgentId, token: Option<TokenHas
         }
         logins::record_use(&context.shard, agent, &view, token);
     }
-    if view.is_barred && node.with_meta(|state| state.is_assignable(agent)) == Some(true) {
+    if view.is_access_revoked && node.with_meta(|state| state.is_assignable(agent)) == Some(true) {
         // The account may have a seat again, but this shard has not been updated yet.
         seat_access::set(&node, agent, false).await;
     }

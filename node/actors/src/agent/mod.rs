@@ -1,5 +1,5 @@
 //! The agent actors of the shards that this node leads. They know which agents are online.
-//! Invariant: presence in the log follows the sockets: online with the first, offline a grace period after the last.
+//! Invariant: an agent goes online when their first socket opens, and offline a grace period after the last one closes.
 
 mod actor;
 mod logins;
@@ -7,7 +7,7 @@ mod seat_access;
 
 use actor::{Agent, AgentArguments, AgentMessage};
 use cluster::node::ClusterNode;
-use cluster::router::{Guarded, ReplyTo};
+use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 pub use logins::has_token;
 use node_base::util::actors::{Actors, Kind};
@@ -43,7 +43,7 @@ impl Agents {
         let Some(actor) = self.activate(agent, shard) else {
             return reply.send(ShardReply::Overloaded { retry_after_ms: 1_000 });
         };
-        if actor.send_message(AgentMessage::Call { caller, call, reply: Guarded::new(reply) }).is_err() {
+        if actor.send_message(AgentMessage::Call { caller, call, reply: ReplyGuard::new(reply) }).is_err() {
             // Dropping the message asks its caller to retry. The next call starts a new actor.
             self.actors.forget(agent, actor.get_id());
         }
@@ -83,7 +83,7 @@ impl Agents {
         }
     }
 
-    /// A node's sockets are gone: each actor checks whether its agent has any left.
+    /// Called when a node goes down. Each actor checks whether its agent still has a socket.
     pub fn node_down(&self, _node: NodeId) {
         // An error means that the actor has ended, and there is no presence to correct.
         let _ = self.actors.map(|one| one.actor.send_message(AgentMessage::CheckPresence).is_ok());

@@ -16,11 +16,11 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The barred state that was last sent to each agent's shard, and the epoch in which it was sent.
-type Applied = BTreeMap<AgentId, (Epoch, bool)>;
+type SentSeatAccess = BTreeMap<AgentId, (Epoch, bool)>;
 
 /// Checks the accounts whenever the meta group's state changes, for as long as the node runs.
 pub async fn follow(handle: Weak<NodeHandle>) {
-    let mut applied = Applied::new();
+    let mut applied = SentSeatAccess::new();
     loop {
         let Some(created) = handle.upgrade().map(|handle| handle.node()) else { return };
         let Some(node) = created else {
@@ -28,7 +28,7 @@ pub async fn follow(handle: Weak<NodeHandle>) {
             tokio::time::sleep(CHECK_INTERVAL).await;
             continue;
         };
-        // Taken before the check, so that a change during the check starts another one.
+        // Subscribe before the check, so that a change during the check triggers another one.
         let watch = node.watch_meta();
         check_accounts(&node, &mut applied).await;
         drop(node);
@@ -39,27 +39,29 @@ pub async fn follow(handle: Weak<NodeHandle>) {
     }
 }
 
-async fn check_accounts(node: &Arc<ClusterNode>, applied: &mut Applied) {
+async fn check_accounts(node: &Arc<ClusterNode>, applied: &mut SentSeatAccess) {
     if node.version() < 2 {
         return;
     }
     let barred: Vec<AgentId> = node
         .with_meta(|state| state.agents.keys().filter(|agent| !state.is_assignable(**agent)).copied().collect())
         .unwrap_or_default();
-    let unbarred = applied.iter().filter(|(agent, (_, is_barred))| *is_barred && barred.binary_search(agent).is_err());
+    let unbarred = applied
+        .iter()
+        .filter(|(agent, (_, is_access_revoked))| *is_access_revoked && barred.binary_search(agent).is_err());
     let unbarred: Vec<AgentId> = unbarred.map(|(agent, _)| *agent).collect();
     let all = barred.into_iter().map(|agent| (agent, true)).chain(unbarred.into_iter().map(|agent| (agent, false)));
-    for (agent, is_barred) in all {
+    for (agent, is_access_revoked) in all {
         let shard = node.router.shard_of(Target::Agent(agent));
         let Some(epoch) = node.router.local(shard).and_then(|local| local.serving()) else { continue };
-        if applied.get(&agent) != Some(&(epoch, is_barred)) && set(node, agent, is_barred).await {
-            applied.insert(agent, (epoch, is_barred));
+        if applied.get(&agent) != Some(&(epoch, is_access_revoked)) && set(node, agent, is_access_revoked).await {
+            applied.insert(agent, (epoch, is_access_revoked));
         }
     }
 }
 
 /// Sets in the agent's shard whether the agent is barred from having conversations. Returns true once the shard has
-/// stored it, or if it does not know the agent, who then has never logged in and has no conversations.
+/// stored it, or if the shard does not know the agent. Such an agent has never logged in and has no conversations.
 pub async fn set(node: &ClusterNode, agent: AgentId, barred: bool) -> bool {
     let change = Box::new(AgentChange::Barred { barred });
     let shard = node.router.shard_of(Target::Agent(agent));

@@ -46,14 +46,14 @@ pub struct NodeHooks {
     bots: Arc<Bots>,
     runtime: Handle,
     activity: Arc<RecentActivity>,
-    answer: Box<AnswerPeer>,
+    answer: Box<PeerRequestHandler>,
 }
 
 /// Answers a request from another node.
-type AnswerPeer = dyn Fn(Local, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync;
+type PeerRequestHandler = dyn Fn(LocalNode, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync;
 
 /// The parts of a node that the hooks work with.
-pub struct Parts {
+pub struct HookDependencies {
     pub hub: Arc<Hub>,
     pub activity: Arc<RecentActivity>,
     pub archive: Arc<Archive>,
@@ -65,10 +65,10 @@ impl NodeHooks {
     /// Starts the actors on the current runtime. `answer` handles the requests of other nodes.
     pub fn new(
         node: Weak<ClusterNode>,
-        parts: Parts,
-        answer: impl Fn(Local, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync + 'static,
+        parts: HookDependencies,
+        answer: impl Fn(LocalNode, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync + 'static,
     ) -> Arc<NodeHooks> {
-        let Parts { hub, activity, archive, indexes, bots } = parts;
+        let HookDependencies { hub, activity, archive, indexes, bots } = parts;
         let runtime = Handle::current();
         let subscribers = Arc::new(Subscribers::default());
         bots.start(hub.handle.clone(), subscribers.clone());
@@ -93,7 +93,7 @@ impl NodeHooks {
 }
 
 /// The parts of this node that administrators may inspect.
-pub struct Local {
+pub struct LocalNode {
     pub node: Weak<ClusterNode>,
     pub hub: Arc<Hub>,
     pub subscribers: Arc<Subscribers>,
@@ -103,8 +103,8 @@ pub struct Local {
 }
 
 impl NodeHooks {
-    fn local(&self) -> Local {
-        Local {
+    fn local(&self) -> LocalNode {
+        LocalNode {
             node: self.node.clone(),
             hub: self.hub.clone(),
             subscribers: self.subscribers.clone(),
@@ -115,16 +115,16 @@ impl NodeHooks {
     }
 
     /// Records an effect for message traces. Returns session and seq if it is an event.
-    fn note(&self, at_ms: u64, epoch: Epoch, index: Option<u64>, effect: &Effect) -> Option<(SessionId, u64)> {
+    fn trace_effect(&self, at_ms: u64, epoch: Epoch, index: Option<u64>, effect: &Effect) -> Option<(SessionId, u64)> {
         let trace = &self.hub.trace;
         match effect {
             Effect::Event { session, event } => {
-                trace.note_at(at_ms, *session, event.seq, Step::Committed { epoch: epoch.0, index });
+                trace.record_at(at_ms, *session, event.seq, Step::Committed { epoch: epoch.0, index });
                 Some((*session, event.seq))
             }
             Effect::Cursor { session, party, received, read } => {
-                trace.note_at(at_ms, *session, *received, Step::Received { by: *party });
-                trace.note_at(at_ms, *session, *read, Step::Read { by: *party });
+                trace.record_at(at_ms, *session, *received, Step::Received { by: *party });
+                trace.record_at(at_ms, *session, *read, Step::Read { by: *party });
                 None
             }
             _ => None,
@@ -150,21 +150,21 @@ impl Hooks for NodeHooks {
 
     fn effects(&self, shard: &Arc<Shard>, epoch: Epoch, index: Option<u64>, effects: Vec<(Option<NodeId>, Effect)>) {
         let (started, at_ms) = (Instant::now(), now_ms());
-        let mut rounds: BTreeMap<NodeId, Vec<Push>> = BTreeMap::new();
+        let mut by_node: BTreeMap<NodeId, Vec<Push>> = BTreeMap::new();
         let Some(node) = self.node.upgrade() else { return };
         for (origin, effect) in effects {
             if let Effect::AgentPresence { agent, online, .. } = effect {
-                presence(&node, shard, agent, online, &mut rounds);
+                queue_presence(&node, shard, agent, online, &mut by_node);
             }
-            let message = self.note(at_ms, epoch, index, &effect);
+            let message = self.trace_effect(at_ms, epoch, index, &effect);
             self.hub.notices.note(shard, &effect);
             self.bots.on_effect(shard, &effect);
-            let routed = self.subscribers.route(shard, origin, effect, &mut rounds);
+            let routed = self.subscribers.route(shard, origin, effect, &mut by_node);
             if let Some((session, seq)) = message {
-                self.hub.trace.note_at(at_ms, session, seq, Step::Routed { nodes: routed });
+                self.hub.trace.record_at(at_ms, session, seq, Step::Routed { nodes: routed });
             }
         }
-        for (to, items) in rounds {
+        for (to, items) in by_node {
             let pushes = Pushes { shard: shard.id, epoch: epoch.0, items };
             if let Err(dropped) = node.push(to, pushes) {
                 self.missed.add(to, dropped);
@@ -228,7 +228,7 @@ impl Hooks for NodeHooks {
     fn leader_changed(&self, shard: ShardId, leader: NodeId) {
         if let Some(node) = self.node.upgrade()
             && let Some((known, epoch)) = node.router.notified_leader(shard)
-            // This node's own leadership counts once it serves the shard.
+            // This node's own leadership is recorded in `serving`.
             && known == leader
             && leader != node.me
         {
@@ -247,13 +247,13 @@ impl Hooks for NodeHooks {
     }
 }
 
-/// Queues a push to every node that an agent went online or offline, if the agent has open conversations.
-fn presence(
+/// Queues a push that notifies every node that an agent went online or offline, if the agent has open conversations.
+fn queue_presence(
     node: &ClusterNode,
     shard: &Arc<Shard>,
     agent: AgentId,
     online: bool,
-    rounds: &mut BTreeMap<NodeId, Vec<Push>>,
+    by_node: &mut BTreeMap<NodeId, Vec<Push>>,
 ) {
     let open: Vec<SessionId> = match shard.peek(|state, rows| state.agent(rows, agent)) {
         Ok(Some(view)) => view.open.into_iter().map(|(session, _)| session).collect(),
@@ -264,7 +264,7 @@ fn presence(
     }
     let nodes: Vec<NodeId> = node.with_meta(|state| state.nodes.keys().copied().collect()).unwrap_or_default();
     for to in nodes {
-        rounds.entry(to).or_default().push(Push::Presence { agent, online, open: open.clone() });
+        by_node.entry(to).or_default().push(Push::Presence { agent, online, open: open.clone() });
     }
 }
 

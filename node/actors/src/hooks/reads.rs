@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Indexes, call: &ShardCall) -> ShardReply {
     match call {
         ShardCall::Queue { site, limit } => desk::queue(shard, *site, *limit).await,
-        ShardCall::Places { site, sessions } => desk::places(shard, *site, sessions),
+        ShardCall::QueuePositions { site, sessions } => desk::places(shard, *site, sessions),
         ShardCall::Hours { site } => desk::hours(shard, *site),
         ShardCall::Feed { site, after, limit } => desk::feed(shard, *site, *after, *limit).await,
         ShardCall::Resources { site, kind } => desk::resources(shard, *site, *kind).await,
@@ -34,7 +34,7 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         }
         ShardCall::Search(request) => indexes.search(shard, request).await,
         ShardCall::Report(request) => reports::report(shard, request, false).await,
-        ShardCall::ReportByQuarters(request) => reports::report(shard, request, true).await,
+        ShardCall::ReportByQuarterHour(request) => reports::report(shard, request, true).await,
         ShardCall::AgentToken { agent, token } => match node.upgrade() {
             Some(node) => crate::agent::has_token(shard, &node, *agent, *token).await,
             None => ShardReply::Unknown,

@@ -4,7 +4,7 @@
 use super::encryption::EncryptionGate;
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
-use cluster::router::{Guarded, ReplyTo};
+use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use futures_util::FutureExt;
 use node_services::bots::{Bots, Opening};
@@ -31,7 +31,7 @@ pub enum SessionMessage {
     Call {
         caller: NodeId,
         call: Arc<ShardCall>,
-        reply: Guarded,
+        reply: ReplyGuard,
         permit: OwnedSemaphorePermit,
         arrived: Instant,
     },
@@ -97,8 +97,8 @@ impl Actor for Session {
                     && Filters::apply_to(command)
                     && let Some(filters) = state.site_filters()
                 {
-                    // The mailbox waits, which preserves the order. The future is boxed so that other actors do not
-                    // reserve memory for it.
+                    // Awaiting here blocks the mailbox, which preserves the order of calls. The future is boxed so that
+                    // other actors do not reserve memory for it.
                     Box::pin(state.propose_filtered(&filters, command, reply, arrived)).await;
                 } else {
                     state.handle_call(caller, call, reply, permit);
@@ -118,13 +118,19 @@ impl SessionActorState {
         Some(self.filters.find(&bots.plugins, &*node.upgrade()?, shard, *session)).filter(|all| !all.is_empty())
     }
 
-    async fn propose_filtered(&mut self, filters: &[Arc<Plugin>], command: &Command, reply: Guarded, arrived: Instant) {
+    async fn propose_filtered(
+        &mut self,
+        filters: &[Arc<Plugin>],
+        command: &Command,
+        reply: ReplyGuard,
+        arrived: Instant,
+    ) {
         let Some(verdict) = self.filters.run(filters, self.context.session, command, arrived).await else {
             return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
         };
         let (context, reply, (sender, result)) =
             (self.context.clone(), reply.into_inner(), tokio::sync::oneshot::channel());
-        self.propose(&verdict.command, ReplyTo::Once(sender));
+        self.propose(&verdict.command, ReplyTo::Oneshot(sender));
         self.reads.spawn(async move {
             let result = result.await.unwrap_or(ShardReply::Unknown);
             reply.send(verdict.reply(&context.shard, context.session, result));
@@ -137,10 +143,10 @@ impl SessionActorState {
         context.shard.propose(&with_conversation_spelling(&context.shard, opening.as_ref().unwrap_or(command)), reply);
     }
 
-    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, permit: OwnedSemaphorePermit) {
+    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: ReplyGuard, permit: OwnedSemaphorePermit) {
         let context = &self.context;
         #[cfg(test)]
-        super::tests::panic_if_asked(&call, super::tests::Where::Actor);
+        super::tests::panic_on_test_call(&call, super::tests::PanicStage::Actor);
         match call.as_ref() {
             ShardCall::Propose(command) => self.propose(command, reply.into_inner()),
             ShardCall::Detach { session } => {
@@ -148,15 +154,15 @@ impl SessionActorState {
                 reply.send(ShardReply::Done);
             }
             ShardCall::Typing { session, party, on, draft } => {
-                if !may_type(context, *party) {
+                if !can_send_typing(context, *party) {
                     return reply.send(ShardReply::Refused(Refused::NotYours));
                 }
-                // A filter cannot recognize half of a card number, so its site gets no previews.
+                // A filter cannot recognize a half-typed card number, so sites with filters get no typing previews.
                 let draft = if self.site_filters().is_some() { Default::default() } else { draft.clone() };
                 let context = &self.context;
-                let rounds = context.subscribers.typing(*session, *party, *on, draft);
+                let by_node = context.subscribers.typing(*session, *party, *on, draft);
                 if let (Some(node), Some(epoch)) = (context.node.upgrade(), context.shard.serving()) {
-                    for (to, items) in rounds {
+                    for (to, items) in by_node {
                         // Typing notices may be lost.
                         let _ = node.push(to, Pushes { shard: context.shard.id, epoch: epoch.0, items });
                     }
@@ -171,7 +177,7 @@ impl SessionActorState {
                 let (context, page, limit, site) = (context.clone(), *page, *limit as usize, *site);
                 self.read(reply, permit, async move {
                     #[cfg(test)]
-                    super::tests::panic_if_asked(&call, super::tests::Where::Read);
+                    super::tests::panic_on_test_call(&call, super::tests::PanicStage::Read);
                     history(&context, page, limit, site).await
                 });
             }
@@ -183,7 +189,7 @@ impl SessionActorState {
     /// Runs a read as a separate task, so that the mailbox is not blocked while the read waits for a quorum.
     fn read(
         &self,
-        reply: Guarded,
+        reply: ReplyGuard,
         permit: OwnedSemaphorePermit,
         work: impl Future<Output = ShardReply> + Send + 'static,
     ) {
@@ -204,7 +210,7 @@ impl SessionActorState {
 /// Whether the party may send typing notices: an agent only in their own conversation, a visitor unless they are
 /// blocked.
 /// The visitor's node has checked that the session is theirs.
-fn may_type(context: &SessionArguments, party: Party) -> bool {
+fn can_send_typing(context: &SessionArguments, party: Party) -> bool {
     let view = context.shard.peek(|state, rows| state.session(rows, context.session));
     let Ok(Some(view)) = view else { return false };
     match party {
@@ -242,7 +248,7 @@ async fn attach(
             return Ok(ShardReply::Refused(Refused::BadToken));
         }
         // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node
-        // may follow the session.
+        // may be subscribed to the session.
         // The state is locked here. Later events are pushed, earlier ones are in the reply, and the cursor drops
         // duplicates.
         if !context.subscribers.add_session(context.shard.id, session, caller) {

@@ -32,7 +32,7 @@ impl Fixture {
 
     fn deliver(&self, call: ShardCall) -> oneshot::Receiver<ShardReply> {
         let (tx, reply) = oneshot::channel();
-        self.sessions.deliver(TARGET, &self.shard, NodeId(1), Arc::new(call), ReplyTo::Once(tx));
+        self.sessions.deliver(TARGET, &self.shard, NodeId(1), Arc::new(call), ReplyTo::Oneshot(tx));
         reply
     }
 
@@ -46,7 +46,7 @@ async fn answer(reply: oneshot::Receiver<ShardReply>) -> ShardReply {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_passivated_session_answers_its_mailbox_and_comes_back_with_the_next_call() {
+async fn passivated_session_drains_its_mailbox_and_reactivates() {
     let fixture = Fixture::start().await;
     let waiting: Vec<_> = (2..=21).map(|n| fixture.deliver(send(TARGET, n))).collect();
     fixture.sessions.left(ONE);
@@ -62,7 +62,7 @@ async fn a_passivated_session_answers_its_mailbox_and_comes_back_with_the_next_c
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_longest_idle_sessions_go_when_a_node_has_too_many_actors() {
+async fn longest_idle_sessions_are_evicted_at_the_actor_limit() {
     let fixture = Fixture::start().await;
     let id = |number: usize| SessionId(1_000 + number as u128);
     let last = ACTORS_MAX + 10;
@@ -82,7 +82,7 @@ async fn node_with_full_mailboxes_replies_overloaded_at_once() {
     let all = fixture.sessions.permits.clone().try_acquire_many_owned(CALLS_MAX as u32).unwrap();
     let reply = fixture.call(history(TARGET, 10)).await;
     assert!(matches!(reply, ShardReply::Overloaded { .. }), "{reply:?}");
-    assert_eq!(fixture.sessions.actors.count(), 0, "nothing was activated for it");
+    assert_eq!(fixture.sessions.actors.count(), 0, "the rejected call must not start an actor");
     drop(all);
     let reply = fixture.call(history(TARGET, 10)).await;
     assert!(matches!(reply, ShardReply::History { head: 1, .. }), "{reply:?}");

@@ -1,5 +1,6 @@
 //! Applies a site's end-to-end encryption setting at the shard's leader, before message filters and the log see a call.
-//! Invariant: a cluster without keyrings reads no session state for this, and other sites read it once for each actor.
+//! Invariant: in a cluster without keyrings, the check reads no session state. For a site without a keyring, it reads
+//! the state once per actor.
 
 use super::actor::SessionArguments;
 use proto::ids::SiteId;
@@ -52,7 +53,7 @@ impl EncryptionGate {
             _ => return Ok(None),
         };
         let (device, cid) = (device.clone(), cid.clone());
-        Ok(Some(ShardCall::Propose(Command::BarPlainText { session, from, device, n, cid })))
+        Ok(Some(ShardCall::Propose(Command::RejectPlainText { session, from, device, n, cid })))
     }
 
     /// Whether encryption is on, and the number of the newest key. `None` if the site never had a key.

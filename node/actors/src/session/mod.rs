@@ -11,7 +11,7 @@ mod tests;
 use actor::{Session, SessionArguments, SessionMessage};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
-use cluster::router::{Guarded, ReplyTo};
+use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use node_base::settings::{SESSION_IDLE, number};
 use node_base::util::actors::{Active, Actors, Kind};
@@ -30,7 +30,7 @@ const ACTORS_MAX: usize = 50_000;
 /// The maximum number of queued and running calls, for all sessions of a node together.
 const CALLS_MAX: usize = 16 << 10;
 /// How often idle actors are passivated.
-const SWEEP_EVERY: Duration = Duration::from_secs(10);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The session actors of this node.
 pub struct Sessions {
@@ -73,7 +73,7 @@ impl Sessions {
             return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
         };
         let mut message =
-            SessionMessage::Call { caller, call, reply: Guarded::new(reply), permit, arrived: Instant::now() };
+            SessionMessage::Call { caller, call, reply: ReplyGuard::new(reply), permit, arrived: Instant::now() };
         // The second attempt is for an actor that was passivated between look-up and send.
         for _ in 0..2 {
             let Some(actor) = self.activate(session, shard) else { break };
@@ -139,7 +139,7 @@ impl Sessions {
 /// Passivates idle actors until the node ends.
 async fn sweep(sessions: Weak<Sessions>) {
     loop {
-        tokio::time::sleep(SWEEP_EVERY).await;
+        tokio::time::sleep(SWEEP_INTERVAL).await;
         let Some(sessions) = sessions.upgrade() else { return };
         sessions.sweep();
     }

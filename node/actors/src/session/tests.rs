@@ -19,18 +19,18 @@ pub(super) const DEADLINE: Duration = Duration::from_secs(30);
 const PANIC_LIMIT: u32 = u32::MAX;
 
 /// Where in the actor's work a panic is caused.
-pub enum Where {
+pub enum PanicStage {
     Actor,
     Read,
 }
 
 /// Panics on calls that no real client makes: typing as the system, and a page of `PANIC_LIMIT` events.
-pub fn panic_if_asked(call: &ShardCall, stage: Where) {
+pub fn panic_on_test_call(call: &ShardCall, stage: PanicStage) {
     let is_requested = match stage {
-        Where::Actor => matches!(call, ShardCall::Typing { party: Party::System, .. }),
-        Where::Read => matches!(call, ShardCall::History { limit: PANIC_LIMIT, .. }),
+        PanicStage::Actor => matches!(call, ShardCall::Typing { party: Party::System, .. }),
+        PanicStage::Read => matches!(call, ShardCall::History { limit: PANIC_LIMIT, .. }),
     };
-    assert!(!is_requested, "a fault that the test asked for");
+    assert!(!is_requested, "panic injected by the test");
 }
 
 fn panic_in_actor(session: SessionId) -> ShardCall {
@@ -121,7 +121,7 @@ async fn a_panic_in_one_session_leaves_its_state_intact_and_the_others_untouched
     // The other session answers while this one panics, and the calls queued after the panic are answered too.
     let (tx, queued) = oneshot::channel();
     node.cluster.router.send(ONE, panic_in_actor(TARGET), ReplyTo::Nobody);
-    node.cluster.router.send(ONE, send(TARGET, 2), ReplyTo::Once(tx));
+    node.cluster.router.send(ONE, send(TARGET, 2), ReplyTo::Oneshot(tx));
     assert_eq!(node.seq_of(send(OTHER, 2)).await, Some(2));
     let queued = tokio::time::timeout(DEADLINE, queued).await.unwrap().unwrap();
     assert!(is_retry(&queued) || matches!(queued, ShardReply::Sent { seq: 2, .. }), "{queued:?}");

@@ -96,7 +96,7 @@ pub(super) fn usable(state: &MetaState) -> Vec<Target> {
     all.filter_map(|(key, _)| serde_json::from_slice(&state.connector_secrets.get(key)?.secret.0).ok()).collect()
 }
 
-/// Names the targets that have had no URL since a restore.
+/// Returns a warning that lists the targets whose URL was lost in a restore.
 pub(crate) fn missing_url_warning(state: &MetaState) -> Option<Warning> {
     let keys = state.connectors_of(OPERATORS, ConnectorKind::Alert).map(|(key, _)| key);
     let names: Vec<String> =

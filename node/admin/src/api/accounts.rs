@@ -3,11 +3,11 @@
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use node_api::members::agents::{Agents, MadeAgent, RoleBody, agents_of, make_agent};
+use node_api::members::agents::{Agents, CreatedAgent, RoleBody, agents_of, create_agent};
 use node_api::names::known_agent;
 use node_api::tenant::Tenant;
-use node_api::{MadeLink, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
-use node_base::http::paging::{cut, id_of, limit};
+use node_api::{CreatedPasswordLink, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
+use node_base::http::paging::{id_of, limit, truncate_page};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
@@ -56,7 +56,7 @@ pub async fn sites(app: Data<App>, query: Query<SitesQuery>) -> Answer<Sites> {
         page.map(|(site, row)| SiteView { site: *site, name: row.name.clone(), closed: state.is_closed(*site) })
             .collect()
     })?;
-    let next = cut(&mut sites, limit).then(|| sites.last().map(|site| site.site)).flatten();
+    let next = truncate_page(&mut sites, limit).then(|| sites.last().map(|site| site.site)).flatten();
     Ok(Json(Sites { sites, next }))
 }
 
@@ -69,16 +69,17 @@ pub struct NewSite {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeSite {
+#[schema(as = MadeSite)]
+pub struct CreatedSite {
     #[schema(value_type = String, example = "site2")]
     pub site: SiteId,
 }
 
-pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<MadeSite> {
+pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<CreatedSite> {
     let name = body.into_inner().name;
     catch_up(&app).await;
     match read_meta(&app, |state| state.site_by_name(&name).map(|(site, row)| (site, row.name.clone())))? {
-        Some((site, known)) if known == name => return Ok(Json(MadeSite { site })),
+        Some((site, known)) if known == name => return Ok(Json(CreatedSite { site })),
         Some((_, known)) => {
             return Err(Problem::conflict(format!(
                 "the site {known} already exists, and site names are case-insensitive: choose another name"
@@ -87,7 +88,7 @@ pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<MadeSite> {
         None => {}
     }
     match propose(&app, MetaCommand::AddSite { name }).await? {
-        MetaReply::Site { site } => Ok(Json(MadeSite { site })),
+        MetaReply::Site { site } => Ok(Json(CreatedSite { site })),
         _ => Err(unexpected()),
     }
 }
@@ -140,9 +141,9 @@ pub struct NewAgent {
     pub password: String,
 }
 
-pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<MadeAgent> {
+pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
     let NewAgent { site, name, password } = body.into_inner();
-    make_agent(&app, Queue::Operators, site, name, password).await
+    create_agent(&app, Queue::Operators, site, name, password).await
 }
 
 pub async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {
@@ -163,7 +164,11 @@ pub async fn end_logins(app: Data<App>, agent: Path<String>) -> Result<HttpRespo
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn make_link(app: Data<App>, permit: ReqData<Permit>, agent: Path<String>) -> Answer<MadeLink> {
+pub async fn create_password_link(
+    app: Data<App>,
+    permit: ReqData<Permit>,
+    agent: Path<String>,
+) -> Answer<CreatedPasswordLink> {
     let agent = known_agent(&app, &agent)?;
     Ok(Json(new_link(&app, agent, permit.credential()).await?))
 }

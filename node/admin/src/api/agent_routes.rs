@@ -2,7 +2,7 @@
 
 use super::accounts;
 use actix_web::web;
-use node_api::members::agents::{Agents, MadeAgent, RoleBody};
+use node_api::members::agents::{Agents, CreatedAgent, RoleBody};
 use node_services::http::route::Route;
 use proto::log::command::Role::{Admin, Viewer};
 
@@ -17,7 +17,7 @@ pub fn agent_account_routes() -> Vec<Route> {
         })
         .audited()
         .takes::<accounts::NewAgent>()
-        .answers::<MadeAgent>(200),
+        .answers::<CreatedAgent>(200),
         Route::put(
             "/admin/v1/agents/{agent}/suspended",
             Admin,
@@ -49,10 +49,10 @@ pub fn agent_account_routes() -> Vec<Route> {
             Admin,
             "agents link",
             "Create a password reset link for an agent",
-            || web::post().to(accounts::make_link),
+            || web::post().to(accounts::create_password_link),
         )
         .audited()
-        .answers::<node_api::MadeLink>(200)
+        .answers::<node_api::CreatedPasswordLink>(200)
         .secret(),
         Route::put("/admin/v1/agents/{agent}/role", Admin, "agents set-role", "Set an agent's role", || {
             web::put().to(accounts::set_role)

@@ -26,7 +26,8 @@ pub struct NewBackup {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Begun {
+#[schema(as = Begun)]
+pub struct StartedBackup {
     pub id: String,
 }
 
@@ -58,7 +59,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
             }
         };
     });
-    Ok(HttpResponse::Accepted().json(Begun { id: job.id.clone() }))
+    Ok(HttpResponse::Accepted().json(StartedBackup { id: job.id.clone() }))
 }
 
 /// Formats an error with its causes, which show the operator what to fix.

@@ -22,7 +22,7 @@ pub fn node_routes() -> Vec<Route> {
             "Get a node's connection, message, CPU, memory and disk metrics for the last ten minutes",
             || web::get().to(figures::show),
         )
-        .answers::<figures::NodeFigures>(200),
+        .answers::<figures::NodeMetrics>(200),
         Route::put(
             "/admin/v1/nodes/{node}/state",
             Operator,
@@ -42,7 +42,7 @@ pub fn node_routes() -> Vec<Route> {
         )
         .audited()
         .takes::<nodes::MoveBody>()
-        .answers::<nodes::Moved>(202),
+        .answers::<nodes::MovedReplica>(202),
     ]
 }
 
@@ -94,7 +94,7 @@ pub fn onboarding_routes() -> Vec<Route> {
             || web::post().to(setup_links::create),
         )
         .audited()
-        .answers::<setup_links::MadeSetupLink>(200)
+        .answers::<setup_links::CreatedSetupLink>(200)
         .secret(),
     ]
 }

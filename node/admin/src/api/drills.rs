@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
-const FOR_MS: std::ops::RangeInclusive<u64> = 100..=20_000;
+const DURATION_RANGE_MS: std::ops::RangeInclusive<u64> = 100..=20_000;
 const DELAY_MS: std::ops::RangeInclusive<u64> = 1..=2_000;
 /// The maximum number of reports that a node keeps.
 const REPORTS_MAX: usize = 20;
@@ -85,7 +85,8 @@ pub struct DrillBody {
 
 /// The effect on one shard, measured with linearizable reads from the node that runs the drill.
 #[derive(Debug, Clone, Serialize, ToSchema)]
-pub struct ShardSeen {
+#[schema(as = ShardSeen)]
+pub struct ShardImpact {
     #[schema(value_type = String, example = "g1")]
     pub shard: ShardId,
     #[schema(value_type = Option<String>)]
@@ -111,7 +112,7 @@ pub struct DrillReport {
     /// When it started, in milliseconds since 1970.
     pub started_ms: u64,
     pub for_ms: u64,
-    pub shards: Vec<ShardSeen>,
+    pub shards: Vec<ShardImpact>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -132,16 +133,16 @@ pub fn cause(allow_drills: bool, node: &Arc<ClusterNode>, fault: &Fault) -> Resu
     if !allow_drills {
         return Err(not_allowed());
     }
-    let lasts = |for_ms: u64| Duration::from_millis(for_ms.min(*FOR_MS.end()));
+    let duration = |for_ms: u64| Duration::from_millis(for_ms.min(*DURATION_RANGE_MS.end()));
     tracing::warn!(?fault, "injecting a fault for a drill");
     match *fault {
-        Fault::Mute { shard, for_ms } => node.transport.mute(shard, lasts(for_ms)),
+        Fault::Mute { shard, for_ms } => node.transport.mute(shard, duration(for_ms)),
         Fault::Pause { peer, for_ms } => {
             let peer = node.transport.peer(peer).ok_or_else(|| Problem::refused("these nodes are not connected"))?;
-            peer.pause(lasts(for_ms));
+            peer.pause(duration(for_ms));
         }
         Fault::SlowDisk { delay_ms, for_ms } => {
-            node.slow_disk(Duration::from_millis(delay_ms.min(*DELAY_MS.end())), lasts(for_ms));
+            node.slow_disk(Duration::from_millis(delay_ms.min(*DELAY_MS.end())), duration(for_ms));
         }
     }
     Ok(())
@@ -150,7 +151,7 @@ pub fn cause(allow_drills: bool, node: &Arc<ClusterNode>, fault: &Fault) -> Resu
 /// Plans a drill: the node that gets the fault, the fault, and the shards to watch.
 fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Problem> {
     let for_ms = body.for_ms;
-    if !FOR_MS.contains(&for_ms) {
+    if !DURATION_RANGE_MS.contains(&for_ms) {
         return Err(Problem::refused("for_ms must be 100 to 20000"));
     }
     let node = |id: Option<NodeId>, what: &str| {
@@ -186,7 +187,7 @@ pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) ->
     if !shared.allow_drills {
         return Err(not_allowed());
     }
-    let _one = shared
+    let _guard = shared
         .drills
         .running
         .try_lock()
@@ -194,10 +195,10 @@ pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) ->
     let (node, fault, shards) = plan(&app, &body)?;
     let started_ms = now_ms();
     let until = Instant::now() + Duration::from_millis(body.for_ms) + OBSERVE_AFTER_FAULT;
-    let seen =
+    let impacts =
         async { futures_util::future::join_all(shards.into_iter().map(|shard| watch(&app, shard, until))).await };
-    let (caused, shards) = futures_util::future::join(ask(&app, node, &fault), seen).await;
-    caused?;
+    let (injected, shards) = futures_util::future::join(ask(&app, node, &fault), impacts).await;
+    injected?;
     let report = DrillReport { kind: body.kind, node, started_ms, for_ms: body.for_ms, shards };
     let mut reports = shared.drills.reports.lock();
     if reports.len() >= REPORTS_MAX {
@@ -207,7 +208,7 @@ pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) ->
     Ok(Json(report))
 }
 
-async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
+async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardImpact {
     let current_leader = || app.cluster.router.notified_leader(shard);
     let before = current_leader();
     let session = probe_session(app, shard);
@@ -226,7 +227,7 @@ async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
         tokio::time::sleep(PROBE_INTERVAL).await;
     }
     let after = current_leader();
-    ShardSeen {
+    ShardImpact {
         shard,
         leader_before: before.map(|(node, _)| node),
         leader_after: after.map(|(node, _)| node),

@@ -6,7 +6,7 @@ use actix_web::web::{Data, Json, Query};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_api::routing::desk::{desk_of, set};
 use node_api::tenant::Tenant;
-use node_api::{change_account, forget_visitor, remove_profile};
+use node_api::{change_account, erase_visitor, remove_profile};
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -60,7 +60,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
     let (app, erased) = (&*app, found.sessions.len());
-    let forget = |session: SessionId| async move { forget_visitor(app, &of(app, session).await?).await };
+    let forget = |session: SessionId| async move { erase_visitor(app, &of(app, session).await?).await };
     let sessions = stream::iter(found.sessions).map(|line| forget(line.session));
     sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {

@@ -3,7 +3,7 @@
 use super::nodes::known;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
-use node_services::activity::recent_figures::NodeFigure;
+use node_services::activity::recent_figures::MetricsSample;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask;
@@ -12,23 +12,24 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct NodeFigures {
+#[schema(as = NodeFigures)]
+pub struct NodeMetrics {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
     /// One sample for every 5 seconds of the last ten minutes, oldest first. A restart clears the samples.
-    pub figures: Vec<NodeFigure>,
+    pub figures: Vec<MetricsSample>,
 }
 
-pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeFigures> {
+pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeMetrics> {
     let node = known(&app, &node)?;
-    Ok(Json(NodeFigures { node, figures: ask(&app, node, &FiguresRequest).await? }))
+    Ok(Json(NodeMetrics { node, figures: ask(&app, node, &MetricsRequest).await? }))
 }
 
 /// Requests a node's metrics of the last ten minutes.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct FiguresRequest;
+pub struct MetricsRequest;
 
-impl PeerRequest for FiguresRequest {
+impl PeerRequest for MetricsRequest {
     const NAME: &str = "figures";
-    type Response = Vec<NodeFigure>;
+    type Response = Vec<MetricsSample>;
 }

@@ -67,9 +67,9 @@ impl Guard for OperatorGuard {
             return Ok(request.into_response(denied.error_response()));
         }
         body_budget::set_sender(request.request(), Sender::Member);
-        request.extensions_mut().insert(Permit::of_operators(bearer.credential, route.access));
+        request.extensions_mut().insert(Permit::for_operator(bearer.credential, route.access));
         request.extensions_mut().insert(bearer.role);
-        Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
+        Box::pin(audit::run_middleware(&app, route, actor, &bearer.hash, request, next)).await
     }
 }
 
@@ -104,9 +104,9 @@ fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
     if is_revoked_founder_token {
         return None;
     }
-    let is_founders = founder.is_some_and(|known| secrets::same_hash(&hash, &known));
-    if secrets::same_hash(&hash, &app.local_token.lock()) | is_founders {
-        let who = if is_founders { "founder".to_owned() } else { format!("node:{}", app.cluster.me) };
+    let is_founder = founder.is_some_and(|known| secrets::same_hash(&hash, &known));
+    if secrets::same_hash(&hash, &app.local_token.lock()) | is_founder {
+        let who = if is_founder { "founder".to_owned() } else { format!("node:{}", app.cluster.me) };
         return Some(Bearer { who, role: Role::Admin, hash, credential: Credential::Operator(hash) });
     }
     let (name, role, expires_ms) = api_token?;
@@ -128,7 +128,7 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
         hash,
         credential: Credential::Password(password_hash),
     };
-    if app.password_seen.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {
+    if app.verified_password_hash.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {
         return Some(bearer);
     }
     let password = password_of(encoded)?;
@@ -141,7 +141,7 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
         return None;
     }
     app.logins.passed(&attempt, Instant::now());
-    *app.password_seen.lock() = Some(hash);
+    *app.verified_password_hash.lock() = Some(hash);
     Some(bearer)
 }
 

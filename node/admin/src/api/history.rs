@@ -3,7 +3,7 @@
 
 use actix_web::web::{Data, Json};
 use node_base::peer_request::PeerRequest;
-use node_services::activity::leader_history::{NodeLeaderHistory, SEEN_MAX, SeenLeader};
+use node_services::activity::leader_history::{NodeLeaderHistory, ObservedLeader, SEEN_MAX};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask_responsive;
@@ -38,7 +38,8 @@ pub struct LeaderChange {
 
 /// How far back a node's history goes.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct NodeMemory {
+#[schema(as = NodeMemory)]
+pub struct NodeHistoryStart {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
     /// When the node's process started, in milliseconds since 1970. It has no earlier history. Null if the node does not respond.
@@ -50,14 +51,14 @@ pub struct LeaderChanges {
     /// The last 1,000 changes, oldest first.
     pub changes: Vec<LeaderChange>,
     /// The nodes that reported the changes. A change that only one node observed is missing if that node has restarted or does not respond.
-    pub nodes: Vec<NodeMemory>,
+    pub nodes: Vec<NodeHistoryStart>,
 }
 
 pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
     let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
     let histories = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
-    let memory = |node| NodeMemory { node, since_ms: started(&histories, node) };
-    Ok(Json(LeaderChanges { changes: merged(&histories), nodes: nodes.into_iter().map(memory).collect() }))
+    let history_start = |node| NodeHistoryStart { node, since_ms: started(&histories, node) };
+    Ok(Json(LeaderChanges { changes: merged(&histories), nodes: nodes.into_iter().map(history_start).collect() }))
 }
 
 fn started(histories: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
@@ -66,7 +67,7 @@ fn started(histories: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u6
 
 /// Merges the histories of all nodes.
 fn merged(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
-    let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, SeenLeader)>> = BTreeMap::new();
+    let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, ObservedLeader)>> = BTreeMap::new();
     for (by, history) in histories {
         for seen in &history.seen {
             all.entry((seen.shard, seen.epoch)).or_default().push((*by, *seen));
@@ -99,7 +100,7 @@ fn merged(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
 
 /// Estimates when a leadership ended if the leader's process exited and lost its own record.
 /// `started_ms` is when that node's current process started.
-fn estimate_end(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
+fn estimate_end(seen: &ObservedLeader, started_ms: Option<u64>) -> Option<u64> {
     // A link can break and recover while the leader keeps running. The link failure marks the end only if the link
     // never recovered or the process was restarted.
     let was_restarted = started_ms.is_some_and(|at_ms| seen.until_ms.is_none_or(|until_ms| at_ms < until_ms));
@@ -121,11 +122,11 @@ mod tests {
 
     const SHARD: ShardId = ShardId(1);
 
-    fn seen(node: u32, epoch: u64, from_ms: u64, until_ms: Option<u64>) -> SeenLeader {
-        SeenLeader { shard: SHARD, node: NodeId(node), epoch, from_ms, until_ms, lost_ms: None, is_back: false }
+    fn seen(node: u32, epoch: u64, from_ms: u64, until_ms: Option<u64>) -> ObservedLeader {
+        ObservedLeader { shard: SHARD, node: NodeId(node), epoch, from_ms, until_ms, lost_ms: None, is_back: false }
     }
 
-    fn history_of(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, NodeLeaderHistory) {
+    fn history_of(node: u32, since_ms: u64, seen: &[ObservedLeader]) -> (NodeId, NodeLeaderHistory) {
         (NodeId(node), NodeLeaderHistory { since_ms, seen: seen.to_vec() })
     }
 
@@ -137,30 +138,30 @@ mod tests {
 
     #[test]
     fn killed_leader_ends_when_its_links_break() {
-        let lost = SeenLeader { lost_ms: Some(500), ..seen(1, 4, 103, Some(570)) };
+        let lost = ObservedLeader { lost_ms: Some(500), ..seen(1, 4, 103, Some(570)) };
         let others =
             [history_of(2, 10, &[lost, seen(2, 5, 569, None)]), history_of(3, 10, &[lost, seen(2, 5, 572, None)])];
         let expected = vec![(1, 103, Some(500), None), (2, 569, None, Some(69))];
-        assert_eq!(lines(&others), expected, "while it is down");
-        let mut back = others.to_vec();
-        back.push(history_of(1, 2_000, &[seen(2, 5, 2_100, None)]));
-        assert_eq!(lines(&back), expected, "after it was started again");
+        assert_eq!(lines(&others), expected, "the old leader is down");
+        let mut after_restart = others.to_vec();
+        after_restart.push(history_of(1, 2_000, &[seen(2, 5, 2_100, None)]));
+        assert_eq!(lines(&after_restart), expected, "the old leader has restarted");
     }
 
     #[test]
     fn leadership_transfer_has_no_gap_despite_earlier_link_failure() {
-        let flapped = SeenLeader { lost_ms: Some(200), is_back: true, ..seen(1, 4, 100, Some(900)) };
+        let flapped = ObservedLeader { lost_ms: Some(200), is_back: true, ..seen(1, 4, 100, Some(900)) };
         let other = history_of(2, 10, &[flapped, seen(2, 5, 900, None)]);
         let expected = vec![(1, 100, Some(900), None), (2, 900, None, Some(0))];
-        assert_eq!(lines(std::slice::from_ref(&other)), expected, "it is down now");
-        assert_eq!(lines(&[other.clone(), history_of(1, 5_000, &[])]), expected, "it was started again later");
+        assert_eq!(lines(std::slice::from_ref(&other)), expected, "the old leader is down");
+        assert_eq!(lines(&[other.clone(), history_of(1, 5_000, &[])]), expected, "the old leader has restarted");
         let own = history_of(1, 10, &[seen(1, 4, 90, Some(890))]);
         assert_eq!(lines(&[other, own]), [(1, 90, Some(890), None), (2, 900, None, Some(10))]);
     }
 
     #[test]
     fn reelected_leader_has_a_gap_for_its_restart() {
-        let restarted = SeenLeader { lost_ms: Some(1_000), is_back: true, ..seen(1, 4, 100, Some(6_000)) };
+        let restarted = ObservedLeader { lost_ms: Some(1_000), is_back: true, ..seen(1, 4, 100, Some(6_000)) };
         let follower = history_of(2, 10, &[restarted, seen(1, 5, 6_000, None)]);
         let leader = history_of(1, 5_000, &[seen(1, 5, 5_990, None)]);
         assert_eq!(lines(&[leader, follower]), [(1, 100, Some(1_000), None), (1, 5_990, None, Some(4_990))]);

@@ -4,7 +4,7 @@ use actix_web::web::{self, Data, Json};
 use cluster::node::ClusterNode;
 use node_base::peer_request::PeerRequest;
 use node_base::shedding;
-use node_base::telemetry::cpu_time::{self, CpuUse};
+use node_base::telemetry::cpu_time::{self, CpuUsage};
 use node_services::app::App;
 use node_services::health::memory::AllocatorStats;
 use node_services::http::route::Route;
@@ -39,7 +39,7 @@ pub struct NodeLoad {
     /// Events that the most lagging search index has not indexed yet.
     pub search_lag: u64,
     /// The 20 sites and 20 agents that recently used the most CPU time, busiest first.
-    pub cpu: Vec<CpuUse>,
+    pub cpu: Vec<CpuUsage>,
 }
 
 /// May wait for the storage engine.

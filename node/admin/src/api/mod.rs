@@ -40,7 +40,7 @@ use actix_web::ResponseError;
 use actix_web::web::{self, Json, ServiceConfig};
 use node_base::http::problem::Problem;
 use node_services::http::extractors::limits;
-use node_services::http::openapi::of_table;
+use node_services::http::openapi::build_document;
 use node_services::http::registry::{authenticated, register, register_authenticated, register_public};
 use node_services::http::route::{Route, role_name};
 use std::sync::LazyLock;
@@ -81,5 +81,5 @@ pub fn configure(config: &mut ServiceConfig) {
 /// The OpenAPI document of the admin API.
 pub fn document() -> OpenApi {
     let about = "Each route lists the minimum role that its token must have. See docs/ADMIN.md.";
-    of_table("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
+    build_document("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
 }

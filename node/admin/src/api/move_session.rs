@@ -3,7 +3,7 @@
 
 use actix_web::web::{Data, Json, Path};
 use node_api::names::agent_of;
-use node_api::{Holder, wait_for_assignment};
+use node_api::{ExpectedAssignee, wait_for_assignment};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -37,12 +37,14 @@ pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<Move
         return Err(closed());
     }
     let (node, hub) = (app.cluster.clone(), app.hub.clone());
-    let (actor, to) = (Actor { site, agent: None, may_all: true, may_overfill: true }, Recipient::Agent(agent));
-    let moved =
-        app.on_raft(async move { conversation_actions::transfer((&node, &hub), actor, session, to, view.head).await });
+    let (actor, to) =
+        (Actor { site, agent: None, can_manage_all: true, can_exceed_capacity: true }, Recipient::Agent(agent));
+    let moved = app.on_cluster_runtime(async move {
+        conversation_actions::transfer((&node, &hub), actor, session, to, view.head).await
+    });
     if let Err(reply) = moved.await.unwrap_or(Err(ShardReply::Unknown)) {
         done(reply)?;
         return Err(node_sockets::calls::meta::unexpected());
     }
-    Ok(Json(wait_for_assignment(&app, session, Holder::Is(agent)).await?))
+    Ok(Json(wait_for_assignment(&app, session, ExpectedAssignee::Is(agent)).await?))
 }

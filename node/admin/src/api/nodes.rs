@@ -4,7 +4,7 @@
 use super::redundancy::serving_nodes;
 use super::replicas::gather;
 use super::shards::ShardView;
-use super::verdict::{Verdict, WarningView, assess};
+use super::verdict::{HealthAssessment, WarningView, assess};
 use crate::api::node_requests::{
     EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
 };
@@ -100,7 +100,7 @@ pub struct ClusterView {
     /// True when every shard has a leader that the node can reach.
     pub ready: bool,
     /// Whether the cluster is healthy, and what to do if not.
-    pub health: Verdict,
+    pub health: HealthAssessment,
     pub nodes: Vec<NodeView>,
     pub shards: Vec<ShardView>,
     /// The encoder of each node that responded.
@@ -134,13 +134,13 @@ impl From<NodeStatus> for NodeView {
 
 async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
     let node = app.cluster.clone();
-    let status = app.on_raft(async move { node.status() }).await;
+    let status = app.on_cluster_runtime(async move { node.status() }).await;
     let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     Ok(status.nodes.into_iter().map(NodeView::from).collect())
 }
 
 /// The nodes, the shards, and the warnings about broken links. Call it on the cluster's runtime.
-pub async fn survey(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Vec<WarningView>) {
+pub async fn collect_status(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Vec<WarningView>) {
     let unreachable_nodes = ask_reachable(cluster, &UnreachablePeersRequest, WARNINGS_TIMEOUT);
     let ((nodes, shards), unreachable_nodes) = tokio::join!(gather(cluster), unreachable_nodes);
     let links = broken_links(&unreachable_nodes)
@@ -153,15 +153,15 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
     let legacy_warnings = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
     let node = app.cluster.clone();
-    let surveyed = app.on_raft(Box::pin(async move { survey(&node).await }));
+    let collected = app.on_cluster_runtime(Box::pin(async move { collect_status(&node).await }));
     let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
     let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
-    let (surveyed, reported, legacy_warnings, encoders, https) =
-        tokio::join!(surveyed, warnings, legacy_warnings, encoders, https);
+    let (collected, reported, legacy_warnings, encoders, https) =
+        tokio::join!(collected, warnings, legacy_warnings, encoders, https);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
     let (nodes, shards, link_warnings) =
-        surveyed.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
+        collected.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let legacy_warnings =
         legacy_warnings.into_iter().filter(|(node, _)| reported.iter().all(|(known, _)| known != node));
     let mut texts: Vec<String> =
@@ -188,11 +188,11 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
 
 /// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.
 fn broken_links(unreachable_nodes: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
-    let is_reachable = |to: &NodeId| unreachable_nodes.iter().any(|(node, silent)| node != to && !silent.contains(to));
-    let pairs = unreachable_nodes.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
+    let is_reachable = |to: &NodeId| unreachable_nodes.iter().any(|(node, peers)| node != to && !peers.contains(to));
+    let pairs = unreachable_nodes.iter().flat_map(|(node, peers)| peers.iter().map(move |to| (*node, *to)));
     // Both ends report a broken link, but one warning is enough.
     let is_duplicate = |node: &NodeId, to: &NodeId| {
-        node > to && unreachable_nodes.iter().any(|(one, silent)| one == to && silent.contains(node))
+        node > to && unreachable_nodes.iter().any(|(one, peers)| one == to && peers.contains(node))
     };
     pairs.filter(|(node, to)| is_reachable(to) && !is_duplicate(node, to)).collect()
 }
@@ -218,7 +218,8 @@ pub fn known(app: &App, node: &str) -> Result<NodeId, Problem> {
 /// The state to set. A node that is leaving is removed automatically once its replicas have moved.
 #[derive(Debug, Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Wanted {
+#[schema(as = Wanted)]
+pub enum TargetState {
     Active,
     Draining,
     Leaving,
@@ -227,7 +228,7 @@ pub enum Wanted {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeStateBody {
-    pub state: Wanted,
+    pub state: TargetState,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -258,25 +259,25 @@ fn founder_token_warning(app: &App) -> Option<Warning> {
 /// down or catching up.
 async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
     let cluster = app.cluster.clone();
-    let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await;
+    let nodes = app.on_cluster_runtime(async move { gather(&cluster).await.0 }).await;
     let nodes = nodes.ok_or_else(|| Problem::unavailable("this node is shutting down"))?;
-    let is_awaited = |other: &&NodeView| other.state == State::Active && !other.is_serving();
-    let awaited: Vec<NodeId> = nodes.iter().filter(is_awaited).map(|other| other.node).collect();
-    if serving_nodes(&nodes) != [node] || awaited.is_empty() {
+    let is_unready = |other: &&NodeView| other.state == State::Active && !other.is_serving();
+    let unready: Vec<NodeId> = nodes.iter().filter(is_unready).map(|other| other.node).collect();
+    if serving_nodes(&nodes) != [node] || unready.is_empty() {
         return Ok(());
     }
     Err(Problem::refused(format!(
         "no other node is available to serve clients: wait until {} is ready",
-        one_of(&awaited)
+        one_of(&unready)
     )))
 }
 
 pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
     let node = known(&app, &node)?;
     let state = match body.state {
-        Wanted::Active => NodeState::Active,
-        Wanted::Draining => NodeState::Draining,
-        Wanted::Leaving => NodeState::Leaving,
+        TargetState::Active => NodeState::Active,
+        TargetState::Draining => NodeState::Draining,
+        TargetState::Leaving => NodeState::Leaving,
     };
     if state != NodeState::Active {
         check_others_serve(&app, node).await?;
@@ -294,7 +295,8 @@ pub struct MoveBody {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Moved {
+#[schema(as = Moved)]
+pub struct MovedReplica {
     /// The new replica. The old one is removed once the new one becomes a voter.
     #[schema(value_type = String, example = "r12")]
     pub replica: ReplicaId,
@@ -313,7 +315,7 @@ pub async fn move_replica(
         return Err(Problem::refused(format!("there is no node {node}: run `everdesk status` to list the nodes")));
     }
     match propose(&app, MetaCommand::MoveReplica { replica, to: node }).await? {
-        MetaReply::Replica { replica } => Ok(HttpResponse::Accepted().json(Moved { replica, node })),
+        MetaReply::Replica { replica } => Ok(HttpResponse::Accepted().json(MovedReplica { replica, node })),
         _ => Err(unexpected()),
     }
 }
@@ -327,12 +329,12 @@ mod tests {
         let found = |unreachable_nodes: &[(u32, &[u32])]| {
             let nodes = |ids: &[u32]| ids.iter().copied().map(NodeId).collect();
             let unreachable_nodes: Vec<_> =
-                unreachable_nodes.iter().map(|(node, silent)| (NodeId(*node), nodes(silent))).collect();
+                unreachable_nodes.iter().map(|(node, peers)| (NodeId(*node), nodes(peers))).collect();
             broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (node.0, to.0)).collect::<Vec<_>>()
         };
         assert_eq!(found(&[(1, &[]), (2, &[3]), (3, &[2])]), [(2, 3)], "both ends report it");
         assert_eq!(found(&[(1, &[3]), (2, &[])]), [(1, 3)], "the other end does not respond");
-        assert_eq!(found(&[(1, &[3]), (2, &[3])]), [], "it is down");
+        assert_eq!(found(&[(1, &[3]), (2, &[3])]), [], "n3 is down");
         assert_eq!(found(&[(1, &[2, 3])]), [], "an isolated node cannot judge the other nodes");
     }
 }

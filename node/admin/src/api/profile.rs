@@ -23,7 +23,8 @@ pub const TYPES: &[&str] = &["application/octet-stream", "text/plain"];
 /// Format of a profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Form {
+#[schema(as = Form)]
+pub enum ProfileFormat {
     /// Gzipped protobuf for `go tool pprof EVERDESK FILE`, which reads function names from the binary.
     Pprof,
     /// One stack per line with function names, for flame graphs.
@@ -36,7 +37,7 @@ pub struct CpuQuery {
     #[param(minimum = 1, maximum = 60, nullable = false)]
     seconds: Option<u64>,
     #[param(inline, nullable = false)]
-    format: Option<Form>,
+    format: Option<ProfileFormat>,
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -60,23 +61,23 @@ fn busy() -> Problem {
 /// Shows where the program spends its time.
 pub async fn cpu(shared: Data<Shared>, query: Query<CpuQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
-    let _one = shared.profiling.try_lock().map_err(|_| busy())?;
+    let _lock = shared.profiling.try_lock().map_err(|_| busy())?;
     // These libraries may hold their own locks when the signal arrives, so their frames are skipped.
     let guard = pprof::ProfilerGuardBuilder::default()
         .frequency(SAMPLE_RATE_HZ)
         .blocklist(&["libc", "libgcc", "pthread", "vdso"])
         .build()
-        .map_err(no_profile)?;
+        .map_err(capture_error)?;
     tokio::time::sleep(seconds).await;
-    let is_folded = query.format == Some(Form::Folded);
+    let is_folded = query.format == Some(ProfileFormat::Folded);
     // Looking up the function names takes seconds.
     let encoded = web::block(move || if is_folded { folded(&guard).map(String::into_bytes) } else { pprof_of(&guard) });
-    let bytes = encoded.await.map_err(|_| Problem::fault("cannot capture the profile"))?.map_err(no_profile)?;
+    let bytes = encoded.await.map_err(|_| Problem::fault("cannot capture the profile"))?.map_err(capture_error)?;
     let kind = if is_folded { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     Ok(HttpResponse::Ok().content_type(kind).body(bytes))
 }
 
-fn no_profile(error: pprof::Error) -> Problem {
+fn capture_error(error: pprof::Error) -> Problem {
     Problem::fault(format!("cannot capture the profile: {error}"))
 }
 
@@ -110,7 +111,7 @@ fn folded(guard: &ProfilerGuard<'_>) -> pprof::Result<String> {
 /// Shows what was allocated during the profile and is still held at its end.
 pub async fn heap(shared: Data<Shared>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
-    let _one = shared.profiling.try_lock().map_err(|_| busy())?;
+    let _lock = shared.profiling.try_lock().map_err(|_| busy())?;
     let missing = || Problem::new(StatusCode::NOT_IMPLEMENTED, "this build does not support heap profiles");
     let control = jemalloc_pprof::PROF_CTL.as_ref().ok_or_else(missing)?;
     let failed = |_| Problem::fault("cannot capture the heap profile");

@@ -9,7 +9,7 @@ use proto::ids::{NodeId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The running nodes without which a shard would lose its quorum, or no node would serve clients.
-/// Empty with fewer than three nodes, which never survive a failure.
+/// Empty for a cluster of fewer than three nodes, which cannot survive any failure.
 pub fn required_nodes(nodes: &[NodeView], shards: &[ShardView]) -> Vec<NodeId> {
     if nodes.len() < REPLICATION {
         return Vec::new();

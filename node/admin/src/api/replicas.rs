@@ -180,13 +180,14 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     }
 }
 
-/// Nodes of older builds do not name their replicas, so any replica of the shard counts for them.
+/// Nodes of older builds do not report replica IDs, so for them any replica of the shard is a match.
 fn has_replica(replicas: &[ReplicaState], shard: ShardId, replica: ReplicaId) -> bool {
-    let mut of_shard = replicas.iter().filter(|own| own.shard == shard);
-    of_shard.any(|own| own.progress.as_ref().and_then(|progress| progress.replica).is_none_or(|id| id == replica))
+    let mut reports = replicas.iter().filter(|own| own.shard == shard);
+    reports.any(|own| own.progress.as_ref().and_then(|progress| progress.replica).is_none_or(|id| id == replica))
 }
 
-/// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
+/// Whether the node that reported these replicas is still starting. Every running member has a replica of the meta
+/// group.
 fn is_starting(replicas: &[ReplicaState]) -> bool {
     replicas.is_empty() || replicas.iter().any(|state| state.progress.as_ref().is_some_and(|own| own.is_starting))
 }
@@ -200,11 +201,11 @@ pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
     status.nodes.iter_mut().for_each(|one| one.up = cluster.is_reachable(one.node));
     let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
     for shard in &mut shards {
-        let of_shard = answers
+        let reports = answers
             .iter()
             .filter_map(|(node, states)| Some((*node, states.iter().find(|one| one.shard == shard.shard)?)));
-        let of_shard: Vec<(NodeId, &ReplicaState)> = of_shard.collect();
-        merge(shard, &of_shard);
+        let reports: Vec<(NodeId, &ReplicaState)> = reports.collect();
+        merge(shard, &reports);
         for replica in &mut shard.replicas {
             let own = answers.iter().find(|(node, _)| *node == replica.node);
             replica.is_missing = own.is_some_and(|(_, own)| !has_replica(own, shard.shard, replica.replica));

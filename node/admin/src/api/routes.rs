@@ -73,7 +73,7 @@ fn account_routes() -> Vec<Route> {
         })
         .audited()
         .takes::<tokens::NewToken>()
-        .answers::<tokens::MadeToken>(201)
+        .answers::<tokens::CreatedToken>(201)
         .secret(),
         Route::delete("/admin/v1/api-tokens/{name}", Admin, "api-tokens revoke", "Revoke an admin API token", || {
             web::delete().to(tokens::revoke)
@@ -98,7 +98,7 @@ fn account_routes() -> Vec<Route> {
         })
         .audited()
         .takes::<accounts::NewSite>()
-        .answers::<accounts::MadeSite>(200),
+        .answers::<accounts::CreatedSite>(200),
         Route::put("/admin/v1/sites/{site}/closed", Admin, "sites close", "Close or reopen a site", || {
             web::put().to(accounts::close_site)
         })
@@ -121,7 +121,7 @@ fn account_routes() -> Vec<Route> {
 fn audit_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/audit", Viewer, "audit operators", "List the operators' audit log entries", || {
-            web::get().to(audit::of_operators)
+            web::get().to(audit::operator_log)
         })
         .query::<audit::AuditQuery>()
         .answers::<audit::AuditView>(200),
@@ -249,7 +249,7 @@ fn webhook_routes() -> Vec<Route> {
             "Get a webhook and its delivery status",
             || web::get().to(webhooks::show),
         )
-        .answers::<webhooks::WebhookStanding>(200),
+        .answers::<webhooks::WebhookStatus>(200),
         Route::put(
             "/admin/v1/sites/{site}/webhooks/{name}",
             Admin,
@@ -259,7 +259,7 @@ fn webhook_routes() -> Vec<Route> {
         )
         .audited()
         .takes::<webhooks::Webhook>()
-        .answers::<webhooks::MadeWebhook>(200)
+        .answers::<webhooks::CreatedWebhook>(200)
         .secret(),
         Route::delete(
             "/admin/v1/sites/{site}/webhooks/{name}",
@@ -343,7 +343,7 @@ fn diagnostic_routes() -> Vec<Route> {
             || web::put().to(log::set),
         )
         .audited()
-        .works_alone()
+        .works_without_quorum()
         .takes::<log::LogBody>()
         .answers::<log::LogView>(200),
         Route::get("/admin/v1/profiles/cpu", Operator, "profiles cpu", "Capture a CPU profile of this node", || {
@@ -418,7 +418,7 @@ fn backup_and_upgrade_routes() -> Vec<Route> {
         Route::post("/admin/v1/backups", Admin, "backups create", "Start a backup", || web::post().to(backups::create))
             .audited()
             .takes::<backups::NewBackup>()
-            .answers::<backups::Begun>(202),
+            .answers::<backups::StartedBackup>(202),
         Route::get(
             "/admin/v1/upgrade",
             Monitor,
@@ -435,7 +435,7 @@ fn backup_and_upgrade_routes() -> Vec<Route> {
             || web::post().to(upgrade::finalize),
         )
         .audited()
-        .answers::<upgrade::Finalized>(200),
+        .answers::<upgrade::FinalizedUpgrade>(200),
         Route::get(
             "/admin/v1/certificates",
             Monitor,

@@ -33,7 +33,7 @@ fn every_write_route_is_audited() {
     }
     let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
     let expected = ["/admin/v1/credentials/{name}", "/admin/v1/alerts/{name}", "/admin/v1/agents"];
-    assert_eq!(passwords, expected, "their bodies are not hashed");
+    assert_eq!(passwords, expected, "routes whose bodies contain secrets and must not be hashed");
 }
 
 #[test]

@@ -66,8 +66,12 @@ pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
 pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = known(&session)?;
     let view = of(&app, session).await?;
-    change(&app, session, Command::CloseSeen { session, by: Party::System, seen: view.head, reason: String::new() })
-        .await
+    change(
+        &app,
+        session,
+        Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason: String::new() },
+    )
+    .await
 }
 
 /// Applies a command to a session, and returns the updated session.

@@ -1,4 +1,4 @@
-//! Creates a new setup link for the first owner, for when the link from the first start has expired.
+//! Creates a new setup link for the first owner, in case the link that was printed at the first start has expired.
 
 use actix_web::web::{Data, Json};
 use node_base::http::problem::Problem;
@@ -10,7 +10,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeSetupLink {
+#[schema(as = MadeSetupLink)]
+pub struct CreatedSetupLink {
     /// Open this link in a browser to create your site and account. It can be used once, on any node.
     #[schema(example = "http://127.0.0.1:8080/admin/#start=setup....")]
     pub link: String,
@@ -18,7 +19,7 @@ pub struct MadeSetupLink {
     pub until_ms: u64,
 }
 
-pub async fn create(app: Data<App>) -> Answer<MadeSetupLink> {
+pub async fn create(app: Data<App>) -> Answer<CreatedSetupLink> {
     catch_up(&app).await;
     if read_meta(&app, has_owner)? {
         return Err(Problem::refused(
@@ -30,5 +31,5 @@ pub async fn create(app: Data<App>) -> Answer<MadeSetupLink> {
     let client = client.ok_or_else(|| Problem::unavailable("this node was removed: use another node"))?;
     let link = SetupLink::new().map_err(|_| Problem::fault("cannot generate random numbers"))?;
     propose(&app, link.command()).await?;
-    Ok(Json(MadeSetupLink { link: link.address(&client), until_ms: link.until_ms }))
+    Ok(Json(CreatedSetupLink { link: link.address(&client), until_ms: link.until_ms }))
 }

@@ -71,7 +71,7 @@ pub struct Shards {
 
 async fn all(app: &App) -> Result<Vec<ShardView>, Problem> {
     let node = app.cluster.clone();
-    let shards = app.on_raft(async move { gather(&node).await.1 }).await;
+    let shards = app.on_cluster_runtime(async move { gather(&node).await.1 }).await;
     shards.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))
 }
 

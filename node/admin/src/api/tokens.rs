@@ -5,7 +5,7 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
-use node_base::settings::{JOIN_TOKEN_LIFE, number};
+use node_base::settings::{JOIN_TOKEN_TTL, number};
 use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::credentials::expires_ms;
@@ -25,9 +25,9 @@ pub struct JoinToken {
 
 pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
     let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("cannot generate random numbers"))?;
-    let mark = node_backup::encryption::join_token_mark();
+    let mark = node_backup::encryption::join_token_suffix();
     let token = secrets::Secret::new(format!("{}{mark}.{}", secret.expose(), app.cluster.join_pins()));
-    let expires_in_s = number(&app.cluster, JOIN_TOKEN_LIFE);
+    let expires_in_s = number(&app.cluster, JOIN_TOKEN_TTL);
     let expires_ms = now_ms() + expires_in_s * 1_000;
     propose(&app, MetaCommand::CreateJoinToken { token: token.hash(), expires_ms }).await?;
     Ok(Json(JoinToken { token: token.expose().to_owned(), expires_in_s }))
@@ -97,7 +97,8 @@ pub struct NewToken {
 
 /// A newly created admin API token.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeToken {
+#[schema(as = MadeToken)]
+pub struct CreatedToken {
     pub name: String,
     pub role: RoleName,
     /// The token. It is shown only once, so store it now.
@@ -111,7 +112,7 @@ pub async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse
     let command =
         MetaCommand::CreateApiToken { token: token.hash(), name: name.clone(), role: role.into(), expires_ms };
     propose(&app, command).await?;
-    Ok(HttpResponse::Created().json(MadeToken { name, role, token: token.expose().to_owned() }))
+    Ok(HttpResponse::Created().json(CreatedToken { name, role, token: token.expose().to_owned() }))
 }
 
 /// A token without its secret.

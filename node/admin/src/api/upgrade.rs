@@ -6,7 +6,7 @@ use actix_web::web::{Data, Json};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::META_WITHIN;
+use node_sockets::calls::meta::META_TIMEOUT;
 use proto::ids::{NodeId, ShardId};
 use proto::peer::MetaReply;
 use serde::Serialize;
@@ -41,7 +41,7 @@ pub struct UpgradeView {
 /// Returns the active version, the versions that each node supports, and the version that can be activated.
 pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
     let node = app.cluster.clone();
-    let status = app.on_raft(async move { node.upgrade_status() }).await;
+    let status = app.on_cluster_runtime(async move { node.upgrade_status() }).await;
     let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let nodes = status.nodes.into_iter().map(|(node, versions)| NodeVersions {
         node,
@@ -54,16 +54,17 @@ pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Finalized {
+#[schema(as = Finalized)]
+pub struct FinalizedUpgrade {
     /// The version that is now active.
     pub version: Option<u16>,
 }
 
 /// Activates the next version.
-pub async fn finalize(app: Data<App>) -> Answer<Finalized> {
+pub async fn finalize(app: Data<App>) -> Answer<FinalizedUpgrade> {
     let node = app.cluster.clone();
-    check_reply(app.on_raft(async move { node.finalize(META_WITHIN).await }).await)?;
-    Ok(Json(Finalized { version: app.cluster.version().into() }))
+    check_reply(app.on_cluster_runtime(async move { node.finalize(META_TIMEOUT).await }).await)?;
+    Ok(Json(FinalizedUpgrade { version: app.cluster.version().into() }))
 }
 
 /// A certificate authority of the cluster.
@@ -82,13 +83,14 @@ pub struct Authorities {
 /// Creates a new certificate authority. Every node then gets a new certificate automatically.
 pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
     let node = app.cluster.clone();
-    check_reply(app.on_raft(async move { node.renew_certificates(META_WITHIN).await }).await)?;
+    check_reply(app.on_cluster_runtime(async move { node.renew_certificates(META_TIMEOUT).await }).await)?;
     Ok(HttpResponse::Accepted().json(Authorities { authorities: authorities(&app) }))
 }
 
 /// Which authority signed a node's certificate.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Certified {
+#[schema(as = Certified)]
+pub struct NodeCertificate {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
     /// The authority's number. Null if it is not known yet.
@@ -98,13 +100,13 @@ pub struct Certified {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Certificates {
     pub authorities: Vec<AuthorityView>,
-    pub nodes: Vec<Certified>,
+    pub nodes: Vec<NodeCertificate>,
 }
 
 /// Lists the authorities, and the one that signed each node's certificate.
 pub async fn certificates(app: Data<App>) -> Answer<Certificates> {
     let nodes = app.cluster.certificates().into_iter();
-    let nodes = nodes.map(|(node, certified)| Certified { node, authority: certified }).collect();
+    let nodes = nodes.map(|(node, certified)| NodeCertificate { node, authority: certified }).collect();
     Ok(Json(Certificates { authorities: authorities(&app), nodes }))
 }
 

@@ -26,7 +26,8 @@ pub enum Health {
 
 /// Whether the cluster is healthy, and what to do if not.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct Verdict {
+#[schema(as = Verdict)]
+pub struct HealthAssessment {
     pub state: Health,
     /// A short description of what is down, what is affected and what to do.
     pub summary: String,
@@ -86,7 +87,12 @@ fn check_redundancy(nodes: &[NodeView], shards: &[ShardView], required: &[NodeId
 }
 
 /// Assesses the cluster as the responding node sees it. `texts` are the warnings that have no structured form.
-pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningView>, texts: Vec<String>) -> Verdict {
+pub fn assess(
+    nodes: &[NodeView],
+    shards: &[ShardView],
+    reported: Vec<WarningView>,
+    texts: Vec<String>,
+) -> HealthAssessment {
     let nodes_required = required_nodes(nodes, shards);
     let (mut causes, advice) = check_redundancy(nodes, shards, &nodes_required);
     causes.extend(reported);
@@ -132,7 +138,7 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     summary.extend(advice.iter().cloned());
     let summary = summary.join(" ");
-    Verdict {
+    HealthAssessment {
         state,
         summary,
         nodes_down,
@@ -257,12 +263,12 @@ mod tests {
         );
     }
 
-    fn assess_up(nodes: u32, shard: ShardView) -> Verdict {
+    fn assess_up(nodes: u32, shard: ShardView) -> HealthAssessment {
         assess(&(1..=nodes).map(|id| node(id, true)).collect::<Vec<_>>(), &[shard], Vec::new(), Vec::new())
     }
 
     #[test]
-    fn a_voter_that_is_being_copied_makes_the_other_two_required() {
+    fn rebuilding_voter_makes_the_other_two_required() {
         let mut copying = shard(1, Some(1));
         let copy = CopyView {
             sent_bytes: 12_000_000_000,
@@ -294,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_learner_that_is_behind_degrades_the_cluster_but_requires_no_node() {
+    fn lagging_learner_degrades_health_but_makes_no_node_required() {
         let mut joining = shard(1, Some(1));
         joining.replicas.push(ReplicaView::new(ReplicaId(4), NodeId(4), Some(false)));
         let verdict = assess_up(4, joining);

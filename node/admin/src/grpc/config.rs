@@ -12,7 +12,7 @@ use node_base::settings::Setting;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::json_errors;
-use node_sockets::calls::meta::{META_WITHIN, propose, read_meta};
+use node_sockets::calls::meta::{META_TIMEOUT, propose, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::{ConfigChange, MetaCommand};
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ const NULLABLE: &str = "archive_files_after_hours";
 /// revision.
 pub async fn catch_up(app: &App) -> Result<(), Problem> {
     let node = app.cluster.clone();
-    if app.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await != Some(true) {
+    if app.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot reach a majority of the cluster: try another node"));
     }
     if app.cluster.version() < REVISIONS_SINCE {

@@ -35,10 +35,10 @@ const STREAMS_MAX: u32 = 16;
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
 const HEADER_BYTES_MAX: u32 = 16 << 10;
 /// A connection is closed unless it has made an authorized call within this time.
-const AUTHORIZED_WITHIN: Duration = Duration::from_secs(30);
+const AUTHORIZATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time limit for reading a request and starting its response.
-const CALL_WITHIN: Duration = Duration::from_secs(30);
-const PING_EVERY: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
+const PING_INTERVAL: Duration = Duration::from_secs(20);
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// Opens the port and starts the server. `has_tls`: the node has an HTTPS certificate to use.
@@ -81,7 +81,7 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
                 _ => config.call(request),
             };
             async {
-                timeout(CALL_WITHIN, call)
+                timeout(CALL_TIMEOUT, call)
                     .await
                     .unwrap_or_else(|_| Ok(Status::unavailable("the call timed out").into_http()))
             }
@@ -89,13 +89,13 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
         let connection = async move {
             let client = TokioIo::new(secure(client, has_tls).await?);
             let mut server = Builder::new(ThisThread);
-            server.timer(TokioTimer::new()).keep_alive_interval(PING_EVERY);
+            server.timer(TokioTimer::new()).keep_alive_interval(PING_INTERVAL);
             server.max_concurrent_streams(STREAMS_MAX).max_header_list_size(HEADER_BYTES_MAX);
             server.serve_connection(client, route).await.map_err(io::Error::other)
         };
         actix_web::rt::spawn(async move {
             let (mut connection, _permit) = (Box::pin(connection), permit);
-            if timeout(AUTHORIZED_WITHIN, &mut connection).await.is_err() && is_authorized.load(Ordering::Relaxed) {
+            if timeout(AUTHORIZATION_TIMEOUT, &mut connection).await.is_err() && is_authorized.load(Ordering::Relaxed) {
                 // An error means that the client has disconnected.
                 let _ = connection.await;
             }

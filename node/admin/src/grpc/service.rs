@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 /// The maximum number of watches per scope on one node.
 const WATCHES_MAX: usize = 32;
 /// How often an idle watch checks that its node is up to date.
-const CHECK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub struct Service {
     app: Data<App>,
@@ -91,7 +91,7 @@ impl Watch {
                 self.revision.clone_from(&config.revision);
                 return Ok(Some((config, self)));
             }
-            match tokio::time::timeout(CHECK_EVERY, self.changes.changed()).await {
+            match tokio::time::timeout(CHECK_INTERVAL, self.changes.changed()).await {
                 Ok(changed) => changed.map_err(|_| Status::unavailable("the node is stopping"))?,
                 Err(_) => config::catch_up(&self.app).await.map_err(status_of)?,
             }

@@ -98,7 +98,7 @@ pub async fn suggestions(
         let answer = base.answer(&found.name, None)?.answer.clone();
         Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score })
     };
-    Ok(Json(Suggestions { suggestions: ranking.plausible().iter().filter_map(reply).collect() }))
+    Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -32,7 +32,7 @@ pub async fn take_over(
     if view.agent != Some(agent) {
         view.bot.as_ref().ok_or_else(no_bot)?;
         let (session, seen) = (view.session, view.head);
-        call_session(&app, session, ShardCall::Propose(Command::ReassignSeen { session, agent, seen })).await?;
+        call_session(&app, session, ShardCall::Propose(Command::ReassignIfUnchanged { session, agent, seen })).await?;
     }
     Ok(HttpResponse::NoContent().finish())
 }

@@ -46,7 +46,8 @@ pub struct EntryView {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct CountedEntry {
+#[schema(as = CountedEntry)]
+pub struct EntryWithStats {
     #[serde(flatten)]
     pub entry: EntryView,
     /// How often bots answered with this entry in the last 30 days.
@@ -58,7 +59,7 @@ pub struct CountedEntry {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct EntryPage {
     /// The entries, sorted by name.
-    pub entries: Vec<CountedEntry>,
+    pub entries: Vec<EntryWithStats>,
     /// The number of matching entries on all pages.
     pub total: usize,
     /// Pass this as `after` to get the next page. Null on the last page.
@@ -110,10 +111,10 @@ pub async fn list(
     };
     let (page, total, has_more) = background::run(search).await.ok_or_else(failed)?;
     let next = page.last().filter(|_| has_more).map(|last| last.name.clone());
-    let counts = reports::of_entries(&app, site).await;
+    let counts = reports::entry_stats(&app, site).await;
     let counted = |entry: EntryView| {
         let (answered, handed_off) = counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
-        CountedEntry { entry, answered, handed_off }
+        EntryWithStats { entry, answered, handed_off }
     };
     Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next }))
 }
@@ -143,8 +144,8 @@ pub async fn set(
     let name = stored_name(&base, &path.name)?;
     let items = to_items(&base, [(&name, &entry)].into_iter())?;
     store(&app, &bots, site, items).await?;
-    let (own_name, questions) = (name.clone(), entry.questions.clone());
-    let similar = background::run(move || base.near_duplicates(&own_name, &questions)).await.ok_or_else(failed)?;
+    let (entry_name, questions) = (name.clone(), entry.questions.clone());
+    let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;
     let similar = similar.into_iter().map(|(entry, question)| SimilarPhrasing { entry, question }).collect();
     Ok(Json(SavedEntry { entry: EntryView { name, entry }, similar }))
 }

@@ -46,7 +46,7 @@ where
     T: Send + 'static,
     F: Future<Output = Option<T>> + Send + 'static,
 {
-    let done = app.on_raft(work(bots.clone().into_inner(), bots.site(site))).await.flatten();
+    let done = app.on_cluster_runtime(work(bots.clone().into_inner(), bots.site(site))).await.flatten();
     done.ok_or_else(|| Problem::unavailable("the site's shard has no leader right now: try again in a moment"))
 }
 
@@ -94,8 +94,8 @@ pub(super) async fn batch_work<T: Send + 'static>(
     bots: &Bots,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
-    let turn = bots.batch_turn().await.ok_or_else(busy)?;
-    let done = node_base::util::background::run(move || (work(), turn).0).await;
+    let permit = bots.batch_permit().await.ok_or_else(busy)?;
+    let done = node_base::util::background::run(move || (work(), permit).0).await;
     done.ok_or_else(|| Problem::refused("the data could not be processed"))
 }
 

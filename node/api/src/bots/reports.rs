@@ -8,7 +8,7 @@ use node_services::bots::Bots;
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use proto::ids::{BotId, SiteId};
-use proto::peer::report::{Figures, HOUR_MS, ReportKind};
+use proto::peer::report::{HOUR_MS, Metrics, ReportKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
@@ -34,11 +34,12 @@ pub struct BotReport {
     /// Whether some figures are missing because a shard currently has no leader.
     pub partial: bool,
     /// The bots that had conversations in the period.
-    pub bots: Vec<BotFigures>,
+    pub bots: Vec<BotMetrics>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct BotFigures {
+#[schema(as = BotFigures)]
+pub struct BotMetrics {
     #[schema(value_type = String, example = "b17")]
     pub id: BotId,
     /// Null if the bot was deleted.
@@ -52,29 +53,29 @@ pub struct BotFigures {
     pub handed_off: u64,
 }
 
-pub async fn of_bots(
+pub async fn bot_report(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     query: Query<BotReportQuery>,
 ) -> Answer<BotReport> {
     let BotReportQuery { from, to, zone } = query.into_inner();
-    let (sums, partial) = totals(&app, site, ReportKind::Bot, ReportQuery::of_period(from, to, zone)).await?;
+    let (sums, partial) = totals(&app, site, ReportKind::Bot, ReportQuery::for_period(from, to, zone)).await?;
     let known = bots.bots_of(&bots.site(site));
-    let row = |(id, figures): (u128, Figures)| {
+    let row = |(id, figures): (u128, Metrics)| {
         let id = BotId(id as u64);
         let name = known.iter().find(|bot| bot.id == id).map(|bot| bot.name.clone());
-        let Figures { opened, from_system, closed, requeued, .. } = figures;
-        BotFigures { id, name, conversations: opened, answers: from_system, resolved: closed, handed_off: requeued }
+        let Metrics { opened, from_system, closed, requeued, .. } = figures;
+        BotMetrics { id, name, conversations: opened, answers: from_system, resolved: closed, handed_off: requeued }
     };
     Ok(Json(BotReport { partial, bots: sums.into_iter().map(row).collect() }))
 }
 
 /// The answers and handoffs of the last 30 days, by the hash of the entry's name.
-pub(crate) async fn of_entries(app: &Data<App>, site: SiteId) -> BTreeMap<u128, (u64, u64)> {
+pub(crate) async fn entry_stats(app: &Data<App>, site: SiteId) -> BTreeMap<u128, (u64, u64)> {
     let from = QueryTime::At(cluster::shard::now_ms().saturating_sub(ENTRY_PERIOD_MS));
     // The counts are optional, so the list is shown without them if there are too many rows.
     let (sums, _) =
-        totals(app, site, ReportKind::Entry, ReportQuery::of_period(Some(from), None, None)).await.unwrap_or_default();
+        totals(app, site, ReportKind::Entry, ReportQuery::for_period(Some(from), None, None)).await.unwrap_or_default();
     sums.into_iter().map(|(id, figures)| (id, (figures.from_system, figures.requeued))).collect()
 }

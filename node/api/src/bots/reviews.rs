@@ -87,19 +87,19 @@ pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Ans
     }
     let newest =
         items(&app, site, ItemKind::Review).await?.into_iter().rev().filter_map(Review::of).take(QUESTIONS_MAX);
-    let (app, mut questions, mut gone) = (&*app, Vec::new(), Vec::new());
+    let (app, mut questions, mut stale) = (&*app, Vec::new(), Vec::new());
     let mut reads = stream::iter(newest)
         .map(|review| async move { (read(app, site, &review).await, review.id) })
         .buffered(READS_MAX);
     while let Some((found, id)) = reads.next().await {
         match found {
             Ok(Some(question)) => questions.push(question),
-            Ok(None) => gone.push((id, None)),
+            Ok(None) => stale.push((id, None)),
             // The question's shard or the archive is unavailable, so a later request returns it.
             Err(_) => {}
         }
     }
-    write_many(app, site, ItemKind::Review, gone).await?;
+    write_many(app, site, ItemKind::Review, stale).await?;
     let texts: Vec<&str> = questions.iter().map(|found| found.question.as_str()).collect();
     let members = |group: Vec<usize>| group.into_iter().map(|at| questions[at].clone()).collect::<Vec<_>>();
     let similar: Vec<_> = bots::group_similar(&texts).into_iter().map(members).collect();
@@ -107,7 +107,7 @@ pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Ans
         let mut groups = Vec::new();
         for questions in similar {
             let (_, ranking) = assist::rank(&bots, &site, &questions[0].question).await?;
-            let entry = ranking.plausible().first().map(|found| found.name.clone());
+            let entry = ranking.plausible_matches().first().map(|found| found.name.clone());
             groups.push(ReviewGroup { count: questions.len(), questions, entry });
             tokio::task::yield_now().await;
         }

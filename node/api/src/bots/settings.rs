@@ -10,7 +10,7 @@ use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::bots::settings::{Bot, BotSettings, StoredBot};
-use node_services::bots::{Bots, ModelStatus, model_pieces};
+use node_services::bots::{Bots, ModelStatus, model_chunks};
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::catch_up;
@@ -128,12 +128,12 @@ pub async fn set_model(
 ) -> Answer<BotView> {
     find(&app, &bots, site, &path.name).await?;
     let file = read_file(&request, body, matcher::MODEL_BYTES_MAX).await?;
-    let check = move || matcher::Model::from_bytes(&file).map(|model| (model.threshold(), model_pieces(&file)));
-    let (threshold, (hash, pieces)) =
+    let check = move || matcher::Model::from_bytes(&file).map(|model| (model.threshold(), model_chunks(&file)));
+    let (threshold, (hash, chunks)) =
         batch_work(&bots, check).await?.map_err(|error| Problem::refused(error.to_string()))?;
     // An earlier upload may have failed halfway.
     remove_unused_models(&app, &bots, site).await?;
-    write_many(&app, site, ItemKind::BotModel, pieces).await?;
+    write_many(&app, site, ItemKind::BotModel, chunks).await?;
     let bot = find(&app, &bots, site, &path.name).await?;
     let settings = BotSettings { threshold: (f64::from(threshold) * 1e4).round() / 1e4, ..bot.settings().clone() };
     let view = store(&app, &bots, site, &bot.name, StoredBot { settings, model_file: Some(hash) }).await?;
@@ -154,7 +154,7 @@ pub async fn remove_model(
 
 async fn remove_unused_models(app: &App, bots: &Bots, site: SiteId) -> Result<(), Problem> {
     let used: Vec<String> = all(app, bots, site).await.iter().filter_map(|bot| bot.stored.model_file.clone()).collect();
-    remove_where(app, site, ItemKind::BotModel, |piece| !used.iter().any(|hash| piece.starts_with(hash))).await
+    remove_where(app, site, ItemKind::BotModel, |chunk| !used.iter().any(|hash| chunk.starts_with(hash))).await
 }
 
 #[derive(Debug, Deserialize, ToSchema)]

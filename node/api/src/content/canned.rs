@@ -131,7 +131,7 @@ async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, Stor
     let mut visible_replies: Vec<(String, StoredReply)> = all
         .into_iter()
         .filter(|(_, reply)| is_visible(reply))
-        .map(|(name, reply)| (resources::own_name(&name), reply))
+        .map(|(name, reply)| (resources::unprefixed_name(&name), reply))
         .collect();
     visible_replies.sort_by_key(|(shortcut, reply)| (shortcut.clone(), reply.agent.is_none(), reply.team.is_none()));
     Ok(visible_replies)
@@ -161,7 +161,7 @@ pub async fn set(
     let agent = agent_of(&caller).filter(|_| mine);
     let reply = StoredReply { text, team, agent };
     let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&reply)).await?;
-    Ok(Json(CannedView { shortcut: resources::own_name(&stored), text: reply.text, team, mine }))
+    Ok(Json(CannedView { shortcut: resources::unprefixed_name(&stored), text: reply.text, team, mine }))
 }
 
 /// Succeeds even if there is no such reply.
@@ -178,7 +178,8 @@ pub async fn remove(
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Filled {
+#[schema(as = Filled)]
+pub struct RenderedReply {
     /// The text with its variables filled in, ready to be sent.
     pub text: String,
 }
@@ -217,7 +218,7 @@ pub async fn filled(
     caller: ReqData<Caller>,
     path: Path<SessionCannedPath>,
     query: Query<TeamQuery>,
-) -> Answer<Filled> {
+) -> Answer<RenderedReply> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
     let view = own(&app, caller.site, &path.session).await?;
     let all =
@@ -229,7 +230,7 @@ pub async fn filled(
         None => Vec::new(),
     };
     let reply = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
-    Ok(Json(Filled { text: fill(&app, &caller, &view, &reply.text)? }))
+    Ok(Json(RenderedReply { text: fill(&app, &caller, &view, &reply.text)? }))
 }
 
 /// Replaces the variables in a text with values from the session and the caller.
@@ -274,9 +275,9 @@ mod tests {
     fn team_reply_takes_precedence_over_shared_reply() {
         let reply =
             |text: &str, team: Option<u32>| StoredReply { text: text.to_owned(), team: team.map(TeamId), agent: None };
-        let all = || vec![reply("of sales", Some(1)), reply("of care", Some(2)), reply("for all", None)];
+        let all = || vec![reply("sales", Some(1)), reply("support", Some(2)), reply("shared", None)];
         let text = |teams: &[TeamId]| preferred(all(), teams).unwrap().text;
-        assert_eq!((text(&[TeamId(2)]), text(&[])), ("of care".to_owned(), "for all".to_owned()));
-        assert!(preferred(vec![reply("of sales", Some(1))], &[TeamId(2)]).is_none());
+        assert_eq!((text(&[TeamId(2)]), text(&[])), ("support".to_owned(), "shared".to_owned()));
+        assert!(preferred(vec![reply("sales", Some(1))], &[TeamId(2)]).is_none());
     }
 }

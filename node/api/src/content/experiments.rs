@@ -132,7 +132,7 @@ pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
     let experiment = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such experiment"))?;
     // A day's figures are stored in its first hour.
     let from_ms = experiment.started_ms.max(now_ms().saturating_sub(REPORT_MS_MAX)).saturating_sub(DAY_MS);
-    let period = ReportQuery::of_period(Some(QueryTime::At(from_ms)), None, None);
+    let period = ReportQuery::for_period(Some(QueryTime::At(from_ms)), None, None);
     let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;
     let all = &experiment.settings.variants;
     let figures: Vec<_> =

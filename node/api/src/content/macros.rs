@@ -38,7 +38,7 @@ pub enum Action {
     Unlabel(String),
     /// Snoozes the conversation for this many seconds.
     Snooze(u32),
-    Transfer(To),
+    Transfer(TransferTarget),
     /// Closes the conversation, with this reason.
     Close(String),
 }
@@ -46,7 +46,8 @@ pub enum Action {
 /// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct To {
+#[schema(as = To)]
+pub struct TransferTarget {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "a17")]
     pub agent: Option<String>,
@@ -98,13 +99,17 @@ impl Action {
                 Some("the label is empty or too long")
             }
             Action::Snooze(0) => Some("snooze must be at least 1 second"),
-            Action::Transfer(To { agent: Some(_), team: Some(_) }) => {
+            Action::Transfer(TransferTarget { agent: Some(_), team: Some(_) }) => {
                 Some("a transfer can specify an agent or a team, but not both")
             }
-            Action::Transfer(To { agent: Some(agent), .. }) if agent.parse::<proto::ids::AgentId>().is_err() => {
+            Action::Transfer(TransferTarget { agent: Some(agent), .. })
+                if agent.parse::<proto::ids::AgentId>().is_err() =>
+            {
                 Some("the agent of a transfer must be an ID, e.g. a17")
             }
-            Action::Transfer(To { team: Some(team), .. }) if team.parse::<proto::ids::TeamId>().is_err() => {
+            Action::Transfer(TransferTarget { team: Some(team), .. })
+                if team.parse::<proto::ids::TeamId>().is_err() =>
+            {
                 Some("the team of a transfer must be an ID, e.g. t2")
             }
             Action::Close(reason) if reason.len() > chat::limits::REASON_BYTES_MAX => Some("the reason is too long"),
@@ -166,7 +171,8 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<MacroPath>)
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MacroDone {
+#[schema(as = MacroDone)]
+pub struct MacroResult {
     /// The number of actions that ran.
     pub done: usize,
 }
@@ -176,7 +182,7 @@ pub async fn run(
     caller: ReqData<Caller>,
     path: Path<SessionMacroPath>,
     request: HttpRequest,
-) -> Answer<MacroDone> {
+) -> Answer<MacroResult> {
     let all: Vec<(String, MacroBody)> = resources::all(&app, caller.site, ItemKind::Macro).await?;
     let known = text::find_name(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
     let found = all.iter().find(|(name, _)| known == Some(name));
@@ -189,7 +195,7 @@ pub async fn run(
             ..problem
         })?;
     }
-    Ok(Json(MacroDone { done: body.actions.len() }))
+    Ok(Json(MacroResult { done: body.actions.len() }))
 }
 
 /// Runs one action. `part` distinguishes it from the other actions with the same idempotency key.
@@ -224,7 +230,7 @@ async fn run_action(
             let team = id_of("team", to.team.as_deref())?;
             writer.transfer_to(agent, team, None).await
         }
-        // Close only up to the macro's own messages, so that a retry cannot close a later conversation.
+        // Close only the conversation that has the macro's own messages, so that a retry cannot close a later one.
         Action::Close(reason) => writer.close(reason.clone(), writer.seen()).await,
     }
 }

@@ -28,7 +28,8 @@ pub struct TriggerView {
 
 /// A trigger with its statistics.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct CountedTrigger {
+#[schema(as = CountedTrigger)]
+pub struct TriggerWithStats {
     #[serde(flatten)]
     pub trigger: TriggerView,
     /// How many times the trigger has sent its message.
@@ -40,7 +41,7 @@ pub struct CountedTrigger {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TriggersView {
     /// The triggers, sorted by name.
-    pub triggers: Vec<CountedTrigger>,
+    pub triggers: Vec<TriggerWithStats>,
 }
 
 /// The path parameter that identifies a trigger.
@@ -55,7 +56,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> 
     let counts: BTreeMap<String, (u64, u64)> = counts.into_iter().collect();
     let view = |(name, rule): (String, Rule)| {
         let (spoken, answered) = counts.get(&name).copied().unwrap_or_default();
-        CountedTrigger { trigger: TriggerView { name, rule }, spoken, answered }
+        TriggerWithStats { trigger: TriggerView { name, rule }, spoken, answered }
     };
     Ok(Json(TriggersView { triggers: all.into_iter().map(view).collect() }))
 }

@@ -90,7 +90,7 @@ impl Cursor {
     }
 }
 
-fn gone(why: &str) -> Problem {
+fn cursor_expired(why: &str) -> Problem {
     Problem::gone(format!("{why}: start again without `after`"))
 }
 
@@ -118,10 +118,10 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
         let ShardReply::Feed(FeedPage { items, next, head, first }) = page else { continue };
         if let Some(after) = cursor.after[index] {
             if after > head {
-                return Err(gone("the cluster was restored from a backup that is older than `after`"));
+                return Err(cursor_expired("the cluster was restored from a backup that is older than `after`"));
             }
             if after + 1 < first {
-                return Err(gone("the events that follow `after` are no longer retained"));
+                return Err(cursor_expired("the events that follow `after` are no longer retained"));
             }
         }
         let room = (limit as usize).saturating_sub(batch.events.len());

@@ -16,7 +16,7 @@ use node_services::http::query::QueryTime;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
-    Counts, CountsRequest, InboxPart, InboxRequest, LINES_MAX, Lines, LinesRequest, Place, Sort, earlier,
+    Counts, CountsRequest, InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
 };
 use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaCounts, SlaState};
@@ -112,7 +112,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxPart> = ask_leaders(&app, &request).await?;
+    let found: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
     let total = (!has_closed || request.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
@@ -121,7 +121,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
 }
 
 /// Merges the pages of all nodes into one.
-pub(crate) fn merge<Line>(found: Vec<InboxPart<Line>>, limit: usize) -> (Vec<Line>, Option<Place>) {
+pub(crate) fn merge<Line>(found: Vec<PartialInboxPage<Line>>, limit: usize) -> (Vec<Line>, Option<Place>) {
     let mut next = found.iter().fold(None, |next, found| earlier(next, found.next));
     let mut lines: Vec<(Place, Line)> = found.into_iter().flat_map(|found| found.lines).collect();
     lines.retain(|(place, _)| next.is_none_or(|next| *place <= next));
@@ -227,21 +227,21 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
     let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
     counts.sla = found.iter().map(|found| found.sla).sum();
     for found in found.into_iter().flat_map(|found| found.counts) {
-        let of_agent = found.agent.map(|agent| agents.entry(agent).or_insert((0, 0)));
-        let of_team = found.team.map(|team| teams.entry(team).or_insert((0, 0)));
+        let agent_counts = found.agent.map(|agent| agents.entry(agent).or_insert((0, 0)));
+        let team_counts = found.team.map(|team| teams.entry(team).or_insert((0, 0)));
         match found.state {
             SessionState::Open => {
                 counts.open += found.count;
-                of_agent.into_iter().for_each(|(open, _)| *open += found.count);
-                of_team.into_iter().for_each(|(open, _)| *open += found.count);
+                agent_counts.into_iter().for_each(|(open, _)| *open += found.count);
+                team_counts.into_iter().for_each(|(open, _)| *open += found.count);
             }
             SessionState::Waiting => {
                 counts.waiting += found.count;
-                of_team.into_iter().for_each(|(_, waiting)| *waiting += found.count);
+                team_counts.into_iter().for_each(|(_, waiting)| *waiting += found.count);
             }
             SessionState::Snoozed => {
                 counts.snoozed += found.count;
-                of_agent.into_iter().for_each(|(_, snoozed)| *snoozed += found.count);
+                agent_counts.into_iter().for_each(|(_, snoozed)| *snoozed += found.count);
             }
             SessionState::Bot => counts.bot += found.count,
             SessionState::Closed => {}
@@ -282,7 +282,7 @@ mod tests {
         Place(InboxPosition { group: 0, ms, session: SessionId(ms.into()) })
     }
 
-    fn found(times: &[u64], next: Option<u64>) -> InboxPart {
+    fn found(times: &[u64], next: Option<u64>) -> PartialInboxPage {
         let line = |ms: &u64| InboxLine {
             session: SessionId((*ms).into()),
             visitor: VisitorId(1),
@@ -308,7 +308,7 @@ mod tests {
             left_ms: None,
         };
         let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
-        InboxPart { shards: Vec::new(), lines, next: next.map(place), open: 0 }
+        PartialInboxPage { shards: Vec::new(), lines, next: next.map(place), open: 0 }
     }
 
     fn times((lines, next): (Vec<InboxLine>, Option<Place>)) -> (Vec<u64>, Option<Place>) {
@@ -319,8 +319,8 @@ mod tests {
     fn node_pages_merge_without_gaps() {
         let whole = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 10);
         assert_eq!(times(whole), (vec![1, 2, 5, 7], None));
-        let cut = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 3);
-        assert_eq!(times(cut), (vec![1, 2, 5], Some(place(5))));
+        let truncated = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 3);
+        assert_eq!(times(truncated), (vec![1, 2, 5], Some(place(5))));
         // The second node may have more between 2 and 5.
         let stopped = merge(vec![found(&[1, 5], None), found(&[2], Some(2))], 10);
         assert_eq!(times(stopped), (vec![1, 2], Some(place(2))));

@@ -40,7 +40,7 @@ pub struct ConversationsQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Conversations {
-    pub conversations: Vec<ConversationLine>,
+    pub conversations: Vec<ConversationSummary>,
     /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
     /// last.
     #[schema(value_type = Option<String>)]
@@ -51,7 +51,8 @@ pub struct Conversations {
 
 /// A conversation in a list.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct ConversationLine {
+#[schema(as = ConversationLine)]
+pub struct ConversationSummary {
     #[schema(value_type = String)]
     pub session: SessionId,
     #[schema(value_type = String)]
@@ -74,7 +75,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
         limit: limit(query.limit)?,
     };
     let found = find_sessions(&app, request).await;
-    let line = |line: node_sockets::calls::session_list::SessionLine| ConversationLine {
+    let line = |line: node_sockets::calls::session_list::SessionLine| ConversationSummary {
         session: line.session,
         visitor: line.visitor,
         state: line.state,

@@ -34,7 +34,8 @@ const LIMIT_MAX: u32 = 100;
 /// The author of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum By {
+#[schema(as = By)]
+pub enum AuthorKind {
     Visitor,
     Agent,
     System,
@@ -50,7 +51,7 @@ pub struct SearchQuery {
     #[param(max_length = 512, nullable = false)]
     q: Option<String>,
     #[param(inline, nullable = false)]
-    by: Option<By>,
+    by: Option<AuthorKind>,
     /// Match only text written at or after this time: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`,
     /// or a date (UTC).
     #[param(value_type = Option<u64>, nullable = false)]
@@ -112,7 +113,7 @@ pub struct HitView {
     pub ts: u64,
     #[schema(value_type = String)]
     pub visitor: VisitorId,
-    pub by: By,
+    pub by: AuthorKind,
     /// The agent who wrote it.
     #[schema(value_type = Option<String>)]
     pub author: Option<AgentId>,
@@ -123,12 +124,13 @@ pub struct HitView {
     pub agent: Option<AgentId>,
     pub labels: Vec<String>,
     /// An excerpt of the text. Concatenate the parts in order.
-    pub snippet: Vec<PartView>,
+    pub snippet: Vec<SnippetPart>,
 }
 
 /// A part of a text. It is plain text, so escape it before you put it into HTML.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct PartView {
+#[schema(as = PartView)]
+pub struct SnippetPart {
     pub text: String,
     /// Whether this part matches the search.
     pub found: bool,
@@ -143,7 +145,7 @@ pub struct Filters {
     pub q: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    pub by: Option<By>,
+    pub by: Option<AuthorKind>,
     /// Match only text written at or after this time, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -205,7 +207,7 @@ impl Filters {
         let text = self.q.clone().unwrap_or_default();
         let words = text.clone();
         // The dictionary may have to be read from disk first.
-        let read = app.on_raft(cluster::blocking(move || ParsedQuery::read(&words).map(drop))).await;
+        let read = app.on_cluster_runtime(cluster::blocking(move || ParsedQuery::read(&words).map(drop))).await;
         match read {
             Some(Ok(Ok(()))) => {}
             Some(Ok(Err(error))) => return Err(Problem::bad_request(error.to_string())),
@@ -217,7 +219,7 @@ impl Filters {
         Ok(SearchRequest {
             site,
             text,
-            by: self.by.map(said_by),
+            by: self.by.map(author_filter),
             from_ms: self.from,
             to_ms: self.to,
             agent: agent_filter(app, Some(site), self.agent.as_deref())?,
@@ -265,7 +267,7 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     let mut pages = Vec::new();
     for (shard, reply) in shards.iter().zip(replies) {
         match reply {
-            ShardReply::Found(mut page) => {
+            ShardReply::SearchResults(mut page) => {
                 page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
                 pages.push(page);
             }
@@ -320,12 +322,12 @@ fn parse_cursor(text: &str) -> Option<SearchPosition> {
     parts.next().is_none().then_some(place)
 }
 
-fn said_by(by: By) -> SaidBy {
+fn author_filter(by: AuthorKind) -> SaidBy {
     match by {
-        By::Visitor => SaidBy::Visitor,
-        By::Agent => SaidBy::Agent,
-        By::System => SaidBy::System,
-        By::Note => SaidBy::Note,
+        AuthorKind::Visitor => SaidBy::Visitor,
+        AuthorKind::Agent => SaidBy::Agent,
+        AuthorKind::System => SaidBy::System,
+        AuthorKind::Note => SaidBy::Note,
     }
 }
 
@@ -337,10 +339,10 @@ fn view(hit: SearchHit) -> HitView {
         ts: ts_ms,
         visitor: hit.visitor,
         by: match hit.by {
-            SaidBy::Visitor => By::Visitor,
-            SaidBy::Agent => By::Agent,
-            SaidBy::System => By::System,
-            SaidBy::Note => By::Note,
+            SaidBy::Visitor => AuthorKind::Visitor,
+            SaidBy::Agent => AuthorKind::Agent,
+            SaidBy::System => AuthorKind::System,
+            SaidBy::Note => AuthorKind::Note,
         },
         author: match hit.from {
             Party::Agent(agent) => Some(agent),
@@ -349,7 +351,7 @@ fn view(hit: SearchHit) -> HitView {
         state: hit.standing.into(),
         agent: hit.agent,
         labels: hit.labels,
-        snippet: hit.snippet.into_iter().map(|(text, found)| PartView { text, found }).collect(),
+        snippet: hit.snippet.into_iter().map(|(text, found)| SnippetPart { text, found }).collect(),
     }
 }
 
@@ -388,8 +390,8 @@ mod tests {
     fn shard_pages_merge_without_gaps() {
         let all = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 10);
         assert_eq!((times(&all), all.next, all.behind), (vec![9, 8, 5, 3], None, 2));
-        let cut = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 3);
-        assert_eq!((times(&cut), cut.next), (vec![9, 8, 5], Some(place(5, 1))));
+        let truncated = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 3);
+        assert_eq!((times(&truncated), truncated.next), (vec![9, 8, 5], Some(place(5, 1))));
         // The second shard may have more between 5 and 8.
         let stopped = merge(vec![page(&[9, 5], 1, None), page(&[8], 2, Some(6))], 10);
         assert_eq!((times(&stopped), stopped.next), (vec![9, 8], Some(place(6, 2))));

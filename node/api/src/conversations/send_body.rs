@@ -9,7 +9,7 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 /// A smaller timestamp is probably in seconds: in milliseconds, it would be before 1974.
-const SECONDS_BELOW: u64 = 100_000_000_000;
+const TIMESTAMP_MS_MIN: u64 = 100_000_000_000;
 
 /// Send exactly one of a message, a private note, a label or another action.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -32,7 +32,7 @@ pub struct SendBody {
     pub note: Option<NoteBody>,
     pub label: Option<LabelBody>,
     pub edit: Option<EditBody>,
-    pub recall: Option<OfSeq>,
+    pub recall: Option<MessageRef>,
     pub react: Option<ReactBody>,
     pub snooze: Option<SnoozeBody>,
     pub reopen: Option<ReopenBody>,
@@ -79,7 +79,8 @@ pub struct EditBody {
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct OfSeq {
+#[schema(as = OfSeq)]
+pub struct MessageRef {
     pub of: u64,
 }
 
@@ -169,7 +170,7 @@ impl SendBody {
                 None => Err(Problem::bad_request("choices can be sent only with text")),
             };
         }
-        if snooze.as_ref().is_some_and(|snooze| snooze.until < SECONDS_BELOW) {
+        if snooze.as_ref().is_some_and(|snooze| snooze.until < TIMESTAMP_MS_MIN) {
             return Err(Problem::refused(
                 "snooze.until: must be a future time in milliseconds since 1970, not seconds",
             ));
@@ -183,7 +184,7 @@ impl SendBody {
         }));
         all.extend(label.map(|LabelBody { label, on }| WriteKind::Act(Act::Label { label, on })));
         all.extend(edit.map(|EditBody { of, text }| WriteKind::Act(Act::Edit { seq: of, text })));
-        all.extend(recall.map(|OfSeq { of }| WriteKind::Act(Act::Recall { seq: of })));
+        all.extend(recall.map(|MessageRef { of }| WriteKind::Act(Act::Recall { seq: of })));
         all.extend(react.map(|ReactBody { of, emoji, on }| WriteKind::Act(Act::React { seq: of, emoji, on })));
         all.extend(
             snooze.map(|SnoozeBody { conversation, until }| {

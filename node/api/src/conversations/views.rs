@@ -25,7 +25,8 @@ struct StoredView {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct ViewView {
+#[schema(as = ViewView)]
+pub struct SavedView {
     pub name: String,
     pub filters: Filters,
     /// Whether this is a personal view that only you can see and use.
@@ -35,7 +36,7 @@ pub struct ViewView {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Views {
     /// The views, sorted by name, with personal views first.
-    pub views: Vec<ViewView>,
+    pub views: Vec<SavedView>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -87,12 +88,12 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
     let all: Vec<(String, StoredView)> = resources::all(&app, caller.site, ItemKind::View).await?;
     let me = agent_of(&caller);
     let is_visible = |(_, stored_view): &(String, StoredView)| stored_view.agent.is_none() || stored_view.agent == me;
-    let view = |(name, StoredView { filters, agent }): (String, StoredView)| ViewView {
-        name: resources::own_name(&name),
+    let view = |(name, StoredView { filters, agent }): (String, StoredView)| SavedView {
+        name: resources::unprefixed_name(&name),
         filters,
         mine: agent.is_some(),
     };
-    let mut views: Vec<ViewView> = all.into_iter().filter(is_visible).map(view).collect();
+    let mut views: Vec<SavedView> = all.into_iter().filter(is_visible).map(view).collect();
     views.sort_by(|one, other| (!one.mine, &one.name).cmp(&(!other.mine, &other.name)));
     Ok(Json(Views { views }))
 }
@@ -102,7 +103,7 @@ pub async fn set(
     caller: ReqData<Caller>,
     path: Path<ViewPath>,
     Named(body): Named<ViewBody>,
-) -> Answer<ViewView> {
+) -> Answer<SavedView> {
     let ViewBody { filters, mine } = body;
     let name = name_for(&caller, &path.name, mine)?;
     // Reject filters that a search would reject.
@@ -110,7 +111,7 @@ pub async fn set(
     checked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
     let stored_view = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
     let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&stored_view)).await?;
-    Ok(Json(ViewView { name: resources::own_name(&stored), filters: stored_view.filters, mine }))
+    Ok(Json(SavedView { name: resources::unprefixed_name(&stored), filters: stored_view.filters, mine }))
 }
 
 /// Succeeds even if there is no such view.

@@ -1,4 +1,4 @@
-//! The routes with which agents and integrations write to conversations. The rules in `chat` decide kind is allowed.
+//! The routes with which agents and integrations write to conversations. The rules in `chat` decide what is allowed.
 //! Invariant: a write with an `Idempotency-Key` is applied once, even if its response was lost.
 
 use super::send_body::NoteBody;
@@ -34,7 +34,7 @@ const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The version that lets agents open a visitor's first conversation.
-const FIRST_BY_AGENT_SINCE: u16 = 3;
+const AGENT_OPENS_FIRST_SINCE: u16 = 3;
 
 /// The device name for messages sent through this API.
 const DEVICE: &str = "rest";
@@ -52,8 +52,8 @@ pub struct SentView {
     pub text: Option<String>,
 }
 
-/// Performs a caller's writes in one session with one idempotency key. Each part is applied once, however often the
-/// request is retried.
+/// Performs a caller's writes in one session with one idempotency key. Each write (a `part`) is applied once, however
+/// often the request is retried.
 pub struct SessionWriter<'a> {
     app: &'a Data<App>,
     caller: &'a Caller,
@@ -62,9 +62,9 @@ pub struct SessionWriter<'a> {
     /// The newest event that was written with this key. A retry gets the same value.
     last_written: Option<u64>,
     /// The expected assignee after the change.
-    expected_holder: Option<Holder>,
+    expected_assignee: Option<ExpectedAssignee>,
     /// Whether a transfer may exceed the agent's capacity.
-    may_overfill: bool,
+    can_exceed_capacity: bool,
 }
 
 impl<'a> SessionWriter<'a> {
@@ -81,15 +81,23 @@ impl<'a> SessionWriter<'a> {
         let generate = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
         let key = key.map_or_else(|| generate().map(|token| token.expose().to_owned()), Ok)?;
         let view = own(app, caller.site, session).await?;
-        Ok(SessionWriter { app, caller, key, view, last_written: None, expected_holder: None, may_overfill: false })
+        Ok(SessionWriter {
+            app,
+            caller,
+            key,
+            view,
+            last_written: None,
+            expected_assignee: None,
+            can_exceed_capacity: false,
+        })
     }
 
     /// Returns the session after the change. If that read fails, returns the earlier state, because the change itself
     /// succeeded.
     pub async fn end(self) -> Conversation {
         let session = self.view.session;
-        let current = match self.expected_holder {
-            Some(expected_holder) => wait_for_assignment(self.app, session, expected_holder).await,
+        let current = match self.expected_assignee {
+            Some(expected_assignee) => wait_for_assignment(self.app, session, expected_assignee).await,
             None => of(self.app, session).await,
         };
         current.unwrap_or(self.view).shown
@@ -135,7 +143,7 @@ impl<'a> SessionWriter<'a> {
                 let site = self.caller.site;
                 Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments }
             }
-            WriteKind::Act(act @ Act::Reopen { .. }) if self.wakes_for_colleague() => {
+            WriteKind::Act(act @ Act::Reopen { .. }) if self.can_wake_for_colleague() => {
                 Command::Act { session, site: Some(self.caller.site), from: Party::System, device, n, cid, act }
             }
             WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
@@ -157,7 +165,7 @@ impl<'a> SessionWriter<'a> {
     }
 
     /// Whether the caller may wake the conversation although a colleague has snoozed it.
-    fn wakes_for_colleague(&self) -> bool {
+    fn can_wake_for_colleague(&self) -> bool {
         let is_own = self.view.last_agent.map(Party::Agent) == Some(self.caller.party());
         self.view.snoozed_until_ms.is_some() && !is_own && self.caller.role() >= AgentRole::Supervisor
     }
@@ -170,9 +178,9 @@ impl<'a> SessionWriter<'a> {
     /// # Errors
     /// The conversation belongs to someone else.
     pub async fn close(&self, reason: String, seen: u64) -> Result<(), Problem> {
-        let may_all = self.caller.role() >= AgentRole::Supervisor;
-        let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, may_all);
-        let close = Command::CloseSeen { session: self.view.session, by, seen, reason };
+        let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
+        let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, can_manage_all);
+        let close = Command::CloseIfUnchanged { session: self.view.session, by, seen, reason };
         call_session(self.app, self.view.session, ShardCall::Propose(close)).await.map(drop)
     }
 
@@ -186,7 +194,7 @@ impl<'a> SessionWriter<'a> {
         team: Option<TeamId>,
         note: Option<String>,
     ) -> Result<(), Problem> {
-        let (session, site, holder) = (self.view.session, self.caller.site, self.view.agent);
+        let (session, site, assignee) = (self.view.session, self.caller.site, self.view.agent);
         let recipient = match (to, team) {
             (Some(_), Some(_)) => return Err(Problem::bad_request("specify either agent or team, not both")),
             (Some(to), None) => Recipient::Agent(to),
@@ -201,39 +209,42 @@ impl<'a> SessionWriter<'a> {
         {
             return Err(Problem::not_found("no such agent"));
         }
-        let may_all = self.caller.role() >= AgentRole::Supervisor;
-        if to.is_some() && to == holder {
+        let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
+        if to.is_some() && to == assignee {
             // This is a retry, possibly by the previous assignee.
             return Ok(());
         }
-        if !may_all && !self.is_own() {
+        if !can_manage_all && !self.is_own() {
             return Err(not_assignee_error());
         }
-        if to.is_none() && holder.is_none() && self.view.bot.is_none() {
+        if to.is_none() && assignee.is_none() && self.view.bot.is_none() {
             return Err(Problem::refused("the conversation is not assigned: it is queued or snoozed"));
         }
         if let Some(text) = note {
             self.write_event("note", WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await?;
         }
         let agent = if let Party::Agent(agent) = self.caller.party() { Some(agent) } else { None };
-        let (actor, seen) =
-            (Actor { site, agent, may_all, may_overfill: self.may_overfill }, self.seen().max(self.view.head));
+        let (actor, seen) = (
+            Actor { site, agent, can_manage_all, can_exceed_capacity: self.can_exceed_capacity },
+            self.seen().max(self.view.head),
+        );
         let (node, hub) = (self.app.cluster.clone(), self.app.hub.clone());
-        let transferred = self.app.on_raft(async move {
+        let transferred = self.app.on_cluster_runtime(async move {
             conversation_actions::transfer((&node, &hub), actor, session, recipient, seen).await
         });
         if let Err(reply) = transferred.await.unwrap_or(Err(ShardReply::Unknown)) {
             done(reply)?;
             return Err(node_sockets::calls::meta::unexpected());
         }
-        self.expected_holder = to.map(Holder::Is).or(holder.map(|holder| Holder::IsNot(Some(holder))));
+        self.expected_assignee =
+            to.map(ExpectedAssignee::Is).or(assignee.map(|assignee| ExpectedAssignee::IsNot(Some(assignee))));
         Ok(())
     }
 }
 
 /// The expected assignee after a change. The desk notifies the session by shard mail, which takes a moment.
 #[derive(Debug, Clone, Copy)]
-pub enum Holder {
+pub enum ExpectedAssignee {
     Is(AgentId),
     IsNot(Option<AgentId>),
 }
@@ -245,14 +256,14 @@ pub enum Holder {
 pub async fn wait_for_assignment(
     app: &App,
     session: SessionId,
-    expected_holder: Holder,
+    expected_assignee: ExpectedAssignee,
 ) -> Result<SessionView, Problem> {
     let until = Instant::now() + ASSIGNMENT_TIMEOUT;
     loop {
         let view = of(app, session).await?;
-        let is_expected = match expected_holder {
-            Holder::Is(agent) => view.agent == Some(agent),
-            Holder::IsNot(agent) => view.agent != agent,
+        let is_expected = match expected_assignee {
+            ExpectedAssignee::Is(agent) => view.agent == Some(agent),
+            ExpectedAssignee::IsNot(agent) => view.agent != agent,
         };
         if is_expected || Instant::now() >= until {
             return Ok(view);
@@ -272,7 +283,9 @@ pub async fn send(
     if matches!(kind, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::refused("choices: only API keys can send choices"));
     }
-    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
+    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 }))
+        && app.cluster.version() < AGENT_OPENS_FIRST_SINCE
+    {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
@@ -337,7 +350,7 @@ pub async fn transfer(
     if force && caller.role() < AgentRole::Supervisor {
         return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, "force: requires the supervisor role"));
     }
-    writer.may_overfill = force;
+    writer.can_exceed_capacity = force;
     writer.transfer_to(agent, team, note).await?;
     Ok(Json(writer.end().await))
 }

@@ -15,7 +15,7 @@ const PHONE_DIGITS: std::ops::RangeInclusive<usize> = 3..=24;
 pub type Detail = (String, Option<String>);
 
 /// The visitor who has this user ID, email address or phone number. It is the same on every node.
-pub fn visitor_by(site: SiteId, kind: &str, value: &str) -> VisitorId {
+pub fn derive_visitor_id(site: SiteId, kind: &str, value: &str) -> VisitorId {
     let hash = secrets::hash_token(&format!("{site} {kind} {value}"));
     VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")))
 }
@@ -30,7 +30,7 @@ pub fn visitor_of(site: SiteId, details: &[Detail]) -> Option<VisitorId> {
             "phone" => digits(value),
             _ => value.to_owned(),
         };
-        Some(visitor_by(site, kind, &key))
+        Some(derive_visitor_id(site, kind, &key))
     })
 }
 
@@ -52,7 +52,7 @@ pub fn checked_detail(name: &str, value: &Value) -> Result<Detail, Problem> {
             Err(refused("must be one line of at most 256 bytes"))
         }
         "email" if address(value).is_none() => Err(refused("must be an email address, such as ada@example.com")),
-        // Spreadsheets save long numbers as 1.38E+10, which has lost digits.
+        // Spreadsheets save long numbers in a form like 1.38E+10, which loses digits.
         "phone" if !PHONE_DIGITS.contains(&digits(value).len()) || value.to_lowercase().contains("e+") => {
             Err(refused("must be a phone number, such as +1 202 555 0147"))
         }

@@ -50,8 +50,8 @@ pub async fn invite(
         return Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot send invitations: sign in as an agent"));
     }
     let is_online = is_on_site(&app, caller.site, writer.view.session).await;
-    // Propose the invitation even if the visitor has left, because this may be a retry of one that succeeded. A new
-    // invitation expires immediately and is rejected.
+    // Propose the invitation even if the visitor has left, because this may be a retry of one that succeeded. If it is
+    // not a retry, it has already expired and is rejected.
     let until_ms = if is_online { now_ms() + u64::from(minutes) * MINUTE_MS } else { 0 };
     let act = Act::Invite { text: text.clone(), until_ms };
     let part = format!("invite {}", WriteKind::Text { text, reply_to: None, attachments: Vec::new() }.name());
@@ -69,5 +69,5 @@ async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
     let request =
         OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1, sessions: vec![session] };
     let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, &request).await;
-    found.iter().any(|(_, found)| found.begins_with(session))
+    found.iter().any(|(_, found)| found.starts_with_session(session))
 }

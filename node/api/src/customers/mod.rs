@@ -12,7 +12,7 @@ pub(crate) mod visitors;
 pub(super) use changes::change_details;
 pub use changes::{CustomerBody, ImportBody, Imported, MergeBody, NewCustomer, add, import, merge, update};
 pub(super) use details::checked_detail;
-pub use details::visitor_by;
+pub use details::derive_visitor_id;
 
 use crate::conversations::inbox;
 use crate::tenant::Tenant;
@@ -25,14 +25,14 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::sessions::{SessionPath, known};
 use node_sockets::reads::customers::{Customer, CustomerRequest};
-use node_sockets::reads::inbox::{InboxPart, InboxRequest, LINES_MAX, Place, Sort};
+use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, PartialInboxPage, Place, Sort};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 const LIMIT_DEFAULT: usize = 50;
-/// How many merges a lookup follows.
+/// The longest chain of merged customers that a lookup follows.
 const MERGES_MAX: usize = 32;
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -69,7 +69,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxPart<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;
+    let found: Vec<PartialInboxPage<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;
     let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let (customers, next) = inbox::merge(found, request.limit);
     Ok(Json(Customers { customers, next, partial }))
@@ -97,5 +97,5 @@ pub struct CustomersRequest(pub InboxRequest);
 
 impl PeerRequest for CustomersRequest {
     const NAME: &str = "customers";
-    type Response = InboxPart<Customer>;
+    type Response = PartialInboxPage<Customer>;
 }

@@ -10,7 +10,7 @@ use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask_all;
-use node_sockets::connection::{Socket, Visited, Who};
+use node_sockets::connection::{Socket, VisitHistory, Who};
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
 use proto::log::command::Target;
@@ -45,20 +45,21 @@ impl OnlineRequest {
 /// The visitors who are connected to one node.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct OnlineResponse {
-    visitors: Vec<Online>,
+    visitors: Vec<OnlineVisitor>,
     count: u64,
 }
 
 impl OnlineResponse {
     /// Whether this session is the first in the response.
-    pub fn begins_with(&self, session: SessionId) -> bool {
+    pub fn starts_with_session(&self, session: SessionId) -> bool {
         self.visitors.first().is_some_and(|online| online.session == session)
     }
 }
 
 /// A visitor who has a page open.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct Online {
+#[schema(as = Online)]
+pub struct OnlineVisitor {
     #[schema(value_type = String)]
     pub session: SessionId,
     #[schema(value_type = String)]
@@ -70,7 +71,7 @@ pub struct Online {
     /// Number of open pages.
     pub tabs: u32,
     /// The pages that the visitor has viewed, or null if the page does not report them.
-    pub visit: Option<Visited>,
+    pub visit: Option<VisitHistory>,
     /// The `utm_` parameters of the visit's landing page.
     #[schema(value_type = Object)]
     pub campaign: BTreeMap<String, String>,
@@ -87,7 +88,7 @@ pub struct Online {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct OnlineView {
     /// The visitors, sorted by session ID.
-    pub visitors: Vec<Online>,
+    pub visitors: Vec<OnlineVisitor>,
     /// The total number of matching visitors. A visitor connected to two nodes is counted twice.
     pub count: u64,
     /// Pass this as `after` to get the next page. Null on the last page.
@@ -131,7 +132,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
         }
     }
     let has_more = all.len() > limit;
-    let mut visitors: Vec<Online> = all.into_values().take(limit).collect();
+    let mut visitors: Vec<OnlineVisitor> = all.into_values().take(limit).collect();
     hide_visits_of_blocked(&app, &mut visitors).await;
     let next = visitors.last().map(|online| online.session).filter(|_| has_more);
     Ok(Json(OnlineView { visitors, count, next, partial }))
@@ -139,7 +140,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
 
 /// Removes the URLs and titles that blocked visitors sent. Only a session's leader knows whether its visitor is
 /// blocked.
-async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
+async fn hide_visits_of_blocked(app: &App, visitors: &mut [OnlineVisitor]) {
     let sessions: Vec<SessionId> = visitors.iter().filter(|one| one.visit.is_some()).map(|one| one.session).collect();
     if sessions.is_empty() {
         return;
@@ -167,7 +168,7 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
     let mut all = BTreeMap::new();
     hub.each_socket(|socket| {
-        if let Some(online) = of_socket(socket, request) {
+        if let Some(online) = visitor_from_socket(socket, request) {
             add(&mut all, online);
         }
     });
@@ -177,8 +178,8 @@ pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
 }
 
 /// Adds a visitor, or another tab of theirs. The tab that reported last determines the current page.
-fn add(all: &mut BTreeMap<SessionId, Online>, online: Online) {
-    let at = |online: &Online| online.visit.as_ref().and_then(|visit| visit.trail.last()).map(|page| page.at_ms);
+fn add(all: &mut BTreeMap<SessionId, OnlineVisitor>, online: OnlineVisitor) {
+    let at = |online: &OnlineVisitor| online.visit.as_ref().and_then(|visit| visit.trail.last()).map(|page| page.at_ms);
     match all.get_mut(&online.session) {
         None => drop(all.insert(online.session, online)),
         Some(existing) => {
@@ -191,7 +192,7 @@ fn add(all: &mut BTreeMap<SessionId, Online>, online: Online) {
     }
 }
 
-fn of_socket(socket: &Socket, request: &OnlineRequest) -> Option<Online> {
+fn visitor_from_socket(socket: &Socket, request: &OnlineRequest) -> Option<OnlineVisitor> {
     let (who, visit) = socket.with(|state| (state.who, state.visit.as_deref().cloned()));
     let Some(Who::Visitor { session, visitor, site, is_identified, .. }) = who.filter(|_| !socket.with(|s| s.closed))
     else {
@@ -201,7 +202,7 @@ fn of_socket(socket: &Socket, request: &OnlineRequest) -> Option<Online> {
         return None;
     }
     let client = socket.user_agent.as_deref().and_then(|text| Parser::new().parse(text));
-    Some(Online {
+    Some(OnlineVisitor {
         session,
         visitor,
         identified: is_identified,
@@ -209,8 +210,8 @@ fn of_socket(socket: &Socket, request: &OnlineRequest) -> Option<Online> {
         tabs: 1,
         campaign: visit.as_ref().map(|visit| visit.campaign().into_iter().collect()).unwrap_or_default(),
         visit,
-        browser: client.as_ref().and_then(|client| versioned(client.name, client.version)),
-        system: client.as_ref().and_then(|client| versioned(client.os, &client.os_version)),
+        browser: client.as_ref().and_then(|client| name_with_version(client.name, client.version)),
+        system: client.as_ref().and_then(|client| name_with_version(client.os, &client.os_version)),
         device: client.as_ref().and_then(|client| known(client.category)).map(str::to_owned),
         country: socket.place.country.as_deref().map(str::to_owned),
         city: socket.place.city.as_deref().map(str::to_owned),
@@ -222,7 +223,7 @@ fn known(text: &str) -> Option<&str> {
     (!text.is_empty() && text != "UNKNOWN").then_some(text)
 }
 
-fn versioned(name: &str, version: &str) -> Option<String> {
+fn name_with_version(name: &str, version: &str) -> Option<String> {
     let name = known(name)?;
     Some(known(version).map_or_else(|| name.to_owned(), |version| format!("{name} {version}")))
 }
@@ -246,18 +247,18 @@ impl PeerRequest for BlockedRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use node_sockets::connection::SeenPage;
+    use node_sockets::connection::ViewedPage;
 
     #[test]
     fn visitor_tabs_merge_into_one_entry_with_the_latest_page() {
-        let online = |session: u128, since_ms, at: Option<u64>| Online {
+        let online = |session: u128, since_ms, at: Option<u64>| OnlineVisitor {
             session: SessionId(session),
             visitor: VisitorId(session),
             identified: false,
             since_ms,
             tabs: 1,
-            visit: at.map(|at_ms| Visited {
-                trail: vec![SeenPage { url: format!("https://a.example/{at_ms}"), title: String::new(), at_ms }],
+            visit: at.map(|at_ms| VisitHistory {
+                trail: vec![ViewedPage { url: format!("https://a.example/{at_ms}"), title: String::new(), at_ms }],
                 referrer: None,
                 visits: None,
             }),
@@ -287,8 +288,8 @@ mod tests {
         let linux =
             "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/130.0.0.0 Safari/537.36";
         let client = Parser::new().parse(linux).unwrap();
-        assert_eq!(versioned(client.os, &client.os_version), Some("Linux".into()));
-        assert_eq!(versioned("Chrome", "130"), Some("Chrome 130".into()));
-        assert_eq!(versioned("UNKNOWN", "1"), None);
+        assert_eq!(name_with_version(client.os, &client.os_version), Some("Linux".into()));
+        assert_eq!(name_with_version("Chrome", "130"), Some("Chrome 130".into()));
+        assert_eq!(name_with_version("UNKNOWN", "1"), None);
     }
 }

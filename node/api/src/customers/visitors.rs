@@ -76,13 +76,13 @@ pub struct VisitorPath {
 }
 
 /// The session of a visitor of this site.
-fn session_named(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
+fn visitor_session(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
     let visitor: VisitorId = visitor.parse().map_err(|_| Problem::not_found("no such visitor"))?;
     Ok(session_of(site, visitor))
 }
 
 async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
-    let view = of(app, session_named(site, visitor)?).await.map_err(|problem| match problem.status {
+    let view = of(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
         404 => Problem::not_found("no such visitor"),
         _ => problem,
     })?;
@@ -194,7 +194,7 @@ pub struct Erased {
 /// Closes any open conversation, then erases the visitor's messages and all other data about them.
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
     let view = view_of(&app, site, &path.visitor).await?;
-    forget_all(&app, &view).await?;
+    erase_all_sessions(&app, &view).await?;
     Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))
 }
 
@@ -214,7 +214,7 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
     for visitor in &body.visitors {
         match view_of(&app, caller.site, visitor).await {
             Ok(view) => {
-                forget_all(&app, &view).await?;
+                erase_all_sessions(&app, &view).await?;
                 result.erased.push(view.visitor);
             }
             Err(problem) if problem.status == 404 => result.unknown.push(visitor.chars().take(64).collect()),
@@ -227,11 +227,11 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
 /// Erases the sessions that were merged into the visitor's, then their current one.
 /// # Errors
 /// A shard has no leader. A retry erases the rest.
-pub async fn forget_all(app: &App, view: &SessionView) -> Result<(), Problem> {
+pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Problem> {
     // Record the erasure first, so that restoring a backup does not bring the sessions back.
     let earlier = earlier_sessions(app, view).await?;
     let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
-    match propose(app, MetaCommand::NoteErased { sessions }).await {
+    match propose(app, MetaCommand::RecordErasures { sessions }).await {
         // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
         Err(problem) if problem.status != 422 => return Err(problem),
         Ok(_) | Err(_) => {}

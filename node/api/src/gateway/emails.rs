@@ -4,7 +4,7 @@
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
-use channels::email::reply_address::day_of;
+use channels::email::reply_address::epoch_day;
 use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;
@@ -94,7 +94,7 @@ pub fn configure(config: &mut ServiceConfig) {
     register_public(config, confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
 }
 
-fn limited() -> Problem {
+fn rate_limit_error() -> Problem {
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcript requests: try again later")
 }
 
@@ -119,8 +119,8 @@ async fn transcript(
     query: Query<TranscriptQuery>,
 ) -> Result<HttpResponse, Problem> {
     let session = authenticate(&app, &request).await?;
-    if !app.downloads.may(session, Instant::now()) {
-        return Err(limited());
+    if !app.downloads.allow_download(session, Instant::now()) {
+        return Err(rate_limit_error());
     }
     let Ok(_slot) = RENDER_SLOTS.try_acquire() else {
         return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
@@ -133,7 +133,7 @@ async fn transcript(
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let language = query.language.as_deref().or_else(|| fact(&view, "language"));
     let reader = Reader::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
-    let transcript = compose::of_visitor(&site, (session, &events), cut, (&reader, visitor_name(&view)));
+    let transcript = compose::visitor_transcript(&site, (session, &events), cut, (&reader, visitor_name(&view)));
     Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
 
@@ -209,7 +209,7 @@ pub fn address_of(view: &SessionView) -> Option<Address> {
     verified_address(view).or_else(|| fact(view, "email").and_then(address))
 }
 
-/// The visitor's address, unless only the page reported it.
+/// The address that an agent or the site set, or that the visitor confirmed. One that the page reported is ignored.
 fn verified_address(view: &SessionView) -> Option<Address> {
     view.attributes.visitor.get("email").and_then(|text| address(text))
 }
@@ -239,20 +239,20 @@ pub async fn queue_transcript(
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let (session, id) = (view.session, u128::from_be_bytes(id));
-    let change = match part(app, view, wanted).await? {
-        Some((first, upto)) => EmailChange::AskPart { session, id, to, limited, first, upto },
-        None => EmailChange::Ask { session, id, to, limited },
+    let change = match seq_range(app, view, wanted).await? {
+        Some((first, upto)) => EmailChange::RequestPartialTranscript { session, id, to, limited, first, upto },
+        None => EmailChange::RequestTranscript { session, id, to, limited },
     };
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(app, shard, ShardCall::Propose(Command::Email { change })).await {
-        ShardReply::Refused(Refused::LimitReached) => Err(self::limited()),
+        ShardReply::Refused(Refused::LimitReached) => Err(rate_limit_error()),
         ShardReply::Refused(Refused::TargetInvalid) => Err(Problem::conflict("there are no messages yet")),
         other => done(other).map(|_| ()),
     }
 }
 
 /// Returns the first and last event of the range, or `None` for the whole session.
-async fn part(app: &App, view: &SessionView, wanted: TranscriptRange) -> Result<Option<(u64, u64)>, Problem> {
+async fn seq_range(app: &App, view: &SessionView, wanted: TranscriptRange) -> Result<Option<(u64, u64)>, Problem> {
     let number = match wanted {
         TranscriptRange::Whole => return Ok(None),
         TranscriptRange::Conversation(number) => Some(number),
@@ -312,7 +312,7 @@ fn button(label: &str) -> String {
 /// `GET /v1/unsubscribe/{session}`: a page with a button. A GET must change nothing, because scanners open the links in
 /// emails automatically.
 async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
-    localized_page(&request, |texts| button(texts.unsubscribe_ask))
+    localized_page(&request, |texts| button(texts.unsubscribe_prompt))
 }
 
 /// `GET /v1/confirm/{session}`: a page with a button, for the same reason.
@@ -347,7 +347,7 @@ async fn confirmed(
     check_open(&app, view.site)?;
     // The link becomes invalid when it expires, when the session is merged, or when the visitor's address changes.
     let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
-    if until.is_some_and(|until| day_of(now_ms()) > until) || view.merged_into.is_some() || has_other {
+    if until.is_some_and(|until| epoch_day(now_ms()) > until) || view.merged_into.is_some() || has_other {
         return Err(invalid_link());
     }
     let site = Some(view.site);

@@ -48,7 +48,7 @@ pub async fn enroll(app: Data<App>, request: HttpRequest) -> Answer<VisitorVaria
     {
         match call_shard(&app, shard, step(session, ExperimentStep::Enroll(assignment))).await {
             ShardReply::Done if response.greeting.is_empty() => response.greeting.clone_from(&variant.greeting),
-            // The conditions do not match.
+            // The visitor does not meet the experiment's conditions.
             ShardReply::Refused(_) => {}
             other => drop(done(other)?),
         }

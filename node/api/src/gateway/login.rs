@@ -16,7 +16,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Command, Target};
 use proto::model::agent::AgentChange;
-use proto::model::audit::{AuditAct, AuditPhase};
+use proto::model::audit::{AuditAction, AuditPhase};
 use proto::peer::{ShardCall, ShardReply};
 use std::time::{Duration, Instant};
 
@@ -53,13 +53,13 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
             return refuse_with(ErrorInfo::retry(ErrorCode::RateLimited, "too many failed logins", wait));
         }
     };
-    let Some(turn) = app.logins.turn(attempt.queue()).await else {
+    let Some(permit) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return refuse(ErrorCode::Overloaded, "too many concurrent logins: try again");
     };
     let cluster = app.cluster.clone();
     let address = audit::address_text(client);
-    let checked = app.on_raft(async move {
+    let checked = app.on_cluster_runtime(async move {
         cluster.meta_catch_up(Duration::from_secs(3)).await;
         let found = cluster
             .with_meta(|state| {
@@ -71,7 +71,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         // An invited agent has no password yet.
         let stored = found.as_ref().map(|(.., stored)| stored.clone()).filter(|stored| !stored.is_empty());
         let password = login.password.clone();
-        let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
+        let checked = permit.run(move || secrets::verify_password(&password, stored.as_deref())).await;
         let (Some(Ok(true)), Some((agent, generation, _))) = (checked, found) else {
             login.log_refusal(&address, "incorrect username or password");
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
@@ -124,7 +124,7 @@ pub async fn audit_login(
     phase: AuditPhase,
 ) -> Result<(), ErrorInfo<'static>> {
     let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
-    let entry = AuditAct {
+    let entry = AuditAction {
         act,
         phase,
         who: format!("agent:{agent}"),

@@ -1,7 +1,7 @@
 //! The HTTP routes that need no agent's token or API key: visitors, logins, pages and the WebSocket upgrade. [`routes`]
 //! also registers every other route of the clients' listener.
-//! Invariant: every error is problem+json with the status of its code, and has the same `error` that a socket would
-//! send.
+//! Invariant: every error is problem+json with the status of its code, and has the same `error` field as on a
+//! WebSocket.
 
 mod login;
 mod open_routes;
@@ -18,7 +18,7 @@ pub use chat::session_of;
 pub use login::{NewLogin, audit_login, device_of, new_token};
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
-pub use pictures::kept as kept_picture;
+pub use pictures::kept as stored_picture;
 pub use visitors::new_visitor;
 
 use actix_web::body::{BoxBody, MessageBody};

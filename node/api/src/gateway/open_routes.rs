@@ -28,13 +28,13 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// The routes by which agents get their tokens.
 pub(super) fn login_routes() -> Vec<Route<Open>> {
     vec![
-        Route::post(login::PATH, Open::Everybody, "agents login", "Sign in with a username and password", || {
+        Route::post(login::PATH, Open::Anyone, "agents login", "Sign in with a username and password", || {
             web::post().to(login)
         })
         .takes::<Login>()
         .answers::<LoggedIn>(200)
         .refuses(&[400, 401, 403, 413, 415, 429, 503]),
-        Route::post(LINK_PATH, Open::Everybody, "agents use-link", "Set a password with a link and sign in", || {
+        Route::post(LINK_PATH, Open::Anyone, "agents use-link", "Set a password with a link and sign in", || {
             web::post().to(use_link)
         })
         .takes::<LinkBody>()
@@ -42,7 +42,7 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
         .refuses(&[400, 401, 403, 404, 413, 415, 422, 429, 503]),
         Route::post(
             "/v1/agents/password-reset",
-            Open::Everybody,
+            Open::Anyone,
             "agents reset-password",
             "Request a password reset email",
             || web::post().to(link_emails::request_reset),
@@ -52,7 +52,7 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
         .refuses(&[400, 413, 415, 429, 503]),
         Route::get(
             "/v1/sites/{site}/password-reset",
-            Open::Everybody,
+            Open::Anyone,
             "sites password-reset",
             "Check whether agents can reset their passwords by email",
             || web::get().to(link_emails::reset_status),
@@ -61,7 +61,7 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
         .refuses(&[503]),
         Route::post(
             SETUP_PATH,
-            Open::Everybody,
+            Open::Anyone,
             "setup use-link",
             "Create the first site and its owner with the setup link",
             || web::post().to(set_up),
@@ -77,7 +77,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
     vec![
         Route::post(
             "/v1/sites/{site}/visitors",
-            Open::Everybody,
+            Open::Anyone,
             "visitors create",
             "Create or identify a visitor",
             || web::post().to(visitors::create),
@@ -87,7 +87,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         .refuses(&[400, 401, 403, 404, 413, 415, 429, 503]),
         Route::get(
             "/v1/sites/{site}/widget",
-            Open::Everybody,
+            Open::Anyone,
             "sites widget",
             "Get a site's widget configuration",
             || web::get().to(widget),
@@ -96,7 +96,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         .refuses(&[403, 404, 503]),
         Route::get(
             "/v1/sites/{site}",
-            Open::Everybody,
+            Open::Anyone,
             "sites show",
             "Check whether a site is within business hours",
             || web::get().to(visitors::site),
@@ -107,23 +107,19 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             web::post().to(visitors::logout)
         })
         .refuses(&[401, 503]),
-        Route::get(
-            "/v1/pictures/{agent}/{picture}",
-            Open::Everybody,
-            "pictures show",
-            "Get an agent's picture",
-            || web::get().to(pictures::picture),
-        )
+        Route::get("/v1/pictures/{agent}/{picture}", Open::Anyone, "pictures show", "Get an agent's picture", || {
+            web::get().to(pictures::picture)
+        })
         .sends(&["image/jpeg"])
         .refuses(&[404, 503]),
-        Route::get("/v1/sites/{site}/logo/{picture}", Open::Everybody, "sites logo", "Get a site's logo", || {
+        Route::get("/v1/sites/{site}/logo/{picture}", Open::Anyone, "sites logo", "Get a site's logo", || {
             web::get().to(pictures::logo)
         })
         .sends(&["image/png", "image/jpeg"])
         .refuses(&[404, 503]),
         Route::get(
             "/v1/sites/{site}/suggestions",
-            Open::Everybody,
+            Open::Anyone,
             "sites suggestions",
             "List questions to suggest",
             || web::get().to(suggestions),
@@ -150,7 +146,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
 
 fn site_key_route() -> Route<Open> {
     let about = "Get the site key for end-to-end encryption";
-    Route::get("/v1/sites/{site}/end-to-end", Open::Everybody, "sites end-to-end", about, || web::get().to(site_key))
+    Route::get("/v1/sites/{site}/end-to-end", Open::Anyone, "sites end-to-end", about, || web::get().to(site_key))
         .answers::<PublishedKey>(200)
         .refuses(&[403, 404, 503])
 }
@@ -158,7 +154,7 @@ fn site_key_route() -> Route<Open> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use node_services::http::openapi::of_table;
+    use node_services::http::openapi::build_document;
     use node_services::http::route::{assert_routes_documented, assert_unique_schema_names};
     use std::collections::BTreeSet;
 
@@ -174,7 +170,7 @@ mod tests {
         let table = open_routes();
         assert_unique_schema_names(&table);
         let document = serde_json::to_value(crate::document()).unwrap();
-        let alone = serde_json::to_value(of_table("", "", &table, |_| String::new())).unwrap();
+        let alone = serde_json::to_value(build_document("", "", &table, |_| String::new())).unwrap();
         for (name, schema) in alone["components"]["schemas"].as_object().unwrap() {
             assert_eq!(&document["components"]["schemas"][name], schema, "{name}: rename the schema with `as`");
         }

@@ -26,7 +26,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; f
 
 /// The policy of the cluster pages. They hold an operator's password, so they connect only to the members' operator
 /// listeners.
-const OPERATORS_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
+const CLUSTER_PAGES_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
     img-src 'self' data:; form-action 'self'; base-uri 'none'";
 
 /// The console's service worker shows notifications and loads nothing.
@@ -37,7 +37,7 @@ const WORKER: &str = "/console/notices.js";
 const ANY: &str = "*";
 
 /// The cluster pages, which only the operators' listener serves.
-const OPERATORS_PAGES: &str = "/cluster";
+const CLUSTER_PAGES_PATH: &str = "/cluster";
 
 /// The admin API reference, on the same listener.
 const API_VIEWER: &str = "/docs";
@@ -91,14 +91,14 @@ pub fn configure(config: &mut ServiceConfig) {
 
 /// Registers the cluster pages on the operators' listener.
 pub fn configure_for_operators(config: &mut ServiceConfig) {
-    for path in [OPERATORS_PAGES, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"] {
+    for path in [CLUSTER_PAGES_PATH, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"] {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
 }
 
 /// Returns the URL of the cluster pages on a node's operator listener, or `None` if this build has no such pages.
 pub fn cluster_page(admin: &str) -> Option<String> {
-    Asset::find(OPERATORS_PAGES).map(|_| format!("http://{admin}{OPERATORS_PAGES}/"))
+    Asset::find(CLUSTER_PAGES_PATH).map(|_| format!("http://{admin}{CLUSTER_PAGES_PATH}/"))
 }
 
 async fn home(app: Data<App>) -> HttpResponse {
@@ -147,12 +147,12 @@ async fn page(
         let query = page_query.map(Query::into_inner).unwrap_or_default();
         let ancestors = ancestors(&app, &request, query.site).await;
         let nodes = fallback_nodes(&app, query.nodes.as_deref().unwrap_or_default());
-        let policy = if [OPERATORS_PAGES, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
-            format!("{OPERATORS_POLICY}; connect-src 'self' {}", operators_origins(&app).join(" "))
+        let policy = if [CLUSTER_PAGES_PATH, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
+            format!("{CLUSTER_PAGES_POLICY}; connect-src 'self' {}", operators_origins(&app).join(" "))
         } else {
             policy(request.path(), &nodes)
         };
-        // A page that the site allows by name may choose any nodes for the widget.
+        // A host page that is on the site's list of allowed origins may choose any nodes for the widget.
         let is_host_trusted = request.path().starts_with("/widget") && ancestors != ANY;
         let listed = if is_host_trusted { ANY.to_owned() } else { nodes.join(" ") };
         if !listed.is_empty() {
@@ -183,7 +183,8 @@ async fn page(
     response.content_type(asset.content_type).body(body)
 }
 
-/// The client addresses of the members that `requested` names. The others are not listed, because they may be private.
+/// The client addresses of the cluster members that appear in `requested`. The others are left out, because they may be
+/// private.
 fn fallback_nodes(app: &App, requested: &str) -> Vec<String> {
     let find = |state: &MetaState| -> Vec<String> {
         let addresses = state.members().map(|(_, row)| &row.address.client);

@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 use utoipa::ToSchema;
 
 const ENTRIES_MAX: usize = 200;
-/// The number and size of one entry's phrasings. Further ones are omitted.
+/// Limits on the number and total size of one entry's phrasings. The rest are omitted.
 const QUESTIONS_MAX: usize = 10;
 const ENTRY_BYTES_MAX: usize = 1 << 10;
 

@@ -29,7 +29,7 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// With this many random IDs per shard, the only available shard is missed about once in nine million times.
+/// Random IDs to try per shard. If only one shard is available, all tries miss it about once in nine million times.
 const ID_TRIES_PER_SHARD: u32 = 16;
 
 /// Optional parameters for creating a visitor.
@@ -75,7 +75,7 @@ pub async fn create(
                 return refuse_with_challenge(limited.into(), challenge.as_deref());
             }
             let cluster = app.cluster.clone();
-            app.on_raft(async move { new_visitor(&cluster, &name).await })
+            app.on_cluster_runtime(async move { new_visitor(&cluster, &name).await })
                 .await
                 .unwrap_or_else(|| Err(internal_error()))
         }
@@ -104,7 +104,8 @@ async fn admit(
     let address = client_address::of(request, &app.trusted_proxies);
     let (site, proven) = verify_identity(app, name, given).await?;
     let (hub, cluster) = (app.hub.clone(), app.cluster.clone());
-    let list = app.on_raft(async move { hub.blocklists.ensure(&cluster, site).await }).await.unwrap_or_default();
+    let list =
+        app.on_cluster_runtime(async move { hub.blocklists.ensure(&cluster, site).await }).await.unwrap_or_default();
     if address.is_some_and(|address| list.has_address(address)) {
         return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
     }
@@ -117,8 +118,8 @@ async fn verify_identity(
     name: &str,
     given: Option<Given>,
 ) -> Result<(SiteId, Option<VerifiedIdentity>), ErrorInfo<'static>> {
-    let (cluster, named) = (app.cluster.clone(), name.to_owned());
-    let found = app.on_raft(async move { find_site(&cluster, &named).await });
+    let (cluster, site_name) = (app.cluster.clone(), name.to_owned());
+    let found = app.on_cluster_runtime(async move { find_site(&cluster, &site_name).await });
     let site = found.await.unwrap_or_else(|| Err(internal_error()))?;
     let read = |state: &MetaState| {
         let mode = state.site_configs.get(&site).map(|row| row.identity).unwrap_or_default();
@@ -145,7 +146,7 @@ async fn verified_visitor(
     proven: VerifiedIdentity,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let visitor = crate::customers::visitor_by(site, "user", &proven.user);
+    let visitor = crate::customers::derive_visitor_id(site, "user", &proven.user);
     let session = session_of(site, visitor);
     let VerifiedIdentity { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
@@ -186,8 +187,8 @@ async fn verified_visitor(
     Ok(body)
 }
 
-/// Merges the session of the token `was` into the visitor's own. Returns false unless it belongs to an anonymous
-/// visitor of this site.
+/// Merges the session of the previous token (`was`) into the verified visitor's session. Returns false unless that
+/// token belongs to an anonymous visitor of this site.
 /// # Errors
 /// The cluster is unavailable.
 async fn merge(app: &Data<App>, site: SiteId, was: &str, into: SessionId) -> Result<bool, ErrorInfo<'static>> {
@@ -236,7 +237,7 @@ pub async fn new_visitor(cluster: &ClusterNode, name: &str) -> Result<serde_json
 /// `GET /v1/sites/{site}`
 pub async fn site(app: Data<App>, site: Path<String>) -> HttpResponse {
     let (cluster, name) = (app.cluster.clone(), site.into_inner());
-    let found = app.on_raft(async move {
+    let found = app.on_cluster_runtime(async move {
         let site = find_site(&cluster, &name).await?;
         let shard = cluster.router.shard_of(Target::Desk(site));
         match cluster.router.call(shard, ShardCall::Hours { site }).await {

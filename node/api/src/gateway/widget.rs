@@ -11,12 +11,12 @@ use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_services::app::App;
-use node_services::appearance::widget_view::{AgentOfWidget, ProfileView, TeamOfWidget, WidgetView};
+use node_services::appearance::widget_view::{ProfileView, WidgetAgent, WidgetTeam, WidgetView};
 use node_services::appearance::{has_tag, last_known, tag_of};
 use node_services::bots::Bots;
 use node_services::email::site_of;
 use node_services::resources::all as all_resources;
-use node_sockets::calls::meta::{read_meta, site_named};
+use node_sockets::calls::meta::{find_site_by_name, read_meta};
 use node_sockets::site::desk::{DeskView, SeatView, State, TeamView};
 use node_sockets::triggers::Rule;
 use proto::client::ErrorCode;
@@ -34,7 +34,7 @@ const MINUTE_MS: u64 = 60_000;
 
 /// `GET /v1/sites/{site}/widget`
 pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site: Path<String>) -> HttpResponse {
-    let site = match site_named(&app, site.into_inner()).await {
+    let site = match find_site_by_name(&app, site.into_inner()).await {
         Ok(site) => site,
         Err(error) => return refuse_with(error),
     };
@@ -62,7 +62,7 @@ pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site
 
 /// `GET /v1/sites/{site}/suggestions`
 pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -> Result<HttpResponse, Problem> {
-    let site = match site_named(&app, site.into_inner()).await {
+    let site = match find_site_by_name(&app, site.into_inner()).await {
         Ok(site) => site,
         Err(error) => return Ok(refuse_with(error)),
     };
@@ -76,7 +76,7 @@ pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -
 
 /// `GET /v1/sites/{site}/end-to-end`
 pub async fn site_key(app: Data<App>, site: Path<String>) -> Result<HttpResponse, Problem> {
-    let site = match site_named(&app, site.into_inner()).await {
+    let site = match find_site_by_name(&app, site.into_inner()).await {
         Ok(site) => site,
         Err(error) => return Ok(refuse_with(error)),
     };
@@ -96,8 +96,8 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     let available_seats = || online_seats().filter(|seat| open && seat.rules.capacity > 0);
     let staffed: BTreeSet<TeamId> = available_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect();
     let teams = teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
-    let teams: Vec<TeamOfWidget> = teams
-        .map(|team| TeamOfWidget {
+    let teams: Vec<WidgetTeam> = teams
+        .map(|team| WidgetTeam {
             team: team.team,
             name: team.rules.name.clone(),
             available: staffed.contains(&team.team),
@@ -107,7 +107,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     let mut agents = read_meta(app, |state| {
         let view = |agent: AgentId| {
             let row = state.active_agent(agent).and(state.profile(agent)).filter(|row| row.name.is_some())?;
-            Some(AgentOfWidget { profile: ProfileView::of(agent, Some(row)), online: online.contains(&agent) })
+            Some(WidgetAgent { profile: ProfileView::of(agent, Some(row)), online: online.contains(&agent) })
         };
         state.agents_of(site).filter_map(view).collect::<Vec<_>>()
     })?;
@@ -151,13 +151,13 @@ async fn load_staffing(app: &Data<App>, site: SiteId) -> Result<Staffing, Proble
         return Ok(Staffing::default());
     }
     let DeskView { closed_until_ms, seats, teams, .. } = desk::show(app.clone(), Tenant(site)).await?.into_inner();
-    let pace = app.public_sites.pace(site, async {
+    let reply_time = app.public_sites.reply_time(site, async {
         let median_ms = median_response_ms(app, site).await?;
         Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
     });
     let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
     let has_triggers = triggers.iter().any(|(_, rule)| rule.enabled);
-    Ok(Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes: pace.await })
+    Ok(Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes: reply_time.await })
 }
 
 fn has_bot_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<bool, Problem> {

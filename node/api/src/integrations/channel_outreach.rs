@@ -1,4 +1,4 @@
-//! The routes with which agents write first: a new email, and a WhatsApp template after the reply window.
+//! The routes with which agents contact a visitor first: a new email, and a WhatsApp template after the reply window.
 //! Invariant: a repeated request sends nothing twice, and never changes the thread of an open conversation.
 
 use crate::bots::NamePath;
@@ -74,7 +74,7 @@ pub async fn new_email(
     if subject.is_empty() {
         return Err(Problem::refused("subject: enter a subject"));
     }
-    let session = chat::session_of(site, inbound::visitor_of(&account, &to));
+    let session = chat::session_of(site, inbound::derive_visitor_id(&account, &to));
     let known = match sessions::of(&app, session).await {
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),

@@ -21,8 +21,7 @@ use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
 
 /// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to
-/// set passwords. It grants
-/// nothing, so older builds can store it too.
+/// set passwords. It grants nothing, so older builds can store it too.
 const NO_PASSWORDS: &str = "-passwords";
 
 /// Whether a key with these stored scopes can add an agent with a password, and so log in as them.
@@ -32,7 +31,7 @@ pub fn can_set_passwords(scopes: &[String]) -> bool {
 }
 
 /// The stored scopes of a key, as the API shows them.
-pub fn shown_scopes(scopes: &[String]) -> Vec<String> {
+pub fn display_scopes(scopes: &[String]) -> Vec<String> {
     scopes.iter().filter(|scope| *scope != NO_PASSWORDS).cloned().collect()
 }
 
@@ -56,7 +55,8 @@ fn scopes() -> RefOr<Schema> {
 
 /// A newly created API key.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeKey {
+#[schema(as = MadeKey)]
+pub struct CreatedKey {
     pub name: String,
     /// The API key. It is returned only once, so store it now.
     pub key: String,
@@ -103,7 +103,7 @@ pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) ->
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
     propose(&app, command).await?;
-    Ok(HttpResponse::Created().json(MadeKey { name, key: secret.expose().to_owned() }))
+    Ok(HttpResponse::Created().json(CreatedKey { name, key: secret.expose().to_owned() }))
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
@@ -111,7 +111,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     let mut keys: Vec<KeyView> = read_meta(&app, |state| {
         let view = |row: &ApiKeyRow| KeyView {
             name: row.name.clone(),
-            scopes: shown_scopes(&row.scopes),
+            scopes: display_scopes(&row.scopes),
             can_set_passwords: can_set_passwords(&row.scopes),
             created_ms: row.created_ms,
             expires_ms: row.expires_ms,

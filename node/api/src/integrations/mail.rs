@@ -22,7 +22,7 @@ use node_sockets::calls::shards::{call_session, call_shard};
 use proto::codec;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
-use proto::model::audit::{AuditAct, AuditPhase};
+use proto::model::audit::{AuditAction, AuditPhase};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -207,17 +207,21 @@ pub struct TestBody {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Tested {
+#[schema(as = Tested)]
+pub struct MailTestResult {
     /// Whether the SMTP server accepted the email.
     pub sent: bool,
     /// The reason the email was not sent, such as the SMTP server's response.
     pub why: Option<String>,
 }
 
-pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<Tested> {
+pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<MailTestResult> {
     let to = address(&body.to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?;
     let Some(mailer) = app.mailer.clone() else {
-        return Ok(Json(Tested { sent: false, why: Some("this node has no SMTP server: set --smtp-url".to_owned()) }));
+        return Ok(Json(MailTestResult {
+            sent: false,
+            why: Some("this node has no SMTP server: set --smtp-url".to_owned()),
+        }));
     };
     if !mailer.has_room(site) {
         return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
@@ -231,7 +235,7 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
         Ok(sent) => sent.err().map(|failed| failed.why),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };
-    Ok(Json(Tested { sent: why.is_none(), why }))
+    Ok(Json(MailTestResult { sent: why.is_none(), why }))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -286,7 +290,7 @@ pub async fn transcript(
 /// Records the transcript's recipient in the site's audit log before it is sent.
 async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
-    let act = AuditAct {
+    let act = AuditAction {
         act: audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?,
         phase: AuditPhase::Single { status: StatusCode::NO_CONTENT.as_u16() },
         who: actor.who,
@@ -299,7 +303,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
         body: None,
     };
     let cluster = app.cluster.clone();
-    match app.on_raft(async move { cluster.write_audit(actor.chain, act).await }).await {
+    match app.on_cluster_runtime(async move { cluster.write_audit(actor.chain, act).await }).await {
         Some(Ok(_)) => Ok(()),
         _ => Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was sent: try again")),
     }
@@ -308,7 +312,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Queue {
     /// The emails of each shard, oldest first.
-    pub emails: Vec<Queued>,
+    pub emails: Vec<QueuedEmail>,
     /// The total number of emails in the queue.
     pub total: u64,
     /// Whether some emails are missing because a shard did not respond.
@@ -317,7 +321,8 @@ pub struct Queue {
 
 /// A pending or undeliverable email.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Queued {
+#[schema(as = Queued)]
+pub struct QueuedEmail {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub number: u64,
@@ -335,20 +340,20 @@ pub struct Queued {
     pub why: String,
 }
 
-impl From<Email> for Queued {
-    fn from(email: Email) -> Queued {
+impl From<Email> for QueuedEmail {
+    fn from(email: Email) -> QueuedEmail {
         let kind = match email.kind {
             EmailKind::Missed => "missed",
             EmailKind::Form => "form",
             EmailKind::Transcript => "transcript",
         };
         let state = match email.stage {
-            EmailStage::Gathers => "gathers",
+            EmailStage::Collecting => "gathers",
             EmailStage::Sealed => "waits",
             EmailStage::Dead => "dead",
         };
         let Email { session, number, due_ms, tries, why, .. } = email;
-        Queued { session, number, kind, state, due_ms, tries, why }
+        QueuedEmail { session, number, kind, state, due_ms, tries, why }
     }
 }
 
@@ -361,7 +366,7 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
     for reply in futures_util::future::join_all(requests).await {
         match reply {
             ShardReply::Emails { emails, total } => {
-                queue.emails.extend(emails.into_iter().map(Queued::from));
+                queue.emails.extend(emails.into_iter().map(QueuedEmail::from));
                 queue.total += total;
             }
             _ => queue.partial = true,
@@ -392,12 +397,12 @@ async fn change_email(
 
 /// Succeeds even if there is no such undeliverable email.
 pub async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Again { session, number }).await
+    change_email(&app, site, &path, |session, number| EmailChange::Retry { session, number }).await
 }
 
 /// Succeeds even if there is no such email.
 pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Forget { session, number }).await
+    change_email(&app, site, &path, |session, number| EmailChange::Discard { session, number }).await
 }
 
 #[cfg(test)]

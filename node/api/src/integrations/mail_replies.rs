@@ -4,7 +4,7 @@
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
-use channels::email::{Arrival, Conversation, Received, SentText, Stored, Wrapping, deliver, read, unwrapped};
+use channels::email::{Arrival, Conversation, Received, SentText, Stored, Wrapping, deliver, extract_raw_email, read};
 use host::{Error, Host};
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -66,7 +66,7 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     let _slot = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
     let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
-    let raw = host.parse(move || unwrapped(body.into(), &wrapping)).await??;
+    let raw = host.parse(move || extract_raw_email(body.into(), &wrapping)).await??;
     if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone())).await? {
         return Ok(view_of(arrival));
     }

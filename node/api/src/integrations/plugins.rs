@@ -1,4 +1,5 @@
-//! The routes for plug-ins. Invariant: a secret is never returned, and never sent to a host that was added after it.
+//! The routes for plug-ins. Invariant: a secret is never returned, and never sent to a host that was added after the
+//! secret was set.
 
 use super::webhooks::{self, DeadLetterPath, DeadLetters, ReplayBody};
 use crate::bots::{NamePath, batch_work, change_connector, merged, read_file};
@@ -191,7 +192,7 @@ pub async fn set(
     if fields.contains_key("config") {
         settings.config.clear();
     }
-    let settings = merged(&settings, fields, &["name", "module"])?.checked().map_err(Problem::refused)?;
+    let settings = merged(&settings, fields, &["name", "module"])?.validated().map_err(Problem::refused)?;
     let mut secrets = old.secrets.clone();
     secrets.retain(|name, _| !changes.contains_key(name));
     if !secrets.is_empty() && settings.hosts.iter().any(|host| !old.settings.hosts.contains(host)) {
@@ -208,7 +209,7 @@ pub async fn set(
     change_connector(&app, MetaCommand::PutConnector { key: old.key.clone(), settings: json, secret }).await?;
     if !settings.events.is_empty() {
         // A shard without a leader starts deliveries on its own once it has one.
-        webhooks::in_every_shard(&app, old.row.id, &WebhookChange::Begin).await;
+        webhooks::apply_to_all_shards(&app, old.row.id, &WebhookChange::Begin).await;
     }
     published(&app, &bots, site, &path.name).await
 }
@@ -237,7 +238,7 @@ pub async fn replay(
     path: Path<NamePath>,
     body: Json<ReplayBody>,
 ) -> Result<HttpResponse, Problem> {
-    webhooks::replay_letters(&app, find(&app, &bots, site, &path.name).await?.row.id, &body).await
+    webhooks::replay_dead_letters(&app, find(&app, &bots, site, &path.name).await?.row.id, &body).await
 }
 
 pub async fn forget(
@@ -246,7 +247,7 @@ pub async fn forget(
     Tenant(site): Tenant,
     path: Path<DeadLetterPath>,
 ) -> Result<HttpResponse, Problem> {
-    webhooks::forget_letter(&app, find(&app, &bots, site, &path.name).await?.row.id, &path.letter).await
+    webhooks::delete_dead_letter(&app, find(&app, &bots, site, &path.name).await?.row.id, &path.letter).await
 }
 
 /// Requests a plug-in's runs and errors on a node.

@@ -16,7 +16,7 @@ use node_sockets::calls::shards::call_shard;
 use proto::client::EVENT_KINDS;
 use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{Command, MetaCommand, Role, SecretBytes};
-use proto::model::webhook::{DeadLetter, Lag, WebhookChange, WebhookRules, WebhookState};
+use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -25,9 +25,9 @@ use utoipa::openapi::{RefOr, Schema};
 /// How long deliveries are also signed with the old secret after a new one was created.
 const OLD_SECRET_VALID_MS: u64 = 86_400_000;
 /// Page size for counting pending events.
-const COUNTED_PER_PAGE: u32 = 1_000;
+const COUNT_PAGE_SIZE: u32 = 1_000;
 /// Maximum number of pages that are counted per shard.
-const COUNTED_PAGES_MAX: usize = 16;
+const COUNT_PAGES_MAX: usize = 16;
 /// Maximum number of delayed sessions in one response.
 const LAGS_MAX: usize = 100;
 
@@ -85,7 +85,8 @@ pub struct Webhooks {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeWebhook {
+#[schema(as = MadeWebhook)]
+pub struct CreatedWebhook {
     #[schema(value_type = String, example = "w1")]
     pub webhook: WebhookId,
     /// The signing secret. It is returned only when the webhook is created, so store it now.
@@ -105,7 +106,8 @@ pub struct WebhookSecret {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct WebhookStanding {
+#[schema(as = WebhookStanding)]
+pub struct WebhookStatus {
     #[serde(flatten)]
     pub view: WebhookView,
     /// The number of events pending for this webhook. Above 10,000, the count may include events of other sites and
@@ -176,7 +178,7 @@ impl FromRequest for CanSeeUrls {
     type Error = Problem;
     type Future = std::future::Ready<Result<CanSeeUrls, Problem>>;
 
-    /// Only operators' requests have this role. A site's agents and API keys see everything.
+    /// Only operators' requests have a `Role`. A site's agents and API keys see everything.
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
         let role = request.extensions().get::<Role>().copied();
         std::future::ready(Ok(CanSeeUrls(role.is_none_or(|role| role >= Role::Viewer))))
@@ -185,8 +187,8 @@ impl FromRequest for CanSeeUrls {
 
 impl WebhookView {
     /// Removes what the caller may not see.
-    fn view_for(mut self, CanSeeUrls(whole): CanSeeUrls) -> WebhookView {
-        if !whole {
+    fn view_for(mut self, CanSeeUrls(is_allowed): CanSeeUrls) -> WebhookView {
+        if !is_allowed {
             self.rules.url = without_path(&self.rules.url);
         }
         self
@@ -229,8 +231,8 @@ pub fn find(app: &App, site: SiteId, name: &str) -> Result<WebhookView, Problem>
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, can_see_urls: CanSeeUrls) -> Answer<Webhooks> {
     let webhooks = read_meta(&app, |state| {
-        let of_site = state.webhooks.iter().filter(|(_, row)| row.site == site);
-        of_site.map(|(id, row)| WebhookView::of(state, *id, row).view_for(can_see_urls)).collect()
+        let site_webhooks = state.webhooks.iter().filter(|(_, row)| row.site == site);
+        site_webhooks.map(|(id, row)| WebhookView::of(state, *id, row).view_for(can_see_urls)).collect()
     })?;
     Ok(Json(Webhooks { webhooks }))
 }
@@ -246,7 +248,7 @@ pub async fn set(
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
     body: Json<Webhook>,
-) -> Answer<MadeWebhook> {
+) -> Answer<CreatedWebhook> {
     let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
     let parsed =
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
@@ -265,12 +267,12 @@ pub async fn set(
     let text = secret_text(&secret.0);
     let command = MetaCommand::PutWebhook { site, name: path.name.clone(), rules, secret };
     let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
-    let begun = in_every_shard(&app, webhook, &WebhookChange::Begin).await;
-    Ok(Json(MadeWebhook { webhook, secret: is_new.then_some(text), begun }))
+    let begun = apply_to_all_shards(&app, webhook, &WebhookChange::Begin).await;
+    Ok(Json(CreatedWebhook { webhook, secret: is_new.then_some(text), begun }))
 }
 
 /// Applies the change in every shard. Returns false if a shard had no leader.
-pub(super) async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
+pub(super) async fn apply_to_all_shards(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
     let shards = app.cluster.router.shards().into_iter();
     let requests = shards.map(|shard| self::change(app, webhook, shard, change.clone()));
     futures_util::future::join_all(requests).await.iter().all(Result::is_ok)
@@ -315,8 +317,8 @@ pub(super) async fn delivery_status(
     (found, silent)
 }
 
-/// Counts a shard's pending events for a webhook that has processed those up to `after`. Events that cannot be read
-/// within the page limit all count as pending.
+/// Counts a webhook's pending events in one shard, starting after position `after`. Events that cannot be read within
+/// the page limit all count as pending.
 async fn count_pending(
     app: &Data<App>,
     (site, kinds): (SiteId, &[String]),
@@ -324,11 +326,11 @@ async fn count_pending(
     (mut after, head): (u64, u64),
 ) -> u64 {
     let mut count = 0;
-    for _ in 0..COUNTED_PAGES_MAX {
+    for _ in 0..COUNT_PAGES_MAX {
         if after >= head {
             break;
         }
-        let call = ShardCall::Feed { site, after, limit: COUNTED_PER_PAGE };
+        let call = ShardCall::Feed { site, after, limit: COUNT_PAGE_SIZE };
         let ShardReply::Feed(page) = call_shard(app, shard, call).await else { break };
         count += page.items.iter().filter(|item| is_subscribed(kinds, &item.event)).count() as u64;
         after = page.next;
@@ -341,10 +343,10 @@ pub async fn show(
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
     can_see_urls: CanSeeUrls,
-) -> Answer<WebhookStanding> {
+) -> Answer<WebhookStatus> {
     let view = find(&app, site, &path.name)?.view_for(can_see_urls);
     let (found, silent) = delivery_status(&app, view.webhook).await;
-    let lag = |lag: &Lag| LagView {
+    let lag = |lag: &SessionBacklog| LagView {
         session: lag.session,
         seq: lag.next,
         waiting: (lag.upto + 1).saturating_sub(lag.next),
@@ -357,7 +359,7 @@ pub async fn show(
         found.iter().map(|(shard, state, head)| count_pending(&app, (site, kinds), *shard, (state.after, *head)));
     let behind = futures_util::future::join_all(counts).await.into_iter().sum();
     let states = || found.iter().map(|(_, state, _)| state);
-    Ok(Json(WebhookStanding {
+    Ok(Json(WebhookStatus {
         behind,
         lags: states().flat_map(|state| &state.lags).take(LAGS_MAX).map(lag).collect(),
         lags_total: states().map(|state| state.lags.len()).sum(),
@@ -389,7 +391,7 @@ pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<
 }
 
 /// The shard and number of a dead letter.
-fn parse_letter(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
+fn parse_dead_letter_id(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
     let read = text.split_once('-').and_then(|(shard, number)| Some((shard.parse().ok()?, number.parse().ok()?)));
     let known = read.filter(|(shard, _)| app.cluster.router.shards().contains(shard));
     known.ok_or_else(|| Problem::not_found("no such undelivered event"))
@@ -409,21 +411,21 @@ pub async fn replay(
     path: Path<WebhookPath>,
     body: Json<ReplayBody>,
 ) -> Result<HttpResponse, Problem> {
-    replay_letters(&app, find(&app, site, &path.name)?.webhook, &body).await
+    replay_dead_letters(&app, find(&app, site, &path.name)?.webhook, &body).await
 }
 
-pub(super) async fn replay_letters(
+pub(super) async fn replay_dead_letters(
     app: &Data<App>,
     webhook: WebhookId,
     body: &ReplayBody,
 ) -> Result<HttpResponse, Problem> {
     match &body.letter {
         Some(letter) => {
-            let (shard, number) = parse_letter(app, letter)?;
+            let (shard, number) = parse_dead_letter_id(app, letter)?;
             change(app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
         }
         None => {
-            if !in_every_shard(app, webhook, &WebhookChange::Replay { letter: None }).await {
+            if !apply_to_all_shards(app, webhook, &WebhookChange::Replay { letter: None }).await {
                 return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
             }
         }
@@ -432,12 +434,16 @@ pub(super) async fn replay_letters(
 }
 
 pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
-    forget_letter(&app, find(&app, site, &path.name)?.webhook, &path.letter).await
+    delete_dead_letter(&app, find(&app, site, &path.name)?.webhook, &path.letter).await
 }
 
-pub(super) async fn forget_letter(app: &Data<App>, webhook: WebhookId, letter: &str) -> Result<HttpResponse, Problem> {
-    let (shard, number) = parse_letter(app, letter)?;
-    change(app, webhook, shard, WebhookChange::Forget { letter: number }).await?;
+pub(super) async fn delete_dead_letter(
+    app: &Data<App>,
+    webhook: WebhookId,
+    letter: &str,
+) -> Result<HttpResponse, Problem> {
+    let (shard, number) = parse_dead_letter_id(app, letter)?;
+    change(app, webhook, shard, WebhookChange::Discard { letter: number }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -2,9 +2,9 @@
 //! it applies a change.
 //! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
 
-use super::agents::MadeAgent;
+use super::agents::CreatedAgent;
 use super::password_links;
-use super::people::{OfAgent, higher_role_error};
+use super::people::{AgentPath, higher_role_error};
 use crate::gateway::{NewLogin, device_of, new_token};
 use crate::names::agent_of;
 use crate::routing::seat::call_agent;
@@ -51,7 +51,7 @@ pub fn me(caller: &Caller) -> Result<AgentId, Problem> {
 
 /// Returns the agent in the path, if they belong to the caller's site and their role is not above the caller's. The
 /// meta group checks this again when it applies the change.
-pub fn of_site(app: &App, caller: &Caller, path: &OfAgent) -> Result<AgentId, Problem> {
+pub fn of_site(app: &App, caller: &Caller, path: &AgentPath) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
     let agent = agent_of(app, Some(caller.site), &path.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
@@ -137,12 +137,12 @@ pub async fn check_password(
 ) -> Result<bool, Problem> {
     let address = node_base::util::client_address::of(request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(too_many_passwords)?;
-    let Some(turn) = app.logins.turn(attempt.queue()).await else {
+    let Some(permit) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return Err(busy());
     };
     let stored = read_meta(app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
-    let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
+    let checked = permit.run(move || secrets::verify_password(&password, stored.as_deref())).await;
     let is_correct = matches!(checked, Some(Ok(true)));
     if is_correct {
         app.logins.passed(&attempt, Instant::now());
@@ -160,7 +160,7 @@ pub fn too_many(detail: &str, wait: Duration) -> Problem {
     Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
 }
 
-/// Signs in an agent who has just set a password without a login.
+/// Signs in an agent who has just set a password with a link.
 /// # Errors
 /// A second factor is required, or the cluster is unavailable. The password stays set.
 pub async fn log_in_after_password(
@@ -184,7 +184,7 @@ async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answe
     let (site, name, generation) = known.ok_or_else(|| Problem::not_found("no such agent"))?;
     let login = NewLogin { agent, site, name, generation, device: device_of(request) };
     let cluster = app.cluster.clone();
-    let created = app.on_raft(async move { new_token(&cluster, login).await }).await;
+    let created = app.on_cluster_runtime(async move { new_token(&cluster, login).await }).await;
     created.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
 }
 
@@ -235,7 +235,11 @@ pub async fn end_own_logins(app: Data<App>, caller: ReqData<Caller>) -> Result<H
 }
 
 /// Ends all logins of another agent.
-pub async fn end_logins(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+pub async fn end_logins(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<AgentPath>,
+) -> Result<HttpResponse, Problem> {
     let agent = of_site(&app, &caller, &path)?;
     change(&app, agent, changed_by(&caller), AccountChange::EndLogins).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -252,7 +256,7 @@ pub struct SuspendBody {
 pub async fn suspend(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     body: Json<SuspendBody>,
 ) -> Answer<SuspendBody> {
     let agent = of_site(&app, &caller, &path)?;
@@ -261,7 +265,7 @@ pub async fn suspend(
 }
 
 /// Removes an agent permanently. Conversations keep the agent's name.
-pub async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
     let agent = of_site(&app, &caller, &path)?;
     remove_agent(&app, agent, changed_by(&caller)).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -276,7 +280,7 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
     let deleted = async {
         remove_profile(app, site, agent).await?;
         password_links::addresses::remove(app, site, agent).await?;
-        resources::remove_of_agent(app, site, agent).await
+        resources::remove_agent_resources(app, site, agent).await
     };
     // The removal must not depend on the desk's shard. Leftover data is never shown, and the next write of a canned
     // reply or view deletes the leftovers of its kind.
@@ -308,14 +312,14 @@ pub async fn add(
     name: String,
     password: Option<String>,
     role: AgentRole,
-) -> Answer<MadeAgent> {
+) -> Answer<CreatedAgent> {
     let password = match password {
         Some(password) => passwords::hash_new(app, Queue::Site(caller.site), &name, password).await?,
         None => String::new(),
     };
     let by = changed_by(caller);
-    match propose(app, MetaCommand::NewAgent { site: caller.site, name, password, role, by }).await? {
-        MetaReply::Agent { agent } => Ok(Json(MadeAgent { agent })),
+    match propose(app, MetaCommand::CreateAgent { site: caller.site, name, password, role, by }).await? {
+        MetaReply::Agent { agent } => Ok(Json(CreatedAgent { agent })),
         _ => Err(unexpected()),
     }
 }

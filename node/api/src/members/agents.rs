@@ -2,7 +2,7 @@
 
 use actix_web::web::Json;
 use cluster::meta::MetaState;
-use node_base::http::paging::{cut, id_of, limit};
+use node_base::http::paging::{id_of, limit, truncate_page};
 use node_base::roles::Role;
 use node_services::app::App;
 use node_services::appearance::widget_view::ProfileView;
@@ -68,12 +68,13 @@ pub fn agents_of(app: &App, site: Option<SiteId>, after: Option<&str>, page_size
         let rows = rows.filter(|(_, row)| site.is_none_or(|site| row.site == site));
         rows.filter_map(|(agent, _)| AgentView::of(state, *agent)).take(limit + 1).collect()
     })?;
-    let next = cut(&mut agents, limit).then(|| agents.last().map(|agent| agent.agent)).flatten();
+    let next = truncate_page(&mut agents, limit).then(|| agents.last().map(|agent| agent.agent)).flatten();
     Ok(Json(Agents { agents, next }))
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeAgent {
+#[schema(as = MadeAgent)]
+pub struct CreatedAgent {
     #[schema(value_type = String, example = "a1")]
     pub agent: AgentId,
 }
@@ -81,7 +82,13 @@ pub struct MadeAgent {
 /// Adds an agent. If the agent already exists, sets their password.
 /// # Errors
 /// The name or the password is not allowed.
-pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, password: String) -> Answer<MadeAgent> {
+pub async fn create_agent(
+    app: &App,
+    queue: Queue,
+    site: String,
+    name: String,
+    password: String,
+) -> Answer<CreatedAgent> {
     let password = passwords::hash_for_site(app, queue, (&site, &name), password).await?;
     catch_up(app).await;
     // `Ann` refers to an existing agent `ann`, but the command `AddAgent` matches only exact names.
@@ -90,14 +97,14 @@ pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, pas
         Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))
     })?;
     let command = match known.unwrap_or((site, None)) {
-        // Unlike `AddAgent`, this also ends the agent's password link.
+        // Unlike `AddAgent`, this also revokes the agent's password link.
         (_, Some((agent, _))) if app.cluster.version() >= 2 => {
             MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change: AccountChange::Password(password) }
         }
         (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },
     };
     match propose(app, command).await? {
-        MetaReply::Agent { agent } => Ok(Json(MadeAgent { agent })),
+        MetaReply::Agent { agent } => Ok(Json(CreatedAgent { agent })),
         _ => Err(unexpected()),
     }
 }

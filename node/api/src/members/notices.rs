@@ -81,7 +81,7 @@ fn no_leader() -> Problem {
 
 pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
     let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
-    let found = app.on_raft(async move {
+    let found = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some(PushView { key, on: notices::has(&node, site, agent, &login).await? })
     });
@@ -101,7 +101,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
         return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
     }
     let browser = Browser { agent, login, generation, since_ms: now_ms(), endpoint, p256dh, auth };
-    let stored = app.on_raft(async move {
+    let stored = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some((key, notices::allow(&node, site, &browser).await))
     });
@@ -113,7 +113,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
 
 pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
     let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
-    let removed = app.on_raft(async move { notices::forbid(&node, site, agent, &login).await });
+    let removed = app.on_cluster_runtime(async move { notices::forbid(&node, site, agent, &login).await });
     done(removed.await.unwrap_or(ShardReply::Unknown))?;
     Ok(HttpResponse::NoContent().finish())
 }

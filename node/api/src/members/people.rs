@@ -2,7 +2,7 @@
 //! Invariant: nobody can grant a role higher than their own.
 
 use super::accounts;
-use super::agents::{AgentView, Agents, MadeAgent, RoleBody, agents_of, make_agent};
+use super::agents::{AgentView, Agents, CreatedAgent, RoleBody, agents_of, create_agent};
 use crate::gateway::cluster_page;
 use crate::integrations::keys;
 use crate::names::agent_of;
@@ -32,7 +32,7 @@ pub struct Me {
     /// The agent, or null if the caller uses a key.
     pub agent: Option<AgentView>,
     /// The key, or null if the caller is an agent.
-    pub key: Option<KeyOfMine>,
+    pub key: Option<CurrentKey>,
     /// The URL of the cluster admin pages on the responding node. Returned only to owners. It may be reachable only
     /// from that machine.
     #[schema(example = "http://127.0.0.1:9080/cluster/")]
@@ -43,7 +43,8 @@ pub struct Me {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct KeyOfMine {
+#[schema(as = KeyOfMine)]
+pub struct CurrentKey {
     pub name: String,
     pub scopes: Vec<String>,
 }
@@ -59,7 +60,7 @@ pub async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
             Me { site: name, agent: of(agent)?, key: None, cluster_page, password_link_expires_ms }
         }
         Who::Key { name: key, scopes } => {
-            let key = Some(KeyOfMine { name: key, scopes: keys::shown_scopes(&scopes) });
+            let key = Some(CurrentKey { name: key, scopes: keys::display_scopes(&scopes) });
             Me { site: name, agent: None, key, cluster_page: None, password_link_expires_ms: None }
         }
     }))
@@ -73,7 +74,7 @@ fn local_cluster_page(app: &App) -> Result<Option<String>, Problem> {
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
-pub struct PeopleQuery {
+pub struct AgentsQuery {
     /// The pagination cursor: the `next` value of the previous page.
     #[param(pattern = "^a(0|[1-9][0-9]{0,18})$", nullable = false)]
     after: Option<String>,
@@ -81,13 +82,14 @@ pub struct PeopleQuery {
     limit: Option<u32>,
 }
 
-pub async fn agents(app: Data<App>, Tenant(site): Tenant, query: Query<PeopleQuery>) -> Answer<Agents> {
+pub async fn agents(app: Data<App>, Tenant(site): Tenant, query: Query<AgentsQuery>) -> Answer<Agents> {
     agents_of(&app, Some(site), query.after.as_deref(), query.limit)
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NewPerson {
+#[schema(as = NewPerson)]
+pub struct NewAgent {
     /// 1 to 64 characters: letters, digits or -_.@
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
@@ -103,8 +105,8 @@ pub struct NewPerson {
 }
 
 /// Adds an agent. Never changes an existing one.
-pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPerson>) -> Answer<MadeAgent> {
-    let NewPerson { name, password, role } = body.into_inner();
+pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
+    let NewAgent { name, password, role } = body.into_inner();
     let role = role.map_or(AgentRole::Agent, AgentRole::from);
     if role > caller.role() {
         return Err(Problem::new(StatusCode::FORBIDDEN, "you cannot grant a role higher than yours"));
@@ -128,7 +130,7 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
     let site = read_meta(&app, |state| state.sites.get(&caller.site).map(|row| row.name.clone()))?;
     let site = site.ok_or_else(|| Problem::not_found("no such site"))?;
     let Some(password) = password else { return Err(Problem::unavailable(UPGRADE_PENDING_TEXT)) };
-    make_agent(&app, Queue::Site(caller.site), site, name, password).await
+    create_agent(&app, Queue::Site(caller.site), site, name, password).await
 }
 
 pub(super) fn higher_role_error() -> Problem {
@@ -137,7 +139,7 @@ pub(super) fn higher_role_error() -> Problem {
 
 /// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
-pub struct OfAgent {
+pub struct AgentPath {
     pub agent: String,
 }
 
@@ -145,7 +147,7 @@ pub struct OfAgent {
 pub async fn set_role(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     body: Json<RoleBody>,
 ) -> Answer<RoleBody> {
     let no_agent = || Problem::not_found("no such agent");

@@ -1,6 +1,6 @@
-//! Gets and sets the names and pictures that visitors see for agents. Agents set their own_agent, and admins can also
-//! set those of others.
-//! Invariant: a picture is stored before its URL is published, and each picture has its own_agent URL.
+//! Gets and sets the names and pictures that visitors see for agents. Agents set their own, and admins can also set
+//! those of others.
+//! Invariant: a picture is stored before its URL is published, and each picture has its own URL.
 
 use crate::names::agent_of;
 use actix_web::HttpRequest;
@@ -34,7 +34,7 @@ pub struct ProfileBody {
 
 /// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
-pub struct OfAgent {
+pub struct AgentPath {
     agent: String,
 }
 
@@ -47,7 +47,7 @@ fn own_agent(caller: &Caller) -> Result<AgentId, Problem> {
 
 /// The agent that a path names, if they belong to the site. With `to_change`, their role must not be above the
 /// caller's.
-async fn find_agent(app: &App, caller: &Caller, path: &OfAgent, to_change: bool) -> Result<AgentId, Problem> {
+async fn find_agent(app: &App, caller: &Caller, path: &AgentPath, to_change: bool) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
     catch_up(app).await;
     let agent = agent_of(app, Some(caller.site), &path.agent)?;
@@ -79,14 +79,14 @@ pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<Profil
     rename(&app, caller.site, own_agent(&caller)?, body.into_inner()).await
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Answer<ProfileView> {
+pub async fn show(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Answer<ProfileView> {
     profile_view(&app, find_agent(&app, &caller, &path, false).await?)
 }
 
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     body: Json<ProfileBody>,
 ) -> Answer<ProfileView> {
     let agent = find_agent(&app, &caller, &path, true).await?;
@@ -106,7 +106,7 @@ pub async fn set_my_picture(
 pub async fn set_picture(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ProfileView> {

@@ -15,7 +15,7 @@ use node_services::auth::login_limit::{Account, Queue};
 use node_services::{audit, passwords};
 use node_sockets::calls::meta::{propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AgentRole, ChangedBy, MetaCommand, OnceAnswer, OnceState, TokenHash};
+use proto::log::command::{AgentRole, ChangedBy, IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
 use proto::peer::MetaReply;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
@@ -58,8 +58,8 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
 
 fn checked(field: &str, name: &str) -> Result<String, Problem> {
     let name = name.trim();
-    let is_good = is_valid_name(name);
-    is_good
+    let is_valid = is_valid_name(name);
+    is_valid
         .then(|| name.to_owned())
         .ok_or_else(|| Problem::refused(format!("{field}: use 1 to 64 letters, digits or -_.@")))
 }
@@ -74,7 +74,7 @@ async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Resul
     let attempt = app.logins.admit(Account::Setup, address, Instant::now());
     let attempt = attempt.map_err(|wait| too_many("too many invalid links", wait))?;
     let node = app.cluster.clone();
-    let is_current = app.on_raft(async move { node.meta_catch_up(LINK_LOOKUP_TIMEOUT).await }).await;
+    let is_current = app.on_cluster_runtime(async move { node.meta_catch_up(LINK_LOOKUP_TIMEOUT).await }).await;
     if is_current != Some(true) {
         app.logins.undo(&attempt);
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
@@ -114,12 +114,14 @@ impl Claim {
         // Operators' idempotency keys begin with site ID 0.
         let mut key = link;
         key[..4].fill(0);
-        match propose(app, MetaCommand::BeginOnce { key, request: link, holder }).await? {
-            MetaReply::Once(OnceState::Go) => Ok(Claim { key, holder }),
-            MetaReply::Once(OnceState::Held) => {
+        match propose(app, MetaCommand::BeginIdempotent { key, request: link, holder }).await? {
+            MetaReply::Idempotency(IdempotencyState::New) => Ok(Claim { key, holder }),
+            MetaReply::Idempotency(IdempotencyState::InProgress) => {
                 Err(Problem::conflict("this link is being used by another request: try again in a minute"))
             }
-            MetaReply::Once(OnceState::Answered(_) | OnceState::Other) => Err(unusable(app)),
+            MetaReply::Idempotency(IdempotencyState::Completed(_) | IdempotencyState::RequestMismatch) => {
+                Err(unusable(app))
+            }
             _ => Err(unexpected()),
         }
     }
@@ -127,9 +129,9 @@ impl Claim {
     /// Consumes the link, or releases it for another attempt.
     async fn end(self, app: &App, is_used: bool) {
         let Claim { key, holder } = self;
-        let answer = is_used.then_some(OnceAnswer { status: 200, body: None });
+        let answer = is_used.then_some(IdempotentResponse { status: 200, body: None });
         // If this fails, the new owner's existence invalidates the link, or the claim expires after a minute.
-        let _ = propose(app, MetaCommand::EndOnce { key, holder, answer }).await;
+        let _ = propose(app, MetaCommand::EndIdempotent { key, holder, answer }).await;
     }
 }
 
@@ -154,7 +156,7 @@ async fn create_owner(
             _ => return Err(unexpected()),
         },
     };
-    let command = MetaCommand::NewAgent { site, name, password, role: AgentRole::Owner, by: ChangedBy::Operator };
+    let command = MetaCommand::CreateAgent { site, name, password, role: AgentRole::Owner, by: ChangedBy::Operator };
     match propose(app, command).await? {
         MetaReply::Agent { agent } => Ok((agent, site)),
         _ => Err(unexpected()),

@@ -87,7 +87,7 @@ pub struct ExportQuery {
 pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>) -> Result<HttpResponse, Problem> {
     let ExportQuery { from, to, zone, language, state, team, agent, label, channel } = query.into_inner();
     let (_, zone) = reports::time_zone(&app, site, zone).await?;
-    let (from_ms, to_ms) = ReportQuery::of_period(from, to, None).times(cluster::shard::now_ms(), &zone);
+    let (from_ms, to_ms) = ReportQuery::for_period(from, to, None).times(cluster::shard::now_ms(), &zone);
     if from_ms >= to_ms {
         return Err(Problem::bad_request("from must be before to"));
     }

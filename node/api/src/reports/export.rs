@@ -3,7 +3,7 @@
 
 use super as reports;
 use super::Plan;
-use super::query::{By, ReportQuery};
+use super::query::{Granularity, ReportQuery};
 use super::rows::{RowView, SlaView};
 use super::sheet::{self, BYTE_ORDER_MARK, Sheet, Words, number_cell, seconds_cell, text_cell};
 use crate::tenant::Tenant;
@@ -81,11 +81,16 @@ pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ReportQue
 }
 
 /// The header, the rows of a grouped report, and the total.
-fn table(sheet: &Sheet, groups: (By, Option<ReportKind>), rows: &[RowView], total: &[RowView]) -> Vec<Vec<String>> {
+fn table(
+    sheet: &Sheet,
+    groups: (Granularity, Option<ReportKind>),
+    rows: &[RowView],
+    total: &[RowView],
+) -> Vec<Vec<String>> {
     let period = match groups.0 {
-        By::Hour => Some(("Hour", "时间")),
-        By::Day => Some(("Date", "日期")),
-        By::All => None,
+        Granularity::Hour => Some(("Hour", "时间")),
+        Granularity::Day => Some(("Date", "日期")),
+        Granularity::All => None,
     };
     let dimension = groups.1.map(|kind| match kind {
         ReportKind::Team => ("Team", "团队"),
@@ -99,7 +104,7 @@ fn table(sheet: &Sheet, groups: (By, Option<ReportKind>), rows: &[RowView], tota
     let headers = first_headers.iter().chain(COLUMNS.iter().map(|(header, _)| header));
     let mut table = vec![headers.map(|header| sheet.localize(*header)).collect()];
     for row in rows.iter().filter(|_| !keys.is_empty()) {
-        let time = if groups.0 == By::Hour { Some(sheet.time(row.from)) } else { row.time.clone() };
+        let time = if groups.0 == Granularity::Hour { Some(sheet.time(row.from)) } else { row.time.clone() };
         table.push(time.into_iter().chain(dimension.map(|_| name_cell(sheet, row))).chain(figures(row)).collect());
     }
     for row in total {
@@ -130,17 +135,17 @@ mod tests {
     use crate::reports::sheet::SheetLanguage;
     use jiff::tz::TimeZone;
     use proto::ids::AgentId;
-    use proto::peer::report::Figures;
+    use proto::peer::report::Metrics;
 
     #[test]
     fn hourly_table_by_agent_has_local_times_names_and_a_total() {
         let (zone, agents) = (TimeZone::get("Asia/Shanghai").unwrap(), [(AgentId(7), "=Lin".to_owned())].into());
         let sheet = Sheet { language: SheetLanguage::Chinese, zone, teams: [].into(), agents };
-        let mut figures = Figures { opened: 65, closed: 3, ..Figures::default() };
+        let mut figures = Metrics { opened: 65, closed: 3, ..Metrics::default() };
         figures.first_response.add(90_400);
         let row = |kind| RowView::new(3_600_000, 7_200_000, None, kind, &figures);
         let rows = [RowView { agent: Some(AgentId(7)), ..row(ReportKind::Agent) }];
-        let table = table(&sheet, (By::Hour, Some(ReportKind::Agent)), &rows, &[row(ReportKind::Site)]);
+        let table = table(&sheet, (Granularity::Hour, Some(ReportKind::Agent)), &rows, &[row(ReportKind::Site)]);
         let starts: Vec<String> = table.iter().map(|row| row[..4].join(",")).collect();
         assert_eq!(starts, ["时间,客服,新对话数,已结束", "1970-01-01 09:00:00,'=Lin,,3", "合计,,65,3"]);
         let column = table[0].iter().position(|header| header == "平均首次响应（秒）").unwrap();

@@ -22,16 +22,16 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
-use node_sockets::reads::reports::STRETCHES_MAX;
+use node_sockets::reads::reports::TIME_RANGES_MAX;
 use node_sockets::site::business_hours;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{AgentId, ShardId, SiteId, TeamId};
 use proto::model::desk::Channel;
 use proto::model::sla::SLA_SINCE;
-use proto::peer::report::{Figures, ReportKind, ReportRequest, ReportSum};
+use proto::peer::report::{Metrics, ReportKind, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
 pub(super) use query::ReportQuery;
-use query::{By, CheckedQuery, Format};
+use query::{CheckedQuery, Format, Granularity};
 use rows::{ReportView, RowView};
 use std::collections::BTreeMap;
 use time::{Unit, date_of, starts};
@@ -79,17 +79,17 @@ impl Plan {
         if let Some(label) = checked.label.take() {
             checked.label = Some(labels::canonical_label(app, site, label).await);
         }
-        let has_days = checked.by == By::Day || query.has_dates();
+        let has_days = checked.by == Granularity::Day || query.has_dates();
         let zone = query.zone.clone().or_else(|| (!has_days).then(|| "UTC".to_owned()));
         let (zone, tz) = time_zone(app, site, zone).await?;
         if has_days && app.cluster.version() >= QUARTERS_SINCE {
-            checked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
+            checked.unit = Unit::for_days(&tz, query.times(now_ms, &tz));
         }
         let (first, end) = query.range(&checked, now_ms, &tz)?;
         let starts = starts(checked.by, checked.unit, (first, end), &tz);
-        if starts.len() > STRETCHES_MAX {
+        if starts.len() > TIME_RANGES_MAX {
             return Err(Problem::bad_request(format!(
-                "an hourly report can cover at most {STRETCHES_MAX} hours: group by day instead"
+                "an hourly report can cover at most {TIME_RANGES_MAX} hours: group by day instead"
             )));
         }
         Ok(Plan { site, checked, zone, tz, starts, end, now_ms })
@@ -98,7 +98,7 @@ impl Plan {
     /// The same report without grouping.
     pub(super) fn total(&self) -> Plan {
         let kind = if self.checked.is_grouped { ReportKind::Site } else { self.checked.kind };
-        let checked = CheckedQuery { by: By::All, kind, is_grouped: false, ..self.checked.clone() };
+        let checked = CheckedQuery { by: Granularity::All, kind, is_grouped: false, ..self.checked.clone() };
         Plan { checked, starts: self.starts[..1].to_vec(), ..self.clone() }
     }
 
@@ -114,7 +114,7 @@ impl Plan {
         missing.extend(also_missing);
         missing.sort_unstable();
         missing.dedup();
-        let (from, to) = (self.checked.unit.begins_ms(self.starts[0]), self.checked.unit.begins_ms(self.end));
+        let (from, to) = (self.checked.unit.start_ms(self.starts[0]), self.checked.unit.start_ms(self.end));
         let rows = self.rows(app, sums, sla)?;
         Ok(ReportView { from, to, zone: self.zone.clone(), partial: !missing.is_empty(), missing, rows })
     }
@@ -134,8 +134,8 @@ impl Plan {
                 missing.push(shard);
                 continue;
             };
-            for ((stretch, id), (label, figures)) in shard_sums {
-                add(&mut sums, ReportSum { stretch, id, label, figures })?;
+            for ((stretch, id), (label, metrics)) in shard_sums {
+                add(&mut sums, ReportSum { stretch, id, label, metrics })?;
             }
         }
         Ok((sums, missing))
@@ -149,24 +149,24 @@ impl Plan {
             let label = checked.label.clone().unwrap_or_default();
             let id = sums.keys().next().map_or(u128::from(checked.id.unwrap_or(0)), |(_, id)| *id);
             for stretch in 0..starts.len() as u32 {
-                sums.entry((stretch, id)).or_insert_with(|| (label.clone(), Figures::default()));
+                sums.entry((stretch, id)).or_insert_with(|| (label.clone(), Metrics::default()));
             }
         }
         for key in sla.keys() {
             sums.entry(*key).or_default();
         }
-        let begins_ms = |stretch: usize| checked.unit.begins_ms(starts.get(stretch).copied().unwrap_or(self.end));
+        let start_ms = |stretch: usize| checked.unit.start_ms(starts.get(stretch).copied().unwrap_or(self.end));
         let time = |at_ms: u64| match checked.by {
-            By::All => None,
-            By::Day => date_of(at_ms, &self.tz).map(|date| date.to_string()),
-            By::Hour => {
+            Granularity::All => None,
+            Granularity::Day => date_of(at_ms, &self.tz).map(|date| date.to_string()),
+            Granularity::Hour => {
                 i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).map(|at| at.to_string())
             }
         };
         read_meta(app, |state| {
-            let row = |((stretch, id), (label, figures)): ((u32, u128), (String, Figures))| {
-                let (from, to) = (begins_ms(stretch as usize), begins_ms(stretch as usize + 1));
-                let mut row = RowView::new(from, to, time(from), checked.kind, &figures);
+            let row = |((stretch, id), (label, metrics)): ((u32, u128), (String, Metrics))| {
+                let (from, to) = (start_ms(stretch as usize), start_ms(stretch as usize + 1));
+                let mut row = RowView::new(from, to, time(from), checked.kind, &metrics);
                 match checked.kind {
                     ReportKind::Team => row.team = u32::try_from(id).ok().map(TeamId),
                     ReportKind::Agent => {
@@ -193,7 +193,7 @@ pub(super) fn require_all(missing: &[ShardId]) -> Result<(), Problem> {
     missing.first().map(refusal).map_or(Ok(()), Err)
 }
 
-/// The time zone of this name, or else that of the site's business hours, or else UTC.
+/// Returns the time zone `name`. Default: the zone of the site's business hours, or UTC.
 pub(super) async fn time_zone(app: &App, site: SiteId, name: Option<String>) -> Result<(String, TimeZone), Problem> {
     let name = match name {
         Some(name) => name,
@@ -228,13 +228,13 @@ pub(super) async fn totals(
     site: SiteId,
     kind: ReportKind,
     query: ReportQuery,
-) -> Result<(BTreeMap<u128, Figures>, bool), Problem> {
+) -> Result<(BTreeMap<u128, Metrics>, bool), Problem> {
     let plan = Plan::new(app, site, query).await?;
     if app.cluster.version() < proto::model::bot::BOTS_SINCE {
         return Ok(Default::default());
     }
     let (sums, missing) = plan.gather(app, kind).await?;
-    Ok((sums.into_iter().map(|((_, id), (_, figures))| (id, figures)).collect(), !missing.is_empty()))
+    Ok((sums.into_iter().map(|((_, id), (_, metrics))| (id, metrics)).collect(), !missing.is_empty()))
 }
 
 /// Returns the site's median first response time over the last seven days, or `None` if there were no responses.
@@ -243,22 +243,22 @@ pub(super) async fn totals(
 pub async fn median_response_ms(app: &Data<App>, site: SiteId) -> Result<Option<u64>, Problem> {
     let (sums, missing) = Plan::new(app, site, ReportQuery::default()).await?.gather(app, ReportKind::Site).await?;
     require_all(&missing)?;
-    Ok(sums.into_values().next().and_then(|(_, figures)| figures.first_response.percentile_ms(50)))
+    Ok(sums.into_values().next().and_then(|(_, metrics)| metrics.first_response.percentile_ms(50)))
 }
 
 /// Sums by period and by the ID of the team, agent, label or channel.
-type Sums = BTreeMap<(u32, u128), (String, Figures)>;
+type Sums = BTreeMap<(u32, u128), (String, Metrics)>;
 
 /// Adds a sum to the others.
 /// # Errors
 /// There are too many rows.
 fn add(sums: &mut Sums, part: ReportSum) -> Result<(), Problem> {
-    let ReportSum { stretch, id, label, figures } = part;
+    let ReportSum { stretch, id, label, metrics } = part;
     let (stored_label, sum) = sums.entry((stretch, id)).or_default();
     if stored_label.is_empty() {
         *stored_label = label;
     }
-    sum.merge(&figures);
+    sum.merge(&metrics);
     if sums.len() > ROWS_MAX {
         return Err(Problem::bad_request(format!(
             "the report has more than {ROWS_MAX} rows: use a shorter period or a filter"
@@ -279,7 +279,7 @@ async fn read_shard(
         let boxed = Box::new(request.clone());
         let call = match unit {
             Unit::Hour => ShardCall::Report(boxed),
-            Unit::Quarter => ShardCall::ReportByQuarters(boxed),
+            Unit::Quarter => ShardCall::ReportByQuarterHour(boxed),
         };
         let ShardReply::Report(page) = call_shard(app, shard, call).await else {
             return Ok(None);

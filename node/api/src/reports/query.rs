@@ -16,7 +16,7 @@ use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
 /// Maximum number of hours in a report, which is as many as are stored.
-const HOURS_MAX: u32 = chat::limits::ROLLUP_HOURS_KEPT;
+const HOURS_MAX: u32 = chat::limits::ROLLUP_RETENTION_HOURS;
 /// Maximum number of hours in a report by team, agent or label, which can have thousands of rows per hour.
 const GROUPED_HOURS_MAX: u32 = 100 * 24;
 /// How many hours a report covers if no start is given.
@@ -71,7 +71,7 @@ pub struct ReportQuery {
 
 /// The length of a row's period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum By {
+pub enum Granularity {
     Hour,
     Day,
     All,
@@ -80,7 +80,7 @@ pub enum By {
 /// A validated query.
 #[derive(Clone)]
 pub struct CheckedQuery {
-    pub by: By,
+    pub by: Granularity,
     pub unit: Unit,
     pub kind: ReportKind,
     /// The ID of the team, agent or channel.
@@ -91,7 +91,7 @@ pub struct CheckedQuery {
 }
 
 impl ReportQuery {
-    pub fn of_period(from: Option<QueryTime>, to: Option<QueryTime>, zone: Option<String>) -> ReportQuery {
+    pub fn for_period(from: Option<QueryTime>, to: Option<QueryTime>, zone: Option<String>) -> ReportQuery {
         ReportQuery { from, to, zone, ..ReportQuery::default() }
     }
 
@@ -106,8 +106,8 @@ impl ReportQuery {
         let (mut by, mut dimension) = (None, None);
         for word in self.group_by.iter().flat_map(|words| words.split(',')) {
             let is_invalid = match word {
-                "hour" => by.replace(By::Hour).is_some(),
-                "day" => by.replace(By::Day).is_some(),
+                "hour" => by.replace(Granularity::Hour).is_some(),
+                "day" => by.replace(Granularity::Day).is_some(),
                 "team" => dimension.replace(ReportKind::Team).is_some(),
                 "agent" => dimension.replace(ReportKind::Agent).is_some(),
                 "label" => dimension.replace(ReportKind::Label).is_some(),
@@ -125,11 +125,11 @@ impl ReportQuery {
         }
         let team: Option<TeamId> = id_of("team", self.team.as_deref())?;
         let agent: Option<AgentId> = id_of("agent", self.agent.as_deref())?;
-        let of_label = self.label.as_ref().map(|_| (ReportKind::Label, None));
-        let of_team = team.map(|team| (ReportKind::Team, Some(u64::from(team.0))));
-        let of_agent = agent.map(|agent| (ReportKind::Agent, Some(agent.0)));
-        let of_channel = self.channel.map(|name| (ReportKind::Channel, Some(u64::from(name.channel().0))));
-        let mut filters = [of_team, of_agent, of_label, of_channel].into_iter().flatten();
+        let by_label = self.label.as_ref().map(|_| (ReportKind::Label, None));
+        let by_team = team.map(|team| (ReportKind::Team, Some(u64::from(team.0))));
+        let by_agent = agent.map(|agent| (ReportKind::Agent, Some(agent.0)));
+        let by_channel = self.channel.map(|name| (ReportKind::Channel, Some(u64::from(name.channel().0))));
+        let mut filters = [by_team, by_agent, by_label, by_channel].into_iter().flatten();
         let (kind, id) = match (filters.next(), filters.next(), dimension) {
             (None, _, dimension) => (dimension.unwrap_or(ReportKind::Site), None),
             (Some((kind, id)), None, dimension) if dimension.is_none_or(|dimension| dimension == kind) => (kind, id),
@@ -141,7 +141,7 @@ impl ReportQuery {
             }
         };
         let is_grouped = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
-        let (by, unit) = (by.unwrap_or(By::All), Unit::Hour);
+        let (by, unit) = (by.unwrap_or(Granularity::All), Unit::Hour);
         Ok(CheckedQuery { by, unit, kind, id, label: self.label.clone(), is_grouped })
     }
 
@@ -161,7 +161,7 @@ impl ReportQuery {
         (self.from.map_or(to.saturating_sub(HOURS_DEFAULT * HOUR_MS), |from| from.ms(zone)), to)
     }
 
-    /// The first unit of time, and the one after the last.
+    /// The half-open range that the report covers, in time units (hours or quarter hours) since 1970.
     pub(super) fn range(&self, checked: &CheckedQuery, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
         let (from, to) = self.times(now_ms, zone);
         let end = u32::try_from(to.div_ceil(checked.unit.ms())).unwrap_or(u32::MAX);
@@ -201,12 +201,12 @@ mod tests {
         let checked = ReportQuery { agent: Some("a7".into()), ..query("day") }.read().ok().unwrap();
         assert_eq!(
             (checked.by, checked.kind, checked.id, checked.is_grouped),
-            (By::Day, ReportKind::Agent, Some(7), false)
+            (Granularity::Day, ReportKind::Agent, Some(7), false)
         );
         let checked = query("hour,label").read().ok().unwrap();
         assert_eq!(
             (checked.by, checked.kind, checked.id, checked.is_grouped),
-            (By::Hour, ReportKind::Label, None, true)
+            (Granularity::Hour, ReportKind::Label, None, true)
         );
     }
 

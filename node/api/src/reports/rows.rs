@@ -6,7 +6,7 @@ use node_base::http::problem::Problem;
 use node_sockets::site::desk::ChannelName;
 use proto::client::SlaTarget;
 use proto::ids::{AgentId, ShardId, TeamId};
-use proto::peer::report::{Figures, ReportKind, Times};
+use proto::peer::report::{DurationStats, Metrics, ReportKind};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -85,7 +85,7 @@ pub struct SlaTargetView {
 }
 
 impl SlaTargetView {
-    fn of(figures: &mut Figures, target: SlaTarget) -> SlaTargetView {
+    fn of(figures: &mut Metrics, target: SlaTarget) -> SlaTargetView {
         let (&mut met, &mut breached) = figures.sla_mut(target);
         let met_percent = (met + breached > 0).then(|| (met as f64 / (met + breached) as f64 * 1_000.0).round() / 10.0);
         SlaTargetView { met, breached, met_percent }
@@ -112,7 +112,7 @@ pub struct TimesView {
 }
 
 impl TimesView {
-    fn of(times: &Times) -> TimesView {
+    fn of(times: &DurationStats) -> TimesView {
         let max = (times.count > 0).then_some(times.max_ms);
         let (p50, p90) = (times.percentile_ms(50), times.percentile_ms(90));
         TimesView { count: times.count, mean: times.mean_ms(), p50, p90, max }
@@ -132,7 +132,8 @@ pub struct CsatView {
 
 impl CsatView {
     fn of(scores: &[i64; 5]) -> CsatView {
-        // A changed rating is subtracted, and may have been given before this period. So a count can be negative.
+        // When a rating changes, the old score is subtracted. It may be from an earlier period, so a count can be
+        // negative.
         let scores = scores.map(|score| u64::try_from(score).unwrap_or(0));
         let ratings: u64 = scores.iter().sum();
         let sum: u64 = scores.iter().zip(1..).map(|(count, score)| count * score).sum();
@@ -156,14 +157,14 @@ pub struct PresenceView {
 
 impl RowView {
     /// A row that does not name a team, agent or label yet.
-    pub fn new(from: u64, to: u64, time: Option<String>, kind: ReportKind, figures: &Figures) -> RowView {
-        let is_of_agents = matches!(kind, ReportKind::Site | ReportKind::Agent);
-        let presence = is_of_agents.then(|| PresenceView {
+    pub fn new(from: u64, to: u64, time: Option<String>, kind: ReportKind, figures: &Metrics) -> RowView {
+        let has_presence = matches!(kind, ReportKind::Site | ReportKind::Agent);
+        let presence = has_presence.then(|| PresenceView {
             online: figures.online_ms,
             busy: figures.busy_ms,
             away: figures.away_ms,
-            load: figures.held_ms,
-            load_max: (kind == ReportKind::Agent).then_some(figures.held_max),
+            load: figures.load_ms,
+            load_max: (kind == ReportKind::Agent).then_some(figures.concurrent_max),
         });
         RowView {
             from,
@@ -200,8 +201,8 @@ impl RowView {
         }
     }
 
-    /// Adds the figures of the SLA kind that belongs to `kind`.
-    pub fn set_sla(&mut self, kind: ReportKind, mut figures: Figures) {
+    /// Adds the SLA figures to a row of this report kind.
+    pub fn set_sla(&mut self, kind: ReportKind, mut figures: Metrics) {
         self.left = (kind != ReportKind::Agent).then_some(figures.abandoned);
         self.sla = Some(SlaView {
             first_response: SlaTargetView::of(&mut figures, SlaTarget::FirstResponse),
@@ -259,7 +260,7 @@ impl RowView {
         cell("away_ms", presence.map(|time| time.away.to_string()));
         cell("load_ms", presence.map(|time| time.load.to_string()));
         cell("load_max", presence.and_then(|time| time.load_max).map(|max| max.to_string()));
-        // The columns of other reports stay as they were released.
+        // Only channel reports get this column, so that other reports keep their existing columns.
         cells.extend(self.channel.map(|channel| ("channel".to_owned(), channel.channel().name().to_owned())));
         cells
     }
@@ -273,7 +274,7 @@ const TEXTS: [&str; 2] = ["name", "label"];
 /// # Errors
 /// The table cannot be written.
 pub fn csv_of(view: &ReportView, for_excel: bool) -> Result<Vec<u8>, Problem> {
-    let empty = RowView::new(0, 0, None, ReportKind::Site, &Figures::default());
+    let empty = RowView::new(0, 0, None, ReportKind::Site, &Metrics::default());
     let names = view.rows.first().unwrap_or(&empty).cells().into_iter().map(|(name, _)| name).collect();
     let cell =
         |(name, value): (String, String)| if for_excel && TEXTS.contains(&&*name) { text_cell(&value) } else { value };
@@ -306,7 +307,7 @@ mod tests {
             "名字",
             "",
         ];
-        let mut figures = Figures { opened: 3, scores: [1, 0, 0, 0, 3], ..Figures::default() };
+        let mut figures = Metrics { opened: 3, scores: [1, 0, 0, 0, 3], ..Metrics::default() };
         figures.wait.add(90_000);
         let row = |label: &str| RowView {
             label: Some(label.into()),
@@ -332,7 +333,7 @@ mod tests {
     fn excel_csv_keeps_numeric_labels_as_text() {
         let row = |label: &str| RowView {
             label: Some(label.into()),
-            ..RowView::new(0, 0, None, ReportKind::Label, &Figures::default())
+            ..RowView::new(0, 0, None, ReportKind::Label, &Metrics::default())
         };
         let view = view(["007", "a;=1", "2nd floor"].map(row).into());
         for (for_excel, wanted) in [(true, ["'007", "a;'=1", "2nd floor"]), (false, ["007", "a;=1", "2nd floor"])] {

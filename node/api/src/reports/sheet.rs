@@ -48,8 +48,8 @@ impl Sheet {
     pub async fn new(app: &App, site: SiteId, language: SheetLanguage, zone: TimeZone) -> Result<Sheet, Problem> {
         let teams = desk_of(app, site).await?.teams.into_iter().map(|team| (team.team, team.rules.name)).collect();
         let agents = read_meta(app, |state| {
-            let of_site = state.agents.iter().filter(|(_, agent)| agent.site == site);
-            of_site.map(|(id, agent)| (*id, agent.name.clone())).collect()
+            let site_agents = state.agents.iter().filter(|(_, agent)| agent.site == site);
+            site_agents.map(|(id, agent)| (*id, agent.name.clone())).collect()
         })?;
         Ok(Sheet { language, zone, teams, agents })
     }
@@ -122,8 +122,8 @@ pub fn seconds_cell(ms: Option<u64>) -> String {
     number_cell(ms.map(|ms| ms.saturating_add(500) / 1_000))
 }
 
-/// A text that a person wrote. In many regions Excel splits lines at semicolons and ignores our quotes, so each part is
-/// escaped.
+/// A cell with user-supplied text. In many regions Excel splits lines at semicolons and ignores our quotes, so each
+/// part is escaped.
 pub fn text_cell(text: &str) -> String {
     if looks_numeric(text) {
         return format!("'{text}");

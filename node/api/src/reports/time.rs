@@ -1,14 +1,14 @@
 //! Divides a report's time range into the days and hours of a time zone.
 //! Invariant: every period begins and ends on a boundary of the stored figures.
 
-use super::query::By;
+use super::query::Granularity;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use proto::peer::report::{HOUR_MS, QUARTER_MS, QUARTERS};
 
 /// How often a zone's UTC offset is sampled within a report. It stays the same for months.
-const OFFSET_EVERY_MS: usize = 30 * 86_400_000;
+const OFFSET_SAMPLE_INTERVAL_MS: usize = 30 * 86_400_000;
 
 /// A report's time unit: UTC hours, or quarter hours in zones whose days do not begin on a UTC hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,33 +33,33 @@ impl Unit {
     }
 
     /// When the unit with this number begins, in milliseconds since 1970.
-    pub fn begins_ms(self, number: u32) -> u64 {
+    pub fn start_ms(self, number: u32) -> u64 {
         u64::from(number) * self.ms()
     }
 
     /// Returns the unit that the zone's days need between `from_ms` and `to_ms`.
-    pub fn of_days(zone: &TimeZone, (from_ms, to_ms): (u64, u64)) -> Unit {
+    pub fn for_days(zone: &TimeZone, (from_ms, to_ms): (u64, u64)) -> Unit {
         let is_between_hours = |ms: u64| {
             let at = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
             at.is_some_and(|at| zone.to_offset(at).seconds() % 3_600 != 0)
         };
         // Fifteen samples are enough, because longer reports are rejected.
-        let mut samples = (from_ms..to_ms).step_by(OFFSET_EVERY_MS).take(15).chain([to_ms]);
+        let mut samples = (from_ms..to_ms).step_by(OFFSET_SAMPLE_INTERVAL_MS).take(15).chain([to_ms]);
         if samples.any(is_between_hours) { Unit::Quarter } else { Unit::Hour }
     }
 }
 
 /// Returns the time unit at which each period begins. A unit belongs to the day on which it begins.
-pub fn starts(by: By, unit: Unit, (first, end): (u32, u32), zone: &TimeZone) -> Vec<u32> {
+pub fn starts(by: Granularity, unit: Unit, (first, end): (u32, u32), zone: &TimeZone) -> Vec<u32> {
     match by {
-        By::All => vec![first],
-        By::Hour => (first..end).step_by(unit.per_hour() as usize).collect(),
-        By::Day => {
+        Granularity::All => vec![first],
+        Granularity::Hour => (first..end).step_by(unit.per_hour() as usize).collect(),
+        Granularity::Day => {
             let begins = |date: Date| {
                 let at = date.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond();
                 u32::try_from(u64::try_from(at).ok()?.div_ceil(unit.ms())).ok()
             };
-            let today = date_of(unit.begins_ms(first), zone);
+            let today = date_of(unit.start_ms(first), zone);
             let days = (1..).map_while(|ahead: i32| today?.checked_add(ahead.days()).ok());
             let later = days.map_while(begins).skip_while(|at| *at <= first).take_while(|at| *at < end);
             std::iter::once(first).chain(later).collect()
@@ -90,7 +90,7 @@ mod tests {
         let days = |zone: &str, from: &str, to: &str| {
             let zone = TimeZone::get(zone).unwrap();
             let range = (hour(from), hour(to));
-            starts(By::Day, Unit::Hour, range, &zone).iter().map(|start| start - range.0).collect::<Vec<u32>>()
+            starts(Granularity::Day, Unit::Hour, range, &zone).iter().map(|start| start - range.0).collect::<Vec<u32>>()
         };
         assert_eq!(days("UTC", "2026-11-23T00:00:00Z", "2026-11-25T00:00:00Z"), [0, 24]);
         assert_eq!(days("Asia/Shanghai", "2026-11-23T00:00:00Z", "2026-11-25T00:00:00Z"), [0, 16, 40]);
@@ -111,14 +111,14 @@ mod tests {
             let zone = TimeZone::get(zone).unwrap();
             let first = number(midnight, Unit::Quarter);
             let range = (first, first + 2 * 96);
-            let unit = Unit::of_days(&zone, (Unit::Quarter.begins_ms(range.0), Unit::Quarter.begins_ms(range.1)));
+            let unit = Unit::for_days(&zone, (Unit::Quarter.start_ms(range.0), Unit::Quarter.start_ms(range.1)));
             assert_eq!(
-                (unit, starts(By::Day, unit, range, &zone)),
+                (unit, starts(Granularity::Day, unit, range, &zone)),
                 (Unit::Quarter, vec![first, first + 96]),
                 "{midnight}"
             );
         }
-        let unit = |zone: &str, days: u64| Unit::of_days(&TimeZone::get(zone).unwrap(), (0, days * 24 * HOUR_MS));
+        let unit = |zone: &str, days: u64| Unit::for_days(&TimeZone::get(zone).unwrap(), (0, days * 24 * HOUR_MS));
         assert_eq!((unit("Asia/Shanghai", 400), unit("UTC", 0)), (Unit::Hour, Unit::Hour));
     }
 }

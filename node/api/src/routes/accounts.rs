@@ -70,10 +70,10 @@ fn login_routes() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::Nothing),
             "agents link",
             "Create a password link for an agent",
-            || web::post().to(password_links::make_link),
+            || web::post().to(password_links::create_password_link),
         )
         .audited()
-        .answers::<password_links::MadeLink>(200)
+        .answers::<password_links::CreatedPasswordLink>(200)
         .secret(),
     ]
 }

@@ -48,7 +48,7 @@ pub(crate) fn bot_routes() -> Vec<Route<Access>> {
         })
         .audited(),
         Route::get("/v1/reports/bots", report, "reports bots", "Get a report on bots", || {
-            web::get().to(reports::of_bots)
+            web::get().to(reports::bot_report)
         })
         .query::<reports::BotReportQuery>()
         .answers::<reports::BotReport>(200),
@@ -126,7 +126,7 @@ pub(crate) fn connector_routes() -> Vec<Route<Access>> {
 
 pub(crate) fn assist_routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Agent, Scope::ReadConversations), Access::new(Agent, Scope::WriteConversations));
-    let (own, of_keys) = (Access::new(Agent, Scope::Nothing), Access { role: None, ..write });
+    let (own, keys_only) = (Access::new(Agent, Scope::Nothing), Access { role: None, ..write });
     vec![
         Route::post(
             "/v1/conversations/{session}/takeover",
@@ -139,7 +139,7 @@ pub(crate) fn assist_routes() -> Vec<Route<Access>> {
         .once(),
         Route::post(
             "/v1/conversations/{session}/answers",
-            of_keys,
+            keys_only,
             "conversations answer",
             "Answer a question as a custom bot",
             || web::post().to(conversations::answer),

@@ -195,7 +195,7 @@ fn search_routes() -> Vec<Route<Access>> {
         )
         .audited()
         .takes::<views::ViewBody>()
-        .answers::<views::ViewView>(200),
+        .answers::<views::SavedView>(200),
         Route::delete("/v1/views/{name}", write, "views remove", "Remove a saved view", || {
             web::delete().to(views::remove)
         })
@@ -296,7 +296,7 @@ fn resource_routes() -> Vec<Route<Access>> {
             || web::get().to(canned::filled),
         )
         .query::<canned::TeamQuery>()
-        .answers::<canned::Filled>(200),
+        .answers::<canned::RenderedReply>(200),
         Route::get("/v1/macros", read, "macros list", "List macros", || web::get().to(macros::list))
             .answers::<macros::Macros>(200),
         Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", || {
@@ -313,7 +313,7 @@ fn resource_routes() -> Vec<Route<Access>> {
             web::post().to(macros::run)
         })
         .unaudited()
-        .answers::<macros::MacroDone>(200),
+        .answers::<macros::MacroResult>(200),
     ]
 }
 
@@ -325,14 +325,14 @@ fn people_routes() -> Vec<Route<Access>> {
         Route::get("/v1/agents", Access::new(Viewer, Scope::ReadPeople), "agents list", "List agents", || {
             web::get().to(people::agents)
         })
-        .query::<people::PeopleQuery>()
+        .query::<people::AgentsQuery>()
         .answers::<crate::members::agents::Agents>(200),
         Route::post("/v1/agents", Access::new(Admin, Scope::WritePeople), "agents add", "Add an agent", || {
             web::post().to(people::add_agent)
         })
         .audited()
-        .takes::<people::NewPerson>()
-        .answers::<crate::members::agents::MadeAgent>(200),
+        .takes::<people::NewAgent>()
+        .answers::<crate::members::agents::CreatedAgent>(200),
         Route::put(
             "/v1/agents/{agent}/role",
             Access::new(Admin, Scope::Nothing),
@@ -357,7 +357,7 @@ fn people_routes() -> Vec<Route<Access>> {
         })
         .audited()
         .takes::<keys::NewKey>()
-        .answers::<keys::MadeKey>(201)
+        .answers::<keys::CreatedKey>(201)
         .secret(),
         Route::delete(
             "/v1/keys/{name}",
@@ -419,7 +419,7 @@ mod tests {
                 "/v1/channel-accounts/{name}",
                 "/v1/plugins/{name}"
             ],
-            "their bodies are not hashed"
+            "routes whose bodies contain secrets and must not be hashed"
         );
     }
 
@@ -432,8 +432,8 @@ mod tests {
             };
             let is_own = route.path.starts_with("/v1/me/") || route.path.starts_with("/v1/end-to-end/devices");
             assert!(!route.method.is_write() || min_role > Viewer || is_own, "{}", route.path);
-            let is_of_people = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");
-            assert!(!is_of_people || (min_role >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);
+            let manages_access = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");
+            assert!(!manages_access || (min_role >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);
         }
     }
 

@@ -14,13 +14,13 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
         Route::get("/v1/me/seat", own, "me seat", "Get your status, conversations, offers and mentions", || {
             web::get().to(seat::show)
         })
-        .answers::<seat::SeatOfMine>(200),
+        .answers::<seat::OwnSeat>(200),
         Route::put("/v1/me/seat", own, "me set-seat", "Set your status to online, busy or away", || {
             web::put().to(seat::set)
         })
         .unaudited()
         .takes::<seat::SeatBody>()
-        .answers::<seat::SeatOfMine>(200),
+        .answers::<seat::OwnSeat>(200),
         Route::delete("/v1/me/mentions/{session}/{seq}", own, "me dismiss", "Dismiss a mention", || {
             web::delete().to(seat::dismiss)
         })

@@ -92,7 +92,7 @@ fn visitor_data_routes() -> Vec<Route<Access>> {
     ]
 }
 
-/// The routes for writing to visitors first: invitations and triggers.
+/// The routes for proactive messages: invitations and triggers.
 pub fn outreach_routes() -> Vec<Route<Access>> {
     let write = Access::new(Agent, Scope::WriteConversations);
     vec![
@@ -218,9 +218,9 @@ pub fn settings_routes() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::Nothing),
             "identity-keys set",
             "Generate a key for identity verification",
-            || web::put().to(site::make_key),
+            || web::put().to(site::create_identity_key),
         )
-        .answers::<site::MadeIdentityKey>(200)
+        .answers::<site::CreatedIdentityKey>(200)
         .secret()
         .audited(),
         Route::delete(
@@ -258,7 +258,7 @@ pub fn mail_routes() -> Vec<Route<Access>> {
         Route::post("/v1/mail/test", write, "mail test", "Send a test email", || web::post().to(mail::test))
             .takes::<mail::TestBody>()
             .also(&[429])
-            .answers::<mail::Tested>(200)
+            .answers::<mail::MailTestResult>(200)
             .audited(),
         Route::get("/v1/mail/queue", read, "mail queue", "List pending and undeliverable emails", || {
             web::get().to(mail::queue)

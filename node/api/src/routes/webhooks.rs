@@ -16,13 +16,13 @@ pub(super) fn webhook_routes() -> Vec<Route<Access>> {
         Route::get("/v1/webhooks/{name}", read, "webhooks show", "Get a webhook and its delivery status", || {
             web::get().to(webhooks::show)
         })
-        .answers::<webhooks::WebhookStanding>(200),
+        .answers::<webhooks::WebhookStatus>(200),
         Route::put("/v1/webhooks/{name}", write, "webhooks set", "Create or update a webhook", || {
             web::put().to(webhooks::set)
         })
         .audited()
         .takes::<webhooks::Webhook>()
-        .answers::<webhooks::MadeWebhook>(200)
+        .answers::<webhooks::CreatedWebhook>(200)
         .secret(),
         Route::delete("/v1/webhooks/{name}", write, "webhooks remove", "Remove a webhook", || {
             web::delete().to(webhooks::remove)

@@ -62,7 +62,7 @@ pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
     ask(app, leader, &DeskRequest { site, only_seat: None }).await
 }
 
-/// Reads one seat, without sending the others between nodes.
+/// Reads one seat, without fetching all seats from the desk's leader.
 pub(super) async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     let desk: DeskView = ask(app, leader, &DeskRequest { site, only_seat: Some(agent) }).await?;
@@ -119,7 +119,7 @@ pub struct TeamPath {
 /// Finds the team to update by ID or name. A new team needs an ID.
 /// # Errors
 /// The same as for [`team_of`].
-pub async fn team_to_set(app: &App, site: SiteId, path: &TeamPath) -> Result<TeamId, Problem> {
+pub async fn resolve_team(app: &App, site: SiteId, path: &TeamPath) -> Result<TeamId, Problem> {
     let add_hint = |problem: Problem| match problem.status {
         404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
         _ => problem,
@@ -142,7 +142,7 @@ pub async fn set_team(
     path: Path<TeamPath>,
     body: Json<Team>,
 ) -> Answer<TeamView> {
-    let team = team_to_set(&app, site, &path).await?;
+    let team = resolve_team(&app, site, &path).await?;
     put_team(&app, site, team, body.into_inner()).await
 }
 
@@ -155,14 +155,14 @@ pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPa
 
 /// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
-pub struct OfAgent {
+pub struct AgentPath {
     agent: String,
 }
 
 /// Finds the agent whose seat is to be set.
 /// # Errors
 /// The site has no such agent.
-pub fn agent_to_set(app: &App, site: SiteId, path: &OfAgent) -> Result<AgentId, Problem> {
+pub fn resolve_agent(app: &App, site: SiteId, path: &AgentPath) -> Result<AgentId, Problem> {
     let agent = agent_of(app, Some(site), &path.agent)?;
     if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
         return Err(Problem::not_found("no such agent"));
@@ -182,9 +182,9 @@ pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> A
 pub async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     Named(body): Named<Seat>,
 ) -> Answer<Seat> {
-    let agent = agent_to_set(&app, site, &path)?;
+    let agent = resolve_agent(&app, site, &path)?;
     put_seat(&app, site, agent, body).await
 }

@@ -2,7 +2,7 @@
 //! Invariant: omitted fields stay unchanged. The admin API's routes replace all fields instead, as in the first
 //! release.
 
-use super::desk::{OfAgent, TeamPath, agent_to_set, desk_of, put_seat, put_team, seat_of, team_to_set};
+use super::desk::{AgentPath, TeamPath, desk_of, put_seat, put_team, resolve_agent, resolve_team, seat_of};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
@@ -77,7 +77,7 @@ pub async fn set_team(
     path: Path<TeamPath>,
     body: Json<TeamChange>,
 ) -> Answer<TeamView> {
-    let team = team_to_set(&app, site, &path).await?;
+    let team = resolve_team(&app, site, &path).await?;
     let current = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
     if current.is_none() && body.name.is_none() {
         return Err(Problem::refused("name is required for a new team"));
@@ -89,10 +89,10 @@ pub async fn set_team(
 pub async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     Named(body): Named<SeatChange>,
 ) -> Answer<Seat> {
-    let agent = agent_to_set(&app, site, &path)?;
+    let agent = resolve_agent(&app, site, &path)?;
     let seat = seat_of(&app, site, agent).await?;
     let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
     put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await

@@ -12,7 +12,7 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::shards::{led, read_as_leader};
 use node_sockets::site::desk::ChannelName;
-use node_sockets::triggers::address::with_usual_host;
+use node_sockets::triggers::address::normalize_host;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::model::desk;
@@ -62,14 +62,14 @@ pub struct TeamDryRunView {
 }
 
 impl DryRunBody {
-    fn into_request(self) -> Result<desk::Ask, Problem> {
+    fn into_request(self) -> Result<desk::RoutingRequest, Problem> {
         if self.facts.len() > FACTS_MAX || self.facts.values().any(|value| value.len() > FACT_BYTES_MAX) {
             return Err(Problem::refused("facts must have at most 32 entries of up to 1,024 bytes each"));
         }
         // Pages report their URL in the browser's normalized form.
-        let facts = self.facts.into_iter().map(|(name, value)| (name, with_usual_host(&value).into_owned())).collect();
+        let facts = self.facts.into_iter().map(|(name, value)| (name, normalize_host(&value).into_owned())).collect();
         let channel = self.channel.unwrap_or(ChannelName::Web).channel();
-        Ok(desk::Ask { team: self.team, facts, channel, ..desk::Ask::default() })
+        Ok(desk::RoutingRequest { team: self.team, facts, channel, ..desk::RoutingRequest::default() })
     }
 }
 

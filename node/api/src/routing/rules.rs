@@ -116,7 +116,7 @@ pub async fn set_rules(
             return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
         }
         let shard = app.cluster.router.shard_of(Target::Desk(site));
-        let command = Command::ChangeSite { site, rules: Box::new(rules.clone()), before };
+        let command = Command::PutSiteIfUnchanged { site, rules: Box::new(rules.clone()), before };
         match call_shard(&app, shard, ShardCall::Propose(command)).await {
             ShardReply::Done => return Ok(to_response(&Rules::of(rules))),
             ShardReply::Refused(Refused::Changed) => {}
@@ -130,7 +130,7 @@ pub async fn set_rules(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proto::model::desk::{Condition, Route, SiteRules, Test};
+    use proto::model::desk::{Condition, Predicate, Route, SiteRules};
 
     #[test]
     fn hosts_in_new_routes_are_normalized_like_browsers() {
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn rules_hash_is_unchanged_by_a_round_trip() {
         for text in ["https://shop.example/鞋", "https://Shop.example/%e9%9e%8b?to=%2F", "50%25 off"] {
-            let when = vec![Condition { fact: "page".into(), test: Test::StartsWith(text.into()) }];
+            let when = vec![Condition { fact: "page".into(), test: Predicate::StartsWith(text.into()) }];
             let rules = SiteRules { routes: vec![Route { when, ..Route::default() }], ..SiteRules::default() };
             let read = Rules::of(rules.clone()).rules().unwrap();
             assert_eq!(rules_hash(&read), rules_hash(&rules), "{text}");

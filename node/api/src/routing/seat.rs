@@ -1,7 +1,7 @@
 //! Lets agents manage their own seat and answer offers without a socket. The desk decides who gets a conversation.
 //! Invariant: agents act only on their own behalf, and an API key has no seat.
 
-use crate::conversations::writes::{Holder, wait_for_assignment};
+use crate::conversations::writes::{ExpectedAssignee, wait_for_assignment};
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -26,7 +26,8 @@ use utoipa::ToSchema;
 
 /// A conversation assigned to the agent.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct OpenOfMine {
+#[schema(as = OpenOfMine)]
+pub struct OwnConversation {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub conversation: u64,
@@ -34,7 +35,8 @@ pub struct OpenOfMine {
 
 /// A conversation that is offered to the agent, who can accept or decline it.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct OfferOfMine {
+#[schema(as = OfferOfMine)]
+pub struct OwnOffer {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub offer: u64,
@@ -44,7 +46,8 @@ pub struct OfferOfMine {
 
 /// A note that mentions the agent, who has not dismissed it yet.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct MentionOfMine {
+#[schema(as = MentionOfMine)]
+pub struct OwnMention {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub seq: u64,
@@ -52,7 +55,8 @@ pub struct MentionOfMine {
 
 /// An agent's own seat: state, conversations, offers and mentions.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct SeatOfMine {
+#[schema(as = SeatOfMine)]
+pub struct OwnSeat {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
     /// Whether the agent has a console connected. Disconnected agents are not assigned conversations, regardless of
@@ -60,23 +64,23 @@ pub struct SeatOfMine {
     pub connected: bool,
     /// The state that the agent has set.
     pub state: State,
-    pub open: Vec<OpenOfMine>,
-    pub offers: Vec<OfferOfMine>,
+    pub open: Vec<OwnConversation>,
+    pub offers: Vec<OwnOffer>,
     /// Notes that mention the agent, oldest first.
-    pub mentions: Vec<MentionOfMine>,
+    pub mentions: Vec<OwnMention>,
 }
 
 /// Reads the seat at the leader of the agent's shard.
 /// # Errors
 /// This node does not lead that shard, or there is no such agent.
-pub async fn local_seat(node: &ClusterNode, agent: AgentId) -> Result<SeatOfMine, Problem> {
+pub async fn local_seat(node: &ClusterNode, agent: AgentId) -> Result<OwnSeat, Problem> {
     let shard = led(node, Target::Agent(agent), "agent")?;
     let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     let view = view.ok_or_else(|| Problem::not_found("no such agent"))?;
-    let open = |(session, conversation)| OpenOfMine { session, conversation };
-    let offer = |(session, offer, until_ms)| OfferOfMine { session, offer, until_ms };
-    let mention = |(session, seq)| MentionOfMine { session, seq };
-    Ok(SeatOfMine {
+    let open = |(session, conversation)| OwnConversation { session, conversation };
+    let offer = |(session, offer, until_ms)| OwnOffer { session, offer, until_ms };
+    let mention = |(session, seq)| OwnMention { session, seq };
+    Ok(OwnSeat {
         agent,
         connected: view.online,
         state: view.state.into(),
@@ -94,7 +98,7 @@ fn me(caller: &Caller) -> Result<AgentId, Problem> {
     }
 }
 
-async fn seat_of(app: &App, agent: AgentId) -> Answer<SeatOfMine> {
+async fn seat_of(app: &App, agent: AgentId) -> Answer<OwnSeat> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
     Ok(Json(ask(app, leader, &OwnSeatRequest { agent }).await?))
 }
@@ -104,14 +108,15 @@ pub async fn call_agent(app: &App, agent: AgentId, command: Command) -> Result<(
     done(call_shard(app, shard, ShardCall::Propose(command)).await).map(drop)
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<SeatOfMine> {
+pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<OwnSeat> {
     seat_of(&app, me(&caller)?).await
 }
 
 /// The state that an agent can set.
 #[derive(Debug, Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Said {
+#[schema(as = Said)]
+pub enum RequestedState {
     Online,
     Busy,
     Away,
@@ -121,15 +126,15 @@ pub enum Said {
 #[serde(deny_unknown_fields)]
 pub struct SeatBody {
     #[schema(inline)]
-    pub state: Said,
+    pub state: RequestedState,
 }
 
-pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> Answer<SeatOfMine> {
+pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> Answer<OwnSeat> {
     let agent = me(&caller)?;
     let state = match body.state {
-        Said::Online => SeatState::Online,
-        Said::Busy => SeatState::Busy,
-        Said::Away => SeatState::Away,
+        RequestedState::Online => SeatState::Online,
+        RequestedState::Busy => SeatState::Busy,
+        RequestedState::Away => SeatState::Away,
     };
     call_agent(&app, agent, Command::AgentState { agent, state }).await?;
     seat_of(&app, agent).await
@@ -149,7 +154,7 @@ pub async fn dismiss(
 ) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     let session = own(&app, caller.site, &path.session).await?.session;
-    call_agent(&app, agent, Command::Dismiss { agent, session, seq: path.seq }).await?;
+    call_agent(&app, agent, Command::DismissMention { agent, session, seq: path.seq }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -199,8 +204,9 @@ pub async fn take(
     let (agent, site) = (me(&caller)?, caller.site);
     let session = own(&app, site, &path.session).await?.session;
     let (node, conversation) = (app.cluster.clone(), body.conversation);
-    let taken =
-        app.on_raft(async move { conversation_actions::take(&node, (site, agent), (session, conversation)).await });
+    let taken = app.on_cluster_runtime(async move {
+        conversation_actions::take(&node, (site, agent), (session, conversation)).await
+    });
     if let Err(reply) = taken.await.unwrap_or(Err(ShardReply::Unknown)) {
         done(reply)?;
         return Err(unexpected());
@@ -211,7 +217,7 @@ pub async fn take(
 /// Waits until the caller has the conversation, and returns it.
 async fn wait_until_assigned(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversation> {
     let agent = me(caller)?;
-    let view = wait_for_assignment(app, session, Holder::Is(agent)).await?;
+    let view = wait_for_assignment(app, session, ExpectedAssignee::Is(agent)).await?;
     if view.agent.is_none() && view.conversation.is_some() {
         return Err(Problem::unavailable("the conversation is still being assigned to you: check again in a moment"));
     }
@@ -290,5 +296,5 @@ pub struct OwnSeatRequest {
 
 impl PeerRequest for OwnSeatRequest {
     const NAME: &str = "mine";
-    type Response = SeatOfMine;
+    type Response = OwnSeat;
 }

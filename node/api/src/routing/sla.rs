@@ -34,6 +34,6 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(settings): Json<SlaS
     // later.
     let hours = desk.rules.hours.and_then(|hours| HoursView::hours(hours).ok());
     let (router, schedule) = (app.cluster.router.clone(), settings.schedule(hours.as_ref(), cluster::shard::now_ms()));
-    app.on_raft(async move { publish(&router, site, schedule).await }).await;
+    app.on_cluster_runtime(async move { publish(&router, site, schedule).await }).await;
     Ok(Json(settings))
 }

@@ -13,7 +13,7 @@ use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::shards::call_shard;
 use proto::ids::SiteId;
 use proto::log::command::Target;
-use proto::model::audit::{AuditPage, ChainPoint, OPERATORS, chain_name};
+use proto::model::audit::{AuditPage, ChainPosition, OPERATORS, chain_name};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -42,7 +42,7 @@ pub struct AuditView {
     pub entries: Vec<EntryView>,
 }
 
-fn point(point: ChainPoint) -> PointView {
+fn point(point: ChainPosition) -> PointView {
     PointView { seq: point.seq, hash: hex::encode(point.hash) }
 }
 
@@ -62,7 +62,7 @@ async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) 
 }
 
 /// Lists operators' actions and rejected requests to the admin API.
-pub async fn of_operators(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
+pub async fn operator_log(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
     page(&app, OPERATORS, query.into_inner()).await
 }
 
@@ -75,7 +75,7 @@ pub async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQue
 mod tests {
     use super::*;
     use chat::audit_hash;
-    use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPhase};
+    use proto::model::audit::{AuditAction, AuditEntry, AuditLine, AuditPhase};
 
     #[test]
     fn entry_view_hashes_to_the_stored_hash() {
@@ -85,7 +85,7 @@ mod tests {
             AuditPhase::Refused { status: 403 },
             AuditPhase::Single { status: 200 },
         ] {
-            let act = AuditAct {
+            let act = AuditAction {
                 act: 9,
                 phase,
                 who: "agent:a17".into(),

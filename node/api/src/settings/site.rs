@@ -118,7 +118,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
 }
 
 /// A shorter retention erases events, so an API key needs the erase scope to set it.
-fn may_shorten(caller: &Caller) -> Result<(), Problem> {
+fn check_can_shorten_retention(caller: &Caller) -> Result<(), Problem> {
     let erase = Scope::ErasePeople.name().unwrap_or_default();
     match &caller.who {
         Who::Key { scopes, .. } if !scopes.iter().any(|scope| scope == erase) => Err(Problem::new(
@@ -158,7 +158,7 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         (state.site_configs.get(&site).map_or(0, |config| config.retention_days), state.login_rules(site))
     })?;
     if retention_days.is_some_and(|days| days > 0 && (current_days == 0 || days < current_days)) {
-        may_shorten(caller)?;
+        check_can_shorten_retention(caller)?;
     }
     let logins = (login_idle_days.is_some() || login_max_days.is_some()).then(|| SiteChange::Logins {
         idle_days: login_idle_days.unwrap_or(logins.idle_days),
@@ -180,14 +180,19 @@ pub struct IdentityKeyPath {
 
 /// A new identity key.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeIdentityKey {
+#[schema(as = MadeIdentityKey)]
+pub struct CreatedIdentityKey {
     pub name: String,
     /// The secret for HS256 and HMAC-SHA256. Use the string as is, without decoding it. It is returned only once, so
     /// store it now.
     pub secret: String,
 }
 
-pub async fn make_key(app: Data<App>, Tenant(site): Tenant, path: Path<IdentityKeyPath>) -> Answer<MadeIdentityKey> {
+pub async fn create_identity_key(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<IdentityKeyPath>,
+) -> Answer<CreatedIdentityKey> {
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let name = path.name.clone();
@@ -196,7 +201,7 @@ pub async fn make_key(app: Data<App>, Tenant(site): Tenant, path: Path<IdentityK
     let change = SiteChange::IdentityKey { name: name.clone(), secret: Some(key) };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     catch_up(&app).await;
-    Ok(Json(MadeIdentityKey { name, secret }))
+    Ok(Json(CreatedIdentityKey { name, secret }))
 }
 
 /// Succeeds even if there is no such key. Visitors who were verified with the key are logged out, unless the site keeps

@@ -105,14 +105,14 @@ pub async fn admit(
     let address = audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies));
     let (site, role, cluster) = (row.site, row.role, app.cluster.clone());
     let login = NewLogin { agent, site, name: row.name, generation, device: device_of(request) };
-    let created = app.on_raft(async move {
+    let created = app.on_cluster_runtime(async move {
         tracing::info!(%site, %agent, %address, "logged in");
         if role >= AgentRole::Admin {
             audit_login(&cluster, (agent, site, role), address, path, SIGNED_IN).await?;
         }
         new_token(&cluster, login).await
     });
-    created.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
+    created.await.unwrap_or_else(|| Err(internal_error())).map_err(Denied::Error)
 }
 
 /// Records a step of a sign-in in the site's audit log, whatever the agent's role.
@@ -125,11 +125,11 @@ pub(super) async fn audit_step(
 ) -> Result<(), Denied> {
     let address = audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies));
     let cluster = app.cluster.clone();
-    let written = app.on_raft(async move { audit_login(&cluster, account, address, path, phase).await });
-    written.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
+    let written = app.on_cluster_runtime(async move { audit_login(&cluster, account, address, path, phase).await });
+    written.await.unwrap_or_else(|| Err(internal_error())).map_err(Denied::Error)
 }
 
-fn fault() -> ErrorInfo<'static> {
+fn internal_error() -> ErrorInfo<'static> {
     ErrorInfo::new(ErrorCode::Internal, "internal server error")
 }
 

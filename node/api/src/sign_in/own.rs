@@ -23,7 +23,7 @@ use signin::passkey::PasskeyRegistration;
 use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
-/// An account without a password confirms with a login that is at most this old.
+/// An agent without a password must have signed in this recently to confirm a change.
 const FRESH_LOGIN_MS: u64 = 10 * 60_000;
 
 /// Proves that the holder of this login has just confirmed who they are.
@@ -70,13 +70,13 @@ pub struct PasskeyView {
     used_ms: Option<u64>,
 }
 
-fn own_row(app: &App, caller: &Caller) -> Result<(AgentId, AgentRow), Problem> {
+fn own_account_row(app: &App, caller: &Caller) -> Result<(AgentId, AgentRow), Problem> {
     let agent = signed_in_agent(caller)?;
     Ok((agent, account_row(app, agent, read_meta(app, |state| state.generation(agent))?)?))
 }
 
 pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<SignInMethods> {
-    let (agent, row) = own_row(&app, &caller)?;
+    let (agent, row) = own_account_row(&app, &caller)?;
     let (factors, policy) = (sign_in_store::account(&app, agent)?.factors, sign_in_store::policy(&app, caller.site)?);
     let passkeys = factors.passkeys.iter().cloned().map(|key| PasskeyView {
         id: key.id,
@@ -123,7 +123,7 @@ pub async fn confirm(
     request: HttpRequest,
     body: Json<ConfirmBody>,
 ) -> Answer<Confirmation> {
-    let (agent, row) = own_row(&app, &caller)?;
+    let (agent, row) = own_account_row(&app, &caller)?;
     if row.password.is_empty() {
         let current = logins_of(&app, &caller).await?.logins.into_iter().find(|login| login.current);
         if current.and_then(|login| login.created_ms).is_none_or(|at_ms| at_ms + FRESH_LOGIN_MS < now_ms()) {
@@ -234,7 +234,7 @@ pub async fn remove(
     body: Json<RemoveMethodBody>,
 ) -> Result<HttpResponse, Problem> {
     catch_up(&app).await;
-    let ((agent, row), policy) = (own_row(&app, &caller)?, sign_in_store::policy(&app, caller.site)?);
+    let ((agent, row), policy) = (own_account_row(&app, &caller)?, sign_in_store::policy(&app, caller.site)?);
     let can_use_password = !row.password.is_empty() && super::check_passwords_allowed(&app, agent).is_ok();
     change(&app, &caller, &body.confirmation, |_, stored| {
         let had_factor = stored.record.factors.any();

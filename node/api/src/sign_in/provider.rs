@@ -3,7 +3,7 @@
 
 use lru::LruCache;
 use node_base::http::problem::Problem;
-use node_base::util::egress::{ANSWER_WITHIN, read_whole};
+use node_base::util::egress::{EGRESS_TIMEOUT, read_body};
 use node_services::app::App;
 use parking_lot::Mutex;
 use signin::oidc::{self, Provider, RESPONSE_BYTES_MAX, Request, Response};
@@ -37,7 +37,7 @@ pub async fn fetch(app: &App, site: &str, request: Request) -> Result<Response, 
     check_url(app, site, &request.uri().to_string())?;
     let unreachable = |error: host::FetchError| failed(format!("the provider cannot be reached: {error}"));
     let attempt = app.outbound.admit(site, request).map_err(unreachable)?;
-    let response = async { read_whole(attempt.send(ANSWER_WITHIN).await?, RESPONSE_BYTES_MAX).await }.await;
+    let response = async { read_body(attempt.send(EGRESS_TIMEOUT).await?, RESPONSE_BYTES_MAX).await }.await;
     app.outbound.record(&attempt, response.as_ref().is_ok_and(|response| !response.status().is_server_error()));
     response.map_err(unreachable)
 }

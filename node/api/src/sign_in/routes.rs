@@ -10,8 +10,8 @@ use proto::log::command::{AgentRole, Role};
 const REFUSALS: &[u16] = &[400, 401, 403, 404, 413, 415, 422, 429, 503];
 
 pub fn open_routes() -> Vec<Route<Open>> {
-    let post = |path, words, about, handler| Route::post(path, Open::Everybody, words, about, handler);
-    let get = |path, words, about, handler| Route::get(path, Open::Everybody, words, about, handler);
+    let post = |path, words, about, handler| Route::post(path, Open::Anyone, words, about, handler);
+    let get = |path, words, about, handler| Route::get(path, Open::Anyone, words, about, handler);
     let mut callback =
         get("/v1/sites/{site}/sso/callback", "sites sso-callback", "Return from the single sign-on provider", || {
             web::get().to(sso::callback)
@@ -44,7 +44,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
         get("/v1/sites/{site}/sign-in", "sites sign-in", "Check whether a site offers single sign-on", || {
             web::get().to(site::offer)
         })
-        .answers::<site::SignInOffer>(200)
+        .answers::<site::SignInOptions>(200)
         .refuses(&[503]),
         post("/v1/sites/{site}/sso", "sites start-sso", "Start single sign-on", || web::post().to(sso::start))
             .answers::<sso::SsoStarted>(200)
@@ -103,11 +103,12 @@ pub fn site_routes() -> Vec<Route<Access>> {
             .audited()
             .takes::<site::SignInSettingsBody>()
             .answers::<site::SignInSettings>(200),
-        Route::delete(factors, admin, "agents reset-factors", RESET_ABOUT, || web::delete().to(site::reset)).audited(),
+        Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, || web::delete().to(site::reset))
+            .audited(),
     ]
 }
 
-const RESET_ABOUT: &str = "Remove an agent's second factors and sign them out everywhere";
+const RESET_SUMMARY: &str = "Remove an agent's second factors and sign them out everywhere";
 
 pub fn operator_routes() -> Vec<Route> {
     let (path, admin, factors) = ("/admin/v1/totp", Role::Admin, "/admin/v1/agents/{agent}/second-factors");
@@ -143,7 +144,9 @@ pub fn operator_routes() -> Vec<Route> {
         .audited()
         .answers::<operator::OperatorLogin>(200)
         .secret(),
-        Route::delete(factors, admin, "agents reset-factors", RESET_ABOUT, || web::delete().to(operator::reset_agent))
-            .audited(),
+        Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, || {
+            web::delete().to(operator::reset_agent)
+        })
+        .audited(),
     ]
 }

@@ -96,7 +96,7 @@ pub async fn code(app: Data<App>, request: HttpRequest, body: Json<CodeBody>) ->
     let checked = sign_in_store::update::<Account, _>(&app, SignInOwner::Agent(login.0), |stored| {
         let (factors, now_ms) = (&mut stored.record.factors, now_ms());
         // A used ticket must not reveal whether a code is right.
-        factors.clone().spend(&ticket, now_ms)?;
+        factors.clone().consume_token(&ticket, now_ms)?;
         let recovery_codes = if factors.any() {
             if let Err(rejected) = factors.use_code(&stored.secret, &code, now_ms) {
                 return Ok(Err(rejected));
@@ -106,7 +106,7 @@ pub async fn code(app: Data<App>, request: HttpRequest, body: Json<CodeBody>) ->
             stored.secret = factors.enable_totp(&signer.derive("totp", &ticket), &code, now_ms)?;
             factors.renew_recovery_codes()
         };
-        factors.spend(&ticket, now_ms)?;
+        factors.consume_token(&ticket, now_ms)?;
         Ok(Ok(recovery_codes))
     });
     let recovery_codes = match checked.await? {
@@ -158,12 +158,12 @@ pub async fn passkey(app: Data<App>, request: HttpRequest, body: Json<PasskeyBod
         let (factors, now_ms) = (&mut stored.record.factors, now_ms());
         let challenge = passkey.verify(&mut factors.passkeys, ticket.is_none(), now_ms)?;
         signer.verify::<Challenge>(&challenge, now_ms).ok_or_else(expired)?;
-        Ok(ticket.iter().chain([&challenge]).try_for_each(|token| factors.spend(token, now_ms))?)
+        Ok(ticket.iter().chain([&challenge]).try_for_each(|token| factors.consume_token(token, now_ms))?)
     })
     .await?;
     if ticket.is_none() {
         check_passwords_allowed(&app, login.0)?;
-        // Otherwise the provider could not keep out a person who has left.
+        // An account without a password must use single sign-on, so that the provider can block a person who has left.
         if account_row(&app, login.0, login.1)?.password.is_empty() {
             return Err(Problem::refused("use single sign-on first, then your passkey").of_kind("sso-required").into());
         }

@@ -2,9 +2,9 @@
 //! Invariant: a client secret is sent only to the provider for which it was entered.
 
 use super::provider;
-use super::sso::site_named;
+use super::sso::find_site_by_name;
 use crate::tenant::Tenant;
-use crate::{OfAgent, agent_of_site, change_account, changed_by};
+use crate::{AgentPath, agent_of_site, change_account, changed_by};
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -27,18 +27,19 @@ pub(super) fn redirect_uri(settings: &SsoSettings, site: &str) -> String {
 
 /// What the sign-in page offers for a site.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct SignInOffer {
+#[schema(as = SignInOffer)]
+pub struct SignInOptions {
     /// The name of the single sign-on provider. Null if there is none.
     sso_label: Option<String>,
     /// If true, only owners can use a password.
     sso_required: bool,
 }
 
-pub async fn offer(app: Data<App>, site: Path<String>) -> Answer<SignInOffer> {
-    let policy = site_named(&app, &site)?.map(|site| sign_in_store::policy(&app, site)).transpose()?;
+pub async fn offer(app: Data<App>, site: Path<String>) -> Answer<SignInOptions> {
+    let policy = find_site_by_name(&app, &site)?.map(|site| sign_in_store::policy(&app, site)).transpose()?;
     let sso = policy.and_then(|policy| policy.sso);
     let sso_required = sso.as_ref().is_some_and(|sso| sso.required);
-    Ok(Json(SignInOffer { sso_label: sso.map(|sso| sso.label), sso_required }))
+    Ok(Json(SignInOptions { sso_label: sso.map(|sso| sso.label), sso_required }))
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -118,7 +119,7 @@ pub async fn remove(app: &App, site: SiteId) -> Result<(), Problem> {
     .await
 }
 
-pub async fn reset(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+pub async fn reset(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
     catch_up(&app).await;
     let agent = agent_of_site(&app, &caller, &path)?;
     if read_meta(&app, |state| state.agents.get(&agent).is_none_or(|row| row.role >= caller.role()))? {

@@ -92,9 +92,9 @@ impl Sso {
         let signer = sign_in_store::signer(app).await?;
         let flow: Flow = signer.verify(&result.flow, now_ms()).ok_or_else(expired)?;
         let (attempt, site) = (Attempt::of(&signer, &result.flow), SiteId(flow.site));
-        // One site's provider could send its user on to another site's provider. That code must not reach the first one
+        // Prevents a mix-up attack: a code from one site's provider must never be sent to another site's provider
         // (RFC 9700, section 4.4).
-        let is_same_site = site_named(app, &result.site)? == Some(site);
+        let is_same_site = find_site_by_name(app, &result.site)? == Some(site);
         if !is_same_site || attempt.state != result.state || flow.agent.map(AgentId) != agent {
             return Err(expired());
         }
@@ -134,14 +134,14 @@ impl Sso {
             }
             None => identity,
         };
-        let is_of_domain = |email: &&str| email.rsplit_once('@').is_some_and(|(_, at)| at.eq_ignore_ascii_case(domain));
-        let email = identity.email().filter(is_of_domain).ok_or_else(unknown)?;
+        let is_in_domain = |email: &&str| email.rsplit_once('@').is_some_and(|(_, at)| at.eq_ignore_ascii_case(domain));
+        let email = identity.email().filter(is_in_domain).ok_or_else(unknown)?;
         let name = email.replace(|c: char| !c.is_alphanumeric() && !"-_.@".contains(c), "-");
         if read_meta(app, |state| state.agent_by_name(self.site, &name).is_some())? {
             return Err(unknown());
         }
         let (site, password) = (self.site, String::new());
-        let command = MetaCommand::NewAgent { site, name, password, role: AgentRole::Agent, by: ChangedBy::Key };
+        let command = MetaCommand::CreateAgent { site, name, password, role: AgentRole::Agent, by: ChangedBy::Key };
         let MetaReply::Agent { agent } = propose(app, command).await? else { return Err(unexpected()) };
         self.link(app, agent, &identity).await?;
         tracing::info!(%site, %agent, "an agent was created by single sign-on");
@@ -153,7 +153,7 @@ fn not_set_up() -> Problem {
     Problem::not_found("this site has no single sign-on")
 }
 
-pub(super) fn site_named(app: &App, name: &str) -> Result<Option<SiteId>, Problem> {
+pub(super) fn find_site_by_name(app: &App, name: &str) -> Result<Option<SiteId>, Problem> {
     read_meta(app, |state| state.site_by_name(name.trim()).map(|(site, _)| site))
 }
 
@@ -166,7 +166,7 @@ pub struct SsoStarted {
 }
 
 pub async fn start(app: Data<App>, site: Path<String>) -> Answer<SsoStarted> {
-    let site = site_named(&app, &site)?.ok_or_else(not_set_up)?;
+    let site = find_site_by_name(&app, &site)?.ok_or_else(not_set_up)?;
     Sso::of(&app, site).await?.start(&app, None).await
 }
 

@@ -1,7 +1,7 @@
-//! Deletes archive objects that no event refers to: those of erased events, and those whose writing was never finished.
+//! Deletes archive objects that no event refers to: those of erased events, and abandoned uploads.
 //! Invariant: an object stays recorded in the log until the archive has confirmed its deletion.
 
-use super::mover::{Turn, log};
+use super::mover::{ArchivePass, log};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use proto::model::archive::ArchiveChange;
@@ -22,8 +22,8 @@ pub fn folders(node: &ClusterNode) -> Vec<String> {
     node.with_meta(read).unwrap_or_default()
 }
 
-impl Turn<'_> {
-    /// Deletes a shard's unused objects, and marks those for deletion whose writing was never finished.
+impl ArchivePass<'_> {
+    /// Deletes a shard's unused objects, and marks abandoned uploads for deletion.
     pub(super) async fn clear(&self, shard: &Arc<Shard>) {
         let orphans = match shard.peek(|state, rows| state.orphan_objects(rows, OBJECTS_MAX)) {
             Ok(orphans) => orphans,

@@ -26,7 +26,7 @@ pub(super) struct Keys {
     stored: tokio::sync::Mutex<HashSet<String>>,
 }
 
-/// A key's name begins with the cluster whose folder has the object.
+/// A key's name starts with the ID of the cluster that wrote the object.
 fn key_name(object: &str, key: KeyId) -> String {
     format!("{}-{key}", object.split('/').next().unwrap_or_default())
 }
@@ -165,7 +165,7 @@ impl Archive {
         Ok(self.place.is_some())
     }
 
-    /// Whether an object is plain, or has a data key from before this time.
+    /// Whether an object is unencrypted, or uses a data key that was created before `before_ms`.
     /// # Errors
     /// The archive is unavailable.
     pub async fn is_outdated(&self, name: &str, before_ms: u64) -> Result<bool, ArchiveError> {
@@ -184,18 +184,18 @@ impl Archive {
     pub async fn rewrite(&self, node: &ClusterNode, shard: ShardId, name: &str) -> Result<Option<usize>, ArchiveError> {
         let _deleting = self.deleting.lock().await;
         let epoch = || node.router.led().find(|led| led.id == shard).and_then(|led| led.serving());
-        let Some(began) = epoch() else { return Ok(None) };
+        let Some(start_epoch) = epoch() else { return Ok(None) };
         let stored = match self.get(name, OBJECT_BYTES_MAX).await {
             Err(ArchiveError::Missing) => return Ok(Some(0)),
             Err(ArchiveError::Damaged(why)) => return Err(damaged(format!("{name}: {why}"))),
             plain => self.encrypt(name, plain?).await?,
         };
-        if epoch() != Some(began) {
+        if epoch() != Some(start_epoch) {
             return Ok(None);
         }
         let bytes = stored.len();
         self.place()?.put(name, stored).await?;
-        if epoch() != Some(began) {
+        if epoch() != Some(start_epoch) {
             tracing::warn!(
                 object = name,
                 "the leader changed during a rewrite: if this session was just erased, delete the object"

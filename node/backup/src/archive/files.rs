@@ -1,7 +1,7 @@
 //! Moves the bytes of attachments to archive objects of their own, and reads them back.
 //! Invariant: one file at a time is in memory here, and every part that is read is checked against its SHA-256.
 
-use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, log, rules};
+use super::mover::{ArchivePass, CHECK_INTERVAL, MoveError, Rules, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
 use actix_web::web::Bytes;
 use chat::LocalFile;
@@ -66,9 +66,9 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         progress.retain(|id, _| led.iter().any(|shard| shard.id == *id));
-        let turn = Turn::new(&archive, &node, day);
+        let pass = ArchivePass::new(&archive, &node, day);
         for shard in led {
-            match turn.files(&shard, &rules, progress.entry(shard.id).or_default()).await {
+            match pass.files(&shard, &rules, progress.entry(shard.id).or_default()).await {
                 Ok(is_complete) => is_done &= is_complete,
                 Err(error) => {
                     tracing::warn!(shard = %shard.id, %error, "failed to move files to the archive");
@@ -89,7 +89,7 @@ enum MoveResult {
     Damaged,
 }
 
-impl Turn<'_> {
+impl ArchivePass<'_> {
     /// Moves some files of some sites of a shard. Returns whether these sites have no more files to move.
     pub async fn files(
         &self,
@@ -101,18 +101,18 @@ impl Turn<'_> {
         let sites = progress.sites(rules.iter().filter_map(|(site, rules)| Some((*site, rules.files?))));
         let stuck = progress.stuck.len();
         let scan = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
-            let of_site = |(site, after): &(SiteId, Duration)| {
+            let site_files = |(site, after): &(SiteId, Duration)| {
                 let upto_ms = now_ms().saturating_sub(u64::try_from(after.as_millis()).unwrap_or(u64::MAX));
                 state.local_files(rows, *site, upto_ms, FILES_MAX + stuck)
             };
-            sites.iter().map(of_site).collect::<Result<Vec<_>, _>>()
+            sites.iter().map(site_files).collect::<Result<Vec<_>, _>>()
         };
         let found = if sites.is_empty() { Vec::new() } else { shard.peek(scan)? };
         let mut is_complete = true;
-        for of_site in found {
+        for site_files in found {
             let mut moved = 0;
             let is_known = |local: &LocalFile| progress.stuck.contains(&(local.session, local.file));
-            let to_move: Vec<_> = of_site.into_iter().filter(|local| !is_known(local)).take(FILES_MAX).collect();
+            let to_move: Vec<_> = site_files.into_iter().filter(|local| !is_known(local)).take(FILES_MAX).collect();
             for local in to_move {
                 match self.file(shard, &folder, local).await? {
                     MoveResult::Moved => moved += 1,
@@ -189,7 +189,7 @@ fn read_chunks(
     let mut bytes = Vec::with_capacity(usize::try_from(len).unwrap_or(0));
     for number in 0..len.div_ceil(CHUNK_BYTES_MAX as u64) as u32 {
         let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
-            state.attachment_piece(rows, local.session, local.file, variant, number)
+            state.read_attachment_chunk(rows, local.session, local.file, variant, number)
         };
         let Some(piece) = shard.peek(read)? else { return Ok(None) };
         bytes.extend_from_slice(&piece);
@@ -216,7 +216,7 @@ impl Archive {
             }
             Ok(())
         };
-        tokio::time::timeout(super::WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
+        tokio::time::timeout(super::WRITE_TIMEOUT, write).await.map_err(|_| ArchiveError::Timeout)?
     }
 
     pub(super) async fn read_part(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
@@ -228,13 +228,13 @@ impl Archive {
     }
 
     async fn read_part_once(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
-        let outside = || ArchiveError::Damaged("the requested part is out of range".into());
-        let (sha256, from) = (object.parts.get(part).copied().ok_or_else(outside)?, part * FILE_PART_BYTES);
+        let out_of_range = || ArchiveError::Damaged("the requested part is out of range".into());
+        let (sha256, from) = (object.parts.get(part).copied().ok_or_else(out_of_range)?, part * FILE_PART_BYTES);
         let upto = (object.bytes as usize).min(from + FILE_PART_BYTES);
         let bytes = self.get_range(object, from as u64..upto as u64).await?;
-        let is_right =
+        let verify =
             move |bytes: Vec<u8>| (<[u8; 32]>::from(Sha256::digest(&bytes)) == sha256).then_some(Bytes::from(bytes));
-        let checked = cluster::blocking(move || is_right(bytes)).await.ok().flatten();
+        let checked = cluster::blocking(move || verify(bytes)).await.ok().flatten();
         checked.ok_or_else(|| ArchiveError::Damaged("SHA-256 checksum mismatch".into()))
     }
 }

@@ -20,8 +20,8 @@ impl<'a> MarkerCheck<'a> {
     }
 
     /// Succeeds if the location is the archive. An object store without a marker gets one, unless a shard on this node
-    /// has already archived something. That happens in the first round in which a site's settings enable archiving,
-    /// even if nothing is old enough yet.
+    /// has already archived something. The marker is created in the first round in which a site's settings enable
+    /// archiving, even if nothing is old enough yet.
     /// A directory never gets one, because it may be the empty mount point of an unmounted disk.
     pub async fn pass(&self) -> Result<(), ArchiveError> {
         self.verified.get_or_try_init(|| self.check()).await.copied()

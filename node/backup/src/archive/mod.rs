@@ -1,5 +1,5 @@
 //! Stores old events and files in the archive: a directory or an S3-compatible store.
-//! Invariant: no reader waits for it longer than `FETCH_WITHIN`, and an object is used only if its checksum matches.
+//! Invariant: no reader waits for it longer than `FETCH_TIMEOUT`, and an object is used only if its checksum matches.
 
 mod cleanup;
 mod encrypted;
@@ -28,9 +28,9 @@ pub use files::watch as watch_files;
 pub use mover::watch;
 
 /// Time limit for fetching an object.
-const FETCH_WITHIN: Duration = Duration::from_secs(5);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for writing or deleting an object.
-const WRITE_WITHIN: Duration = Duration::from_secs(60);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number of concurrent fetches. Further fetches wait, within the same time limit.
 const FETCHES_MAX: usize = 16;
 /// The size limit of each of the two caches, for events and for file parts. Events are counted by their uncompressed
@@ -46,7 +46,7 @@ pub struct Archive {
     /// `None` if no archive is configured. Nothing is moved in that case.
     place: Option<BackupLocation>,
     /// True for an S3-compatible store, false for a directory.
-    is_store: bool,
+    is_object_store: bool,
     events: Mutex<Cache<String, ObjectEvents>>,
     /// Keyed by object name and part number.
     files: Mutex<Cache<(String, usize), Bytes>>,
@@ -95,11 +95,11 @@ impl Archive {
     /// # Errors
     /// The location has an unknown format.
     pub fn open(place: Option<&str>) -> Result<Arc<Archive>, BackupError> {
-        let is_store = place.is_some_and(|text| text.starts_with("s3://"));
+        let is_object_store = place.is_some_and(|text| text.starts_with("s3://"));
         let place = place.map(|text| BackupLocation::open(text, true)).transpose()?;
         Ok(Arc::new(Archive {
             place,
-            is_store,
+            is_object_store,
             events: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
             files: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
             breaker: Mutex::new(Breaker::default().named("the archive")),
@@ -156,7 +156,7 @@ impl Archive {
         read: impl Future<Output = Result<T, ArchiveError>>,
     ) -> Result<T, ArchiveError> {
         let started = Instant::now();
-        let fetched = match tokio::time::timeout(FETCH_WITHIN, self.fetch_guarded(Box::pin(read))).await {
+        let fetched = match tokio::time::timeout(FETCH_TIMEOUT, self.fetch_guarded(Box::pin(read))).await {
             Ok(fetched) => fetched,
             Err(_) => {
                 self.breaker.lock().record_result(Instant::now(), false, false);
@@ -191,7 +191,7 @@ impl Archive {
             State::Trial => true,
             State::Closed => false,
         };
-        if is_trial && !self.breaker.lock().try_once(Instant::now(), FETCH_WITHIN) {
+        if is_trial && !self.breaker.lock().try_once(Instant::now(), FETCH_TIMEOUT) {
             return Err(ArchiveError::CircuitOpen);
         }
         let mut read = read.await;
@@ -211,7 +211,7 @@ impl Archive {
             self.put(&object.name, bytes).await?;
             self.read(object).await.map(drop)
         };
-        tokio::time::timeout(WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
+        tokio::time::timeout(WRITE_TIMEOUT, write).await.map_err(|_| ArchiveError::Timeout)?
     }
 
     /// Deletes an object. It may be deleted already.
@@ -227,7 +227,7 @@ impl Archive {
             let _deleting = self.deleting.lock().await;
             Ok(place.delete(std::iter::once(name.to_owned())).await?)
         };
-        tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Timeout)?
+        tokio::time::timeout(WRITE_TIMEOUT, delete).await.map_err(|_| ArchiveError::Timeout)?
     }
 
     /// Whether the location has the archive's marker.
@@ -239,7 +239,7 @@ impl Archive {
     /// Writes the marker to an object store. For a directory the operator must do it, because an empty one may be the
     /// mount point of an unmounted disk.
     async fn create_marker(&self) -> Result<(), ArchiveError> {
-        if !self.is_store {
+        if !self.is_object_store {
             return Err(ArchiveError::Unmarked);
         }
         let text = b"Events of conversations. See docs/operate/archive.md of Everdesk.\n".to_vec();

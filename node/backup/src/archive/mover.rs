@@ -7,7 +7,7 @@ use super::pack::{self, Packed};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
-use chat::{ApplyError, Movable, SessionBrief};
+use chat::{ApplyError, ArchivableRange, SessionSummary};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use futures_util::StreamExt;
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The interval between two slices of a shard.
+/// The interval between two slices (batches of sessions) of a shard.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archive's marker is checked when there is nothing to move.
 const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
@@ -28,7 +28,7 @@ const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 const SLICE: usize = 200;
 /// The maximum number of sessions that are moved concurrently.
 const MOVES_MAX: usize = 8;
-/// After all its sessions were checked, a shard pauses for a day divided by this number.
+/// How many times a day each shard is scanned, at most.
 const ROUNDS_PER_DAY: u32 = 96;
 /// The maximum number of events of one session that are moved at a time. A session with more stays in the shard,
 /// compressed by RocksDB.
@@ -74,15 +74,15 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
-        let turn = Turn::new(&archive, &node, day);
+        let pass = ArchivePass::new(&archive, &node, day);
         for shard in &led {
-            turn.clear(shard).await;
+            pass.clear(shard).await;
             let round = rounds.entry(shard.id).or_default();
             let is_paused = round.paused_until.is_some_and(|until| Instant::now() < until);
             if is_paused || !rules.values().any(Rules::applies_to_events) {
                 continue;
             }
-            match turn.process_slice(shard, &rules, round.after).await {
+            match pass.process_slice(shard, &rules, round.after).await {
                 Ok(next) => {
                     let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
                     *round = Round { after: next, paused_until: resume_at };
@@ -93,7 +93,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         // This reports an unavailable archive early, before anything has to be moved.
         if !rules.is_empty() && !led.is_empty() && marker_checked_at.elapsed() >= MARKER_CHECK_INTERVAL {
             marker_checked_at = Instant::now();
-            if let Err(error) = turn.gate.pass().await {
+            if let Err(error) = pass.gate.pass().await {
                 tracing::warn!(%error, "the archive is unavailable");
             }
         }
@@ -116,7 +116,7 @@ pub(super) fn rules(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Rules
 }
 
 /// One round over all shards.
-pub(super) struct Turn<'a> {
+pub(super) struct ArchivePass<'a> {
     pub archive: &'a Archive,
     pub gate: MarkerCheck<'a>,
     /// The folders of this cluster's objects. New objects go into the first.
@@ -125,9 +125,9 @@ pub(super) struct Turn<'a> {
     pub orphan_after: Duration,
 }
 
-impl<'a> Turn<'a> {
-    pub fn new(archive: &'a Archive, node: &'a ClusterNode, day: Duration) -> Turn<'a> {
-        Turn {
+impl<'a> ArchivePass<'a> {
+    pub fn new(archive: &'a Archive, node: &'a ClusterNode, day: Duration) -> ArchivePass<'a> {
+        ArchivePass {
             archive,
             gate: MarkerCheck::new(archive, node),
             folders: cleanup::folders(node),
@@ -141,7 +141,7 @@ impl<'a> Turn<'a> {
     }
 }
 
-impl Turn<'_> {
+impl ArchivePass<'_> {
     /// Handles one slice of a shard. Returns where the next one begins.
     async fn process_slice(
         &self,
@@ -150,13 +150,13 @@ impl Turn<'_> {
         after: Option<SessionId>,
     ) -> Result<Option<SessionId>, ApplyError> {
         let has_rules = |site: &SiteId| rules.get(site).is_some_and(Rules::applies_to_events);
-        let wanted = |brief: &SessionBrief| !brief.is_open() && brief.head > 0 && has_rules(&brief.site);
+        let wanted = |summary: &SessionSummary| !summary.is_open() && summary.head > 0 && has_rules(&summary.site);
         let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
         let Some(folder) = self.folder(shard) else { return Ok(after) };
         let moved = page
             .sessions
             .into_iter()
-            .map(|brief| self.process_session(shard, &folder, brief.session, rules[&brief.site]));
+            .map(|summary| self.process_session(shard, &folder, summary.session, rules[&summary.site]));
         let mut moved = futures_util::stream::iter(moved).buffer_unordered(MOVES_MAX);
         while let Some(moved) = moved.next().await {
             match moved {
@@ -181,9 +181,9 @@ impl Turn<'_> {
     ) -> Result<(), MoveError> {
         let before = |age: Duration| now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         if let Some(before_ms) = rules.retention.map(before)
-            && let Some((range, upto)) = shard.peek(|state, rows| state.cuttable(rows, id, before_ms))?
+            && let Some((range, upto)) = shard.peek(|state, rows| state.range_to_truncate(rows, id, before_ms))?
         {
-            self.cut(shard, folder, id, &range, upto).await?;
+            self.truncate(shard, folder, id, &range, upto).await?;
         }
         if let Some(before_ms) = rules.archive.map(before) {
             let movable = shard.peek(|state, rows| state.movable(rows, id, before_ms, EVENTS_MAX))?;
@@ -197,7 +197,7 @@ impl Turn<'_> {
     }
 
     /// Rewrites the remaining events of a range after `upto` as new objects, and removes the older ones.
-    async fn cut(
+    async fn truncate(
         &self,
         shard: &Arc<Shard>,
         folder: &str,
@@ -218,7 +218,7 @@ impl Turn<'_> {
             }
         };
         let rest: Vec<Arc<Event>> = stored.iter().filter(|event| event.seq > upto).cloned().collect();
-        let change = |mut ranges: Vec<ArchivedRange>| ArchiveChange::Cut { range: ranges.remove(0) };
+        let change = |mut ranges: Vec<ArchivedRange>| ArchiveChange::Truncated { range: ranges.remove(0) };
         self.write(shard, folder, id, &rest, change).await
     }
 
@@ -264,14 +264,18 @@ impl Turn<'_> {
 
 /// Reads the events to move in steps, so that the shard is not locked for long.
 /// Returns `None` if there are too few or too many, or if the session has changed.
-async fn events_of(shard: &Arc<Shard>, id: SessionId, of: Movable) -> Result<Option<Vec<Arc<Event>>>, ApplyError> {
+async fn events_of(
+    shard: &Arc<Shard>,
+    id: SessionId,
+    of: ArchivableRange,
+) -> Result<Option<Vec<Arc<Event>>>, ApplyError> {
     let (mut events, mut bytes) = (Vec::new(), 0);
     loop {
         let seq = events.last().map_or(of.after, |event: &Arc<Event>| event.seq);
         if seq == of.upto {
             break;
         }
-        let page = shard.peek(|state, rows| state.movable_page(rows, id, of, seq, STEP_BYTES))?;
+        let page = shard.peek(|state, rows| state.archivable_page(rows, id, of, seq, STEP_BYTES))?;
         let Some((page, page_bytes)) = page else { return Ok(None) };
         bytes += page_bytes;
         if bytes > BYTES_MAX {

@@ -55,7 +55,7 @@ fn pack_one(folder: &str, session: SessionId, attempt: u64, events: &[Arc<Event>
     let (_, dictionary) = DICTIONARIES[DICTIONARIES.len() - 1];
     let mut context = zstd_safe::CCtx::create();
     let len =
-        context.compress_using_dict(&mut bytes[..], &plain, dictionary, LEVEL).expect("the bound holds every frame");
+        context.compress_using_dict(&mut bytes[..], &plain, dictionary, LEVEL).expect("the buffer is large enough");
     bytes.truncate(len);
     let sha256: [u8; 32] = Sha256::digest(&bytes).into();
     let object = ArchivedObject {

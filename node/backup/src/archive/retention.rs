@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The interval between two slices of a shard.
+/// The interval between two slices (batches of sessions) of a shard.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of sessions per slice.
 const SLICE: usize = 200;
@@ -23,18 +23,18 @@ const ROUNDS_PER_DAY: u64 = 96;
 pub const DAY: Duration = Duration::from_secs(86_400);
 
 /// This node's configuration for archiving and retention.
-pub struct Aging {
+pub struct RetentionConfig {
     /// The length of a day. Tests make it shorter.
     pub day: Duration,
     pub archive: Arc<Archive>,
 }
 
-impl Aging {
+impl RetentionConfig {
     /// `archive` is the archive's location, if there is one.
     /// # Errors
     /// The location is invalid.
-    pub fn new(day: Duration, archive: Option<&str>) -> Result<Aging, crate::backup::BackupError> {
-        Ok(Aging { day, archive: Archive::open(archive)? })
+    pub fn new(day: Duration, archive: Option<&str>) -> Result<RetentionConfig, crate::backup::BackupError> {
+        Ok(RetentionConfig { day, archive: Archive::open(archive)? })
     }
 }
 
@@ -91,17 +91,18 @@ fn scan_slice(
     after: Option<SessionId>,
     now_ms: u64,
 ) -> Result<Option<SessionId>, chat::ApplyError> {
-    let wanted =
-        |brief: &chat::SessionBrief| !brief.is_open() && brief.head > 0 && retention_periods.contains_key(&brief.site);
+    let wanted = |summary: &chat::SessionSummary| {
+        !summary.is_open() && summary.head > 0 && retention_periods.contains_key(&summary.site)
+    };
     let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
-    for brief in page.sessions {
+    for summary in page.sessions {
         let before_ms =
-            now_ms.saturating_sub(u64::try_from(retention_periods[&brief.site].as_millis()).unwrap_or(u64::MAX));
+            now_ms.saturating_sub(u64::try_from(retention_periods[&summary.site].as_millis()).unwrap_or(u64::MAX));
         // The lock is released between two sessions, because each reads a block or two from the disk.
-        if let Some(upto) = shard.peek(|state, rows| state.erasable(rows, brief.session, before_ms))? {
+        if let Some(upto) = shard.peek(|state, rows| state.erasable(rows, summary.session, before_ms))? {
             metrics::counter!("chat_retention_erased_total").increment(1);
             // No reply is needed, because the next scan retries if the erasure failed.
-            shard.propose(&Command::Erase { session: brief.session, upto, forget: false }, ReplyTo::Nobody);
+            shard.propose(&Command::Erase { session: summary.session, upto, forget: false }, ReplyTo::Nobody);
         }
     }
     Ok(page.next)

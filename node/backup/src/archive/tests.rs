@@ -1,7 +1,7 @@
 //! Tests of archiving by a leader, with a real shard and a directory as the archive.
 
 use super::files::FileMoves;
-use super::mover::{Rules, Turn};
+use super::mover::{ArchivePass, Rules};
 use super::{Archive, MARKER};
 use chat::{Archived, HistoryRange};
 use cluster::node::ClusterNode;
@@ -110,11 +110,11 @@ async fn damaged_file_is_skipped_and_the_others_are_archived() {
     let mut rules: BTreeMap<SiteId, Rules> = BTreeMap::new();
     rules.entry(SITE).or_default().files = Some(Duration::ZERO);
     let mut progress = FileMoves::default();
-    let turn = Turn::new(&node.archive, &node.cluster, DAY);
+    let pass = ArchivePass::new(&node.archive, &node.cluster, DAY);
     for _ in 0..3 {
-        assert!(turn.files(&shard, &rules, &mut progress).await.unwrap());
+        assert!(pass.files(&shard, &rules, &mut progress).await.unwrap());
         let orphans = shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
-        assert!(orphans.is_empty(), "no object was begun: {orphans:?}");
+        assert!(orphans.is_empty(), "no upload should have started: {orphans:?}");
         assert_eq!(progress.stuck.len(), 1);
         let local = shard.peek(|state, rows| state.local_files(rows, SITE, u64::MAX, 9)).unwrap();
         assert_eq!(local.iter().map(|local| local.file).collect::<Vec<_>>(), [damaged]);
@@ -125,18 +125,18 @@ async fn damaged_file_is_skipped_and_the_others_are_archived() {
 fn sites_take_turns_when_there_are_many() {
     let all = || (1..=450).map(|site| (SiteId(site), ()));
     let mut progress = FileMoves::default();
-    let mut turn = |all: &mut dyn Iterator<Item = (SiteId, ())>| {
+    let mut next_batch = |all: &mut dyn Iterator<Item = (SiteId, ())>| {
         let sites = progress.sites(all);
         (sites.len(), sites.first().map(|(site, ())| site.0), sites.last().map(|(site, ())| site.0))
     };
     for _ in 0..2 {
-        assert_eq!(turn(&mut all()), (200, Some(1), Some(200)));
-        assert_eq!(turn(&mut all()), (200, Some(201), Some(400)));
-        assert_eq!(turn(&mut all()), (50, Some(401), Some(450)));
+        assert_eq!(next_batch(&mut all()), (200, Some(1), Some(200)));
+        assert_eq!(next_batch(&mut all()), (200, Some(201), Some(400)));
+        assert_eq!(next_batch(&mut all()), (50, Some(401), Some(450)));
     }
-    assert_eq!(turn(&mut all()).0, 200);
-    assert_eq!(turn(&mut all().take(150)), (0, None, None), "the remaining sites were deleted");
-    assert_eq!(turn(&mut all().take(150)), (150, Some(1), Some(150)));
+    assert_eq!(next_batch(&mut all()).0, 200);
+    assert_eq!(next_batch(&mut all().take(150)), (0, None, None), "the remaining sites were deleted");
+    assert_eq!(next_batch(&mut all().take(150)), (150, Some(1), Some(150)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -163,13 +163,13 @@ async fn object_is_reported_lost_only_while_still_referenced() {
             false => Ok(()),
         }
     };
-    assert_eq!(shard.peek_whole(once()).await, Ok(()));
+    assert_eq!(shard.peek_with_archive(once()).await, Ok(()));
     assert!(matches!(shard.peek_reporting_loss(once()), Ok(((), false))));
     assert_eq!(node.lost(), 0);
-    let result = shard.peek_whole(read).await.map(drop);
-    assert_eq!(result, Err(ShardReply::Refused(proto::peer::Refused::ArchiveAway)));
+    let result = shard.peek_with_archive(read).await.map(drop);
+    assert_eq!(result, Err(ShardReply::Refused(proto::peer::Refused::ArchiveUnavailable)));
     assert_eq!(node.lost(), 1);
-    let left = shard.peek_without_lost(read).await.unwrap().unwrap().events;
+    let left = shard.peek_skipping_lost(read).await.unwrap().unwrap().events;
     assert!(left.iter().all(|event| event.body == EventBody::Gone), "{left:?}");
     let (found, is_lost) = shard.peek_reporting_loss(read).unwrap();
     assert!(is_lost && found.is_some_and(|page| page.events.len() == events.len()));

@@ -36,7 +36,7 @@ impl Chunk {
     pub fn push(&mut self, key: &[u8], value: &[u8]) -> bool {
         let before = self.bytes.len();
         for part in [key, value] {
-            let len = u32::try_from(part.len()).expect("rows of a table are far shorter");
+            let len = u32::try_from(part.len()).expect("a key or value is far smaller than 4 GiB");
             self.bytes.extend_from_slice(&len.to_le_bytes());
             self.bytes.extend_from_slice(part);
         }
@@ -44,8 +44,8 @@ impl Chunk {
         let len = self.bytes.len();
         // Longer rows are more likely to end a chunk, so that chunks have similar sizes whatever the rows are.
         let row = (len - before) as u128;
-        let ends = u128::from(xxh3_64(key)) * (TARGET_BYTES as u128) < row << 64;
-        len >= BYTES_MIN && (ends || len >= BYTES_MAX)
+        let is_boundary = u128::from(xxh3_64(key)) * (TARGET_BYTES as u128) < row << 64;
+        len >= BYTES_MIN && (is_boundary || len >= BYTES_MAX)
     }
 
     pub fn name(&self) -> String {
@@ -53,14 +53,14 @@ impl Chunk {
     }
 
     /// The name in a backup with this master key.
-    pub fn name_under(&self, master: Option<&Key>) -> String {
+    pub fn name_with_key(&self, master: Option<&Key>) -> String {
         master.map_or_else(|| self.name(), |master| master.mac("everdesk chunk name", &self.bytes))
     }
 
     /// The chunk in the compressed form in which it is stored.
     pub fn pack(&self) -> Vec<u8> {
         let mut packed = vec![0; zstd_safe::compress_bound(self.bytes.len())];
-        let len = zstd_safe::compress(&mut packed[..], &self.bytes, LEVEL).expect("the bound holds every frame");
+        let len = zstd_safe::compress(&mut packed[..], &self.bytes, LEVEL).expect("the buffer is large enough");
         packed.truncate(len);
         packed
     }
@@ -69,7 +69,7 @@ impl Chunk {
     /// # Errors
     /// The bytes are corrupt. The message describes how.
     pub fn unpack(name: &str, packed: &[u8]) -> Result<Chunk, String> {
-        Chunk::unpack_under(None, name, packed)
+        Chunk::unpack_with_key(None, name, packed)
     }
 
     /// Like [`Chunk::unpack`], for a backup with this master key.
@@ -78,10 +78,10 @@ impl Chunk {
     pub fn open(master: Option<&Key>, name: &str, stored: Vec<u8>) -> Result<Chunk, String> {
         let Some(key) = master else { return Chunk::unpack(name, &stored) };
         let header = Header::parse(&stored, &path(name)).ok_or("it has no valid encryption header")?;
-        Chunk::unpack_under(master, name, &header.decryptor(key).whole(stored).map_err(|error| error.to_string())?)
+        Chunk::unpack_with_key(master, name, &header.decryptor(key).whole(stored).map_err(|error| error.to_string())?)
     }
 
-    fn unpack_under(master: Option<&Key>, name: &str, packed: &[u8]) -> Result<Chunk, String> {
+    fn unpack_with_key(master: Option<&Key>, name: &str, packed: &[u8]) -> Result<Chunk, String> {
         let len = zstd_safe::get_frame_content_size(packed).ok().flatten().ok_or("the data is not compressed")?;
         if len > UNPACKED_BYTES_MAX {
             return Err(format!("invalid uncompressed size of {len} bytes"));
@@ -90,7 +90,7 @@ impl Chunk {
         let got = zstd_safe::decompress(&mut bytes[..], packed).map_err(|_| "the data cannot be decompressed")?;
         bytes.truncate(got);
         let mut chunk = Chunk { rows: 0, bytes };
-        if chunk.name_under(master) != name {
+        if chunk.name_with_key(master) != name {
             return Err("its SHA-256 does not match its name".into());
         }
         let mut rows = 0;
@@ -106,12 +106,12 @@ impl Chunk {
     /// # Errors
     /// The error of `row`, or a text if the bytes are not valid rows or the rows are out of order.
     pub fn each<E: From<String>>(&self, row: RowSink<'_, E>) -> Result<(), E> {
-        let cut = || E::from("its rows are truncated".to_owned());
+        let truncated = || E::from("its rows are truncated".to_owned());
         let mut rest = &self.bytes[..];
         let mut before: &[u8] = &[];
         while !rest.is_empty() {
-            let key = part(&mut rest).ok_or_else(cut)?;
-            let value = part(&mut rest).ok_or_else(cut)?;
+            let key = part(&mut rest).ok_or_else(truncated)?;
+            let value = part(&mut rest).ok_or_else(truncated)?;
             if key <= before {
                 return Err("its rows are out of order".to_owned().into());
             }

@@ -4,12 +4,12 @@
 
 use super::chunk::{self, Chunk};
 use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
-use super::work::{Job, Progress, Work, mark, unmark};
+use super::work::{Job, JobKind, Progress, mark, remove_marker};
 use super::{BackupError, BackupLocation};
 use crate::encryption::Encryption;
 use at_rest::{Cipher, Key};
 use cluster::meta::SECRET_KINDS;
-use cluster::node::{ClusterNode, CutError, OpenCut};
+use cluster::node::{BackupSnapshot, BackupSnapshotError, ClusterNode};
 use cluster::shard::now_ms;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -27,7 +27,7 @@ const UPLOADS_MAX: usize = 4;
 const ATTEMPTS_MAX: u32 = 5;
 /// The delay before each retry.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// Time limit for a backup. After a day, its mark would no longer keep others from deleting chunks.
+/// Time limit for a backup. Its marker expires after a day, and a prune could then delete its chunks.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 
 /// The options of a backup.
@@ -41,7 +41,7 @@ pub struct BackupOptions {
 
 /// Backs up the whole cluster.
 /// # Errors
-/// `Cut`: a group has no leader. `Place`. `Busy`: chunks are being deleted there, or the backup took too long.
+/// `Snapshot`: a group has no leader. `Location`. `Busy`: chunks are being deleted there, or the backup took too long.
 pub async fn create(
     node: Arc<ClusterNode>,
     place: BackupLocation,
@@ -49,10 +49,10 @@ pub async fn create(
     job: Arc<Job>,
 ) -> Result<Manifest, BackupError> {
     let started_ms = now_ms();
-    mark(&place, Work::Backup, &job.id, started_ms).await?;
+    mark(&place, JobKind::Backup, &job.id, started_ms).await?;
     let work = Box::pin(run(&node, &place, options, &job, started_ms));
     let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
-    let unmarked = unmark(&place, Work::Backup, &job.id).await;
+    let unmarked = remove_marker(&place, JobKind::Backup, &job.id).await;
     let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
     unmarked.map(|()| manifest)
 }
@@ -139,12 +139,12 @@ impl BackupWriter {
     async fn group(&self, shard: ShardId) -> Result<Group, BackupError> {
         let mut tries = 0;
         loop {
-            let mut cut = self.node.open_cut(shard).await?;
-            let read = self.read(&mut cut).await;
-            self.node.close_cut(cut).await;
+            let mut snapshot = self.node.open_backup_snapshot(shard).await?;
+            let read = self.read(&mut snapshot).await;
+            self.node.close_backup_snapshot(snapshot).await;
             tries += 1;
             match read {
-                Err(BackupError::Cut(error)) if tries < ATTEMPTS_MAX => {
+                Err(BackupError::Snapshot(error)) if tries < ATTEMPTS_MAX => {
                     tracing::warn!(%shard, %error, "retrying with a new snapshot of the shard");
                     tokio::time::sleep(RETRY_AFTER).await;
                 }
@@ -153,22 +153,22 @@ impl BackupWriter {
         }
     }
 
-    async fn read(&self, cut: &mut OpenCut) -> Result<Group, BackupError> {
-        let shard = cut.shard;
-        let cut_error = |reason: &str| CutError { shard, reason: reason.into() };
-        let at = cut.applied.applied.ok_or_else(|| cut_error("no log entries have been applied yet"))?;
+    async fn read(&self, snapshot: &mut BackupSnapshot) -> Result<Group, BackupError> {
+        let shard = snapshot.shard;
+        let snapshot_error = |reason: &str| BackupSnapshotError { shard, reason: reason.into() };
+        let at = snapshot.applied.applied.ok_or_else(|| snapshot_error("no log entries have been applied yet"))?;
         let mut packer = Packer { shard, known: self.known.clone(), key: self.key.clone(), ..Packer::default() };
         let mut uploads = FuturesUnordered::<Upload>::new();
         loop {
-            let page = self.node.next_chunk(cut).await?;
+            let page = self.node.next_chunk(snapshot).await?;
             let is_last = page.is_none();
             let pack = tokio::task::spawn_blocking(move || {
                 let packed = packer.page(page.as_deref());
                 (packer, packed)
             });
-            let (back, packed) = pack.await.map_err(|error| cut_error(&error.to_string()))?;
-            packer = back;
-            for (name, stored) in packed.map_err(|reason| cut_error(&reason))? {
+            let (returned, packed) = pack.await.map_err(|error| snapshot_error(&error.to_string()))?;
+            packer = returned;
+            for (name, stored) in packed.map_err(|reason| snapshot_error(&reason))? {
                 while uploads.len() >= UPLOADS_MAX {
                     uploads.next().await.transpose()?;
                 }
@@ -183,7 +183,7 @@ impl BackupWriter {
         while uploads.next().await.transpose()?.is_some() {}
         let Packer { chunks, rows, bytes, state_hash, .. } = packer;
         let hash = chunk::hash_of(chunks.iter().map(|chunk| chunk.name.as_str()));
-        Ok(Group { shard, node: cut.node, term: at.term, index: at.index, state_hash, rows, bytes, hash, chunks })
+        Ok(Group { shard, node: snapshot.node, term: at.term, index: at.index, state_hash, rows, bytes, hash, chunks })
     }
 
     fn upload(&self, name: String, stored: Vec<u8>) -> Upload {
@@ -265,7 +265,7 @@ impl Packer {
 
     fn seal(&mut self, out: &mut Vec<(String, Vec<u8>)>) {
         let chunk = std::mem::take(&mut self.open);
-        let name = chunk.name_under(self.key.as_ref().map(|(master, _)| master));
+        let name = chunk.name_with_key(self.key.as_ref().map(|(master, _)| master));
         let (rows, bytes) = (chunk.rows, chunk.bytes.len() as u64);
         self.rows += rows;
         self.bytes += bytes;

@@ -41,9 +41,9 @@ impl Directory {
     /// # Errors
     /// It cannot be created or written.
     pub fn make(&self) -> io::Result<()> {
-        self.make_root()?;
+        self.create_root()?;
         let incoming = self.root.join(INCOMING);
-        self.make_dir(&incoming)?;
+        self.create_subdir(&incoming)?;
         for entry in std::fs::read_dir(&incoming)?.flatten() {
             let modified = entry.metadata().and_then(|metadata| metadata.modified()).ok();
             if modified.and_then(|at| at.elapsed().ok()).is_some_and(|age| age > STALE_AFTER) {
@@ -64,22 +64,22 @@ impl Directory {
         }
         let target = self.root.join(path);
         let parent = target.parent().unwrap_or(&self.root);
-        self.make_dir(parent)?;
+        self.create_subdir(parent)?;
         let incoming = self.root.join(INCOMING);
-        self.make_dir(&incoming)?;
-        let fresh = incoming.join(random_name()?);
-        let written = write(&fresh, bytes).and_then(|()| std::fs::rename(&fresh, &target));
+        self.create_subdir(&incoming)?;
+        let temporary = incoming.join(random_name()?);
+        let written = write(&temporary, bytes).and_then(|()| std::fs::rename(&temporary, &target));
         if written.is_err() {
             // If this fails, the file does no harm, and is removed after a day.
-            let _ = std::fs::remove_file(&fresh);
+            let _ = std::fs::remove_file(&temporary);
         }
         written?;
         // The file's content is synced, but not yet its name, which is stored in the directory.
         sync_dir(parent)
     }
 
-    /// Creates the directory itself and all missing ones above it.
-    fn make_root(&self) -> io::Result<()> {
+    /// Creates the root directory and any missing parents.
+    fn create_root(&self) -> io::Result<()> {
         let missing: Vec<&Path> = self.root.ancestors().take_while(|dir| !dir.is_dir()).collect();
         for dir in missing.into_iter().rev() {
             create(dir)?;
@@ -88,16 +88,16 @@ impl Directory {
         Ok(())
     }
 
-    /// Creates a directory below it, with all missing ones in between, and syncs their names.
-    fn make_dir(&self, dir: &Path) -> io::Result<()> {
+    /// Creates a directory below the root, with all missing ones in between, and syncs their names.
+    fn create_subdir(&self, dir: &Path) -> io::Result<()> {
         if dir == self.root || dir.is_dir() && self.known.lock().contains(dir) {
             return Ok(());
         }
-        let above = dir.parent().unwrap_or(&self.root);
-        self.make_dir(above)?;
+        let parent = dir.parent().unwrap_or(&self.root);
+        self.create_subdir(parent)?;
         create(dir)?;
         // Sync even if it existed, because another process may have just created it without syncing yet.
-        sync_dir(above)?;
+        sync_dir(parent)?;
         let mut known = self.known.lock();
         if known.len() >= KNOWN_MAX {
             known.clear();
@@ -153,14 +153,14 @@ mod tests {
         place.put("chunks/ab/abcd", b"hello again").unwrap();
         assert_eq!(std::fs::read(root.join("chunks/ab/abcd")).unwrap(), b"hello again");
         assert_eq!(mode(&root.join("chunks/ab/abcd")), 0o600);
-        for made in ["", ".incoming", "chunks", "chunks/ab"] {
-            assert_eq!(mode(&root.join(made)), 0o700, "{made}");
+        for subdir in ["", ".incoming", "chunks", "chunks/ab"] {
+            assert_eq!(mode(&root.join(subdir)), 0o700, "{subdir}");
         }
-        assert_eq!(std::fs::read_dir(root.join(INCOMING)).unwrap().count(), 0, "nothing is left there");
+        assert_eq!(std::fs::read_dir(root.join(INCOMING)).unwrap().count(), 0, "no temporary file is left");
     }
 
     #[test]
-    fn every_directory_on_the_way_is_synced_once() {
+    fn every_parent_directory_is_synced_once() {
         let dir = tempfile::tempdir().unwrap();
         let place = Directory::at(dir.path());
         place.put("chunks/ab/abcd", b"hello").unwrap();

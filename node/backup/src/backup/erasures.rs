@@ -17,9 +17,9 @@ use std::sync::Weak;
 use std::time::Duration;
 
 /// A file in the data directory that lists the locations of this node's backups, one per line.
-const PLACES_FILE: &str = "backup-places";
+const LOCATIONS_FILE: &str = "backup-places";
 /// The maximum number of remembered locations. The oldest is dropped first.
-const PLACES_MAX: usize = 16;
+const LOCATIONS_MAX: usize = 16;
 /// The maximum interval between checks for new erasures, and the delay before a failed write is retried.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The minimum interval between checks. Each one copies the erasures and roles, and every login changes the meta state.
@@ -85,13 +85,13 @@ pub fn erasure_of(session: SessionId, listed_ms: Option<u64>, manifest: &Manifes
     match listed_ms.max(state.erasures.get(&session).map(|row| row.at_ms)) {
         Some(at_ms) if at_ms < manifest.started_ms => Erasure::Before(at_ms),
         Some(at_ms) if at_ms <= manifest.finished_ms => Erasure::During(at_ms),
-        None if state.may_lack_erasures() => Erasure::Unknown,
-        // The meta group is read last, so an erasure that it does not know is later than the data of every shard.
+        None if state.erasures_may_be_incomplete() => Erasure::Unknown,
+        // The meta group is read last, so an erasure that it lacks happened after every shard was read.
         Some(_) | None => Erasure::After,
     }
 }
 
-fn folder_path(cluster: ClusterId, node: &str) -> String {
+fn list_path(cluster: ClusterId, node: &str) -> String {
     format!("erasures/{cluster}-{node}.json")
 }
 
@@ -109,7 +109,7 @@ async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupErro
 
 /// Reads the erased sessions of the cluster `name`, and the newest list of agents if it is newer than the backup.
 /// # Errors
-/// `Place`, `Damaged`.
+/// `Location`, `Damaged`.
 pub async fn since(place: &BackupLocation, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
     let (mut since, mut lists) = (ChangesSinceBackup::default(), Vec::new());
     for object in place.list("erasures/").await? {
@@ -135,7 +135,7 @@ async fn write(node: &ClusterNode, place: &BackupLocation, now: &CurrentState) -
     static WRITER: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(1);
     let _permit = WRITER.acquire().await;
     let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
-    let path = folder_path(name, &node.me.to_string());
+    let path = list_path(name, &node.me.to_string());
     let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
     let is_listed = now.erased.iter().all(|(session, at_ms)| erased_ms.get(session) == Some(at_ms));
     if is_listed && agents.is_some_and(|agents| agents.is_same(&now.agents)) {
@@ -145,7 +145,7 @@ async fn write(node: &ClusterNode, place: &BackupLocation, now: &CurrentState) -
     erased_ms.extend(&now.erased);
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
     let list = Erasures { format: FORMAT, sessions, erased_ms, agents };
-    place.put(&path, serde_json::to_vec(&list).expect("ids become JSON")).await
+    place.put(&path, serde_json::to_vec(&list).expect("the list is plain data")).await
 }
 
 /// The erasures and access rights that this node currently knows.
@@ -162,19 +162,19 @@ impl CurrentState {
     }
 }
 
-fn places(node: &ClusterNode) -> Vec<String> {
-    let text = std::fs::read_to_string(node.data_dir().join(PLACES_FILE)).unwrap_or_default();
+fn known_locations(node: &ClusterNode) -> Vec<String> {
+    let text = std::fs::read_to_string(node.data_dir().join(LOCATIONS_FILE)).unwrap_or_default();
     text.lines().map(str::to_owned).collect()
 }
 
 /// Remembers a location where this node has made a backup. The node then also writes its list of erasures there.
 pub fn remember(node: &ClusterNode, place: &str) {
-    let mut known = places(node);
+    let mut known = known_locations(node);
     known.retain(|known| known != place);
     known.push(place.to_owned());
-    let surplus = known.len().saturating_sub(PLACES_MAX);
+    let surplus = known.len().saturating_sub(LOCATIONS_MAX);
     let text: String = known[surplus..].iter().map(|place| format!("{place}\n")).collect();
-    if let Err(error) = cluster::atomic_file::replace(node.data_dir(), PLACES_FILE, &[text.as_bytes()]) {
+    if let Err(error) = cluster::atomic_file::replace(node.data_dir(), LOCATIONS_FILE, &[text.as_bytes()]) {
         tracing::error!(%error, "cannot save the backup location; future erasures will not be recorded with this node's backups");
     }
 }
@@ -185,19 +185,21 @@ type Written = (CurrentState, Vec<String>);
 /// Updates the lists at all of this node's backup locations, unless nothing changed since `written`. Returns false if a
 /// write failed.
 async fn update(node: &ClusterNode, written: &mut Option<Written>) -> bool {
-    let places = places(node);
-    let Some(now) = (!places.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else { return true };
-    if written.as_ref().is_some_and(|(known, locations)| *known == now && *locations == places) {
+    let known_locations = known_locations(node);
+    let Some(now) = (!known_locations.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else {
+        return true;
+    };
+    if written.as_ref().is_some_and(|(known, locations)| *known == now && *locations == known_locations) {
         return true;
     }
     let mut is_done = true;
-    for text in &places {
+    for text in &known_locations {
         if let Err(error) = async { write(node, &BackupLocation::open(text, true)?, &now).await }.await {
             is_done = false;
             tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location");
         }
     }
-    *written = is_done.then_some((now, places));
+    *written = is_done.then_some((now, known_locations));
     is_done
 }
 
@@ -243,7 +245,7 @@ mod tests {
                 AgentAccess { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
             let sessions = [SessionId(1), SessionId(id)].into();
             let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
-            place.put(&folder_path(cluster, node), serde_json::to_vec(&list).unwrap()).await.unwrap();
+            place.put(&list_path(cluster, node), serde_json::to_vec(&list).unwrap()).await.unwrap();
         }
         let changes = since(&place, mine, 0).await.unwrap();
         assert_eq!(changes.erased, [(SessionId(1), Some(9)), (SessionId(2), None)].into());
@@ -257,7 +259,7 @@ mod tests {
             (2, AgentAccess::default()),
             "the backup is not older than the lists"
         );
-        place.put(&folder_path(mine, "n3"), b"{".to_vec()).await.unwrap();
+        place.put(&list_path(mine, "n3"), b"{".to_vec()).await.unwrap();
         assert!(
             matches!(since(&place, mine, 0).await, Err(BackupError::Damaged(_))),
             "a damaged list must not undo erasures"

@@ -100,14 +100,14 @@ fn path(id: &str) -> String {
 }
 
 fn seal(manifest: &Manifest) -> String {
-    hex::encode(Sha256::digest(serde_json::to_vec(manifest).expect("plain fields become JSON")))
+    hex::encode(Sha256::digest(serde_json::to_vec(manifest).expect("a manifest is plain data")))
 }
 
 impl Manifest {
     /// Records that the chunks are encrypted with `master`.
     pub fn sign(&mut self, master: &Key) {
         (self.format, self.encryption) = (FORMAT_ENCRYPTED, None);
-        let hmac = master.mac("everdesk manifest", &serde_json::to_vec(self).expect("plain fields become JSON"));
+        let hmac = master.mac("everdesk manifest", &serde_json::to_vec(self).expect("a manifest is plain data"));
         self.encryption = Some(Encrypted { master_key: master.id(), hmac });
     }
 
@@ -126,7 +126,7 @@ impl Manifest {
     }
 
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn write(&self, place: &BackupLocation) -> Result<(), BackupError> {
         place.put(&path(&self.id), self.sealed()).await
     }
@@ -134,11 +134,11 @@ impl Manifest {
     /// The stored form, with its checksum.
     pub fn sealed(&self) -> Vec<u8> {
         let sealed = Sealed { manifest: self.clone(), sha256: seal(self) };
-        serde_json::to_vec(&sealed).expect("plain fields become JSON")
+        serde_json::to_vec(&sealed).expect("a manifest is plain data")
     }
 
     /// # Errors
-    /// `Damaged`: missing, changed, or written by a newer program. `Place`.
+    /// `Damaged`: missing, changed, or written by a newer program. `Location`.
     pub async fn read(place: &BackupLocation, id: &str) -> Result<Manifest, BackupError> {
         let bytes = place.get(&path(id), BYTES_MAX).await?;
         let bytes = bytes.ok_or_else(|| BackupError::Damaged(format!("there is no backup {id}")))?;
@@ -166,7 +166,7 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// Checks what a correct checksum does not prove.
+    /// Checks that the manifest is consistent, which a correct checksum does not prove.
     fn check(&self, id: &str) -> Result<(), String> {
         if self.id != id {
             return Err(format!("it belongs to backup {}", self.id));
@@ -211,7 +211,7 @@ impl Manifest {
 
 /// The ids of all backups, oldest first.
 /// # Errors
-/// `Place`.
+/// `Location`.
 pub async fn ids(place: &BackupLocation) -> Result<Vec<String>, BackupError> {
     let names = place.list("manifests/").await?;
     let mut ids: Vec<String> = names.iter().filter_map(|name| name.strip_suffix(".json")).map(str::to_owned).collect();
@@ -220,7 +220,7 @@ pub async fn ids(place: &BackupLocation) -> Result<Vec<String>, BackupError> {
 }
 
 /// # Errors
-/// `Place`.
+/// `Location`.
 pub async fn delete(place: &BackupLocation, ids: &[String]) -> Result<(), BackupError> {
     place.delete(ids.iter().map(|id| path(id))).await
 }
@@ -301,21 +301,21 @@ mod tests {
     /// The fuzz target `backup_manifest` found that such sizes overflowed the sums in `everdesk backup list`.
     #[test]
     fn overflowing_sizes_are_reported_as_damage() {
-        let mut wide = manifest();
-        wide.groups.iter_mut().for_each(|group| group.bytes = u64::MAX);
-        let mut deep = manifest();
-        for group in &mut deep.groups {
+        let mut many_bytes = manifest();
+        many_bytes.groups.iter_mut().for_each(|group| group.bytes = u64::MAX);
+        let mut many_rows = manifest();
+        for group in &mut many_rows.groups {
             group.rows = u64::MAX;
             group.chunks[0].rows = u64::MAX;
         }
-        for manifest in [wide, deep] {
+        for manifest in [many_bytes, many_rows] {
             let read = Manifest::parse(&manifest.id, &manifest.sealed());
             assert!(matches!(read, Err(BackupError::Damaged(_))), "{read:?}");
         }
     }
 
     #[test]
-    fn the_names_of_backups_sort_by_age() {
+    fn backup_names_sort_by_age() {
         let (a, b) = (new_id(1_763_700_000_000).unwrap(), new_id(1_763_700_001_000).unwrap());
         assert!(a < b && a.starts_with("20251121T"), "{a} {b}");
     }

@@ -25,7 +25,7 @@ pub use restore::{Restored, restore};
 pub use verify::{Verified, verify};
 pub use work::{Job, JobState, Jobs};
 
-use cluster::node::CutError;
+use cluster::node::BackupSnapshotError;
 use cluster::offline::OfflineError;
 
 /// Why a backup operation failed.
@@ -36,7 +36,7 @@ pub enum BackupError {
     Invalid(String),
     /// Check the directory or the store.
     #[error("cannot {what} {path}: {cause}{hint}")]
-    Place { what: &'static str, path: String, cause: Box<opendal::Error>, hint: &'static str },
+    Location { what: &'static str, path: String, cause: Box<opendal::Error>, hint: &'static str },
     /// Restore another backup, or make a new one.
     #[error("{0}")]
     Damaged(String),
@@ -47,7 +47,7 @@ pub enum BackupError {
     Busy(String),
     /// Try again when every group has a leader.
     #[error("{0}")]
-    Cut(#[from] CutError),
+    Snapshot(#[from] BackupSnapshotError),
     #[error("{0}")]
     Offline(#[from] OfflineError),
 }

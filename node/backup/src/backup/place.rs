@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The maximum length of a location, in bytes.
-const PLACE_BYTES_MAX: usize = 1024;
+const LOCATION_BYTES_MAX: usize = 1024;
 /// The maximum number of retries of a failed request.
 const RETRIES_MAX: usize = 4;
 /// Time limit for one request to a store, and for one read or write of a part.
@@ -42,9 +42,9 @@ impl BackupLocation {
     /// # Errors
     /// `Invalid`: the location has an unknown format, the path is not absolute, or there is no such directory.
     pub fn open(text: &str, make: bool) -> Result<BackupLocation, BackupError> {
-        if text.len() > PLACE_BYTES_MAX || text.chars().any(char::is_control) {
+        if text.len() > LOCATION_BYTES_MAX || text.chars().any(char::is_control) {
             return Err(BackupError::Invalid(format!(
-                "the location must be plain text of at most {PLACE_BYTES_MAX} bytes"
+                "the location must be plain text of at most {LOCATION_BYTES_MAX} bytes"
             )));
         }
         let (store, directory) = match text.split_once("://") {
@@ -68,7 +68,7 @@ impl BackupLocation {
     /// Writes an object, or replaces it. When this returns, the object is stored durably, so other copies of it may be
     /// deleted.
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
         let Some(directory) = self.directory.clone() else {
             return self.store.write(path, bytes).await.map(drop).map_err(|cause| self.failed("write", path, cause));
@@ -77,15 +77,15 @@ impl BackupLocation {
         let writing = tokio::task::spawn_blocking(move || directory.put(&name, &bytes));
         let written = match tokio::time::timeout(REQUEST_TIMEOUT, writing).await {
             Ok(Ok(written)) => written,
-            Ok(Err(ended)) => Err(ended.into()),
-            Err(late) => Err(late.into()),
+            Ok(Err(join_error)) => Err(join_error.into()),
+            Err(elapsed) => Err(elapsed.into()),
         };
         written.map_err(|cause| self.failed("write", path, from_io_error(cause)))
     }
 
     /// Reads an object; `None` if it does not exist.
     /// # Errors
-    /// `Place`; `Damaged` if it has more than `bytes_max` bytes.
+    /// `Location`; `Damaged` if it has more than `bytes_max` bytes.
     pub async fn get(&self, path: &str, bytes_max: u64) -> Result<Option<Vec<u8>>, BackupError> {
         let Some(size) = self.size(path).await? else { return Ok(None) };
         if size > bytes_max {
@@ -99,7 +99,7 @@ impl BackupLocation {
 
     /// Reads a range of an object; `None` if it does not exist. Fewer bytes are returned only at the object's end.
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn get_part(&self, path: &str, bytes: Range<u64>) -> Result<Option<Vec<u8>>, BackupError> {
         match self.store.read_with(path).range(bytes).await {
             Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
@@ -109,7 +109,7 @@ impl BackupLocation {
 
     /// The first `bytes_max` bytes of an object; `None` if it does not exist.
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn get_start(&self, path: &str, bytes_max: u64) -> Result<Option<Vec<u8>>, BackupError> {
         match self.size(path).await? {
             Some(size) => self.get_part(path, 0..size.min(bytes_max)).await,
@@ -126,7 +126,7 @@ impl BackupLocation {
 
     /// The names of all objects below `folder`, which must end in `/`, in no particular order.
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, BackupError> {
         let paths = self.list_paths(folder).await?;
         Ok(paths.iter().filter_map(|path| path.rsplit('/').next()).map(str::to_owned).collect())
@@ -134,7 +134,7 @@ impl BackupLocation {
 
     /// Like [`BackupLocation::list`], but with the whole paths.
     /// # Errors
-    /// `Place`.
+    /// `Location`.
     pub async fn list_paths(&self, folder: &str) -> Result<Vec<String>, BackupError> {
         let error = |cause| self.failed("list", folder, cause);
         let mut found = Vec::new();
@@ -157,12 +157,12 @@ impl BackupLocation {
     fn failed(&self, what: &'static str, path: &str, cause: opendal::Error) -> BackupError {
         let is_refused = self.directory.is_none() && cause.kind() == ErrorKind::PermissionDenied;
         let hint = if is_refused { PERMISSIONS_HINT } else { "" };
-        BackupError::Place { what, path: path.to_owned(), cause: Box::new(cause), hint }
+        BackupError::Location { what, path: path.to_owned(), cause: Box::new(cause), hint }
     }
 
     /// Deletes objects. Missing ones count as deleted.
     /// # Errors
-    /// `Place`: the first failure.
+    /// `Location`: the first failure.
     pub async fn delete(&self, paths: impl Iterator<Item = String>) -> Result<(), BackupError> {
         /// The maximum number of concurrent requests.
         const CONCURRENCY: usize = 8;
@@ -174,7 +174,7 @@ impl BackupLocation {
 }
 
 fn failed(what: &'static str, path: &str, cause: opendal::Error) -> BackupError {
-    BackupError::Place { what, path: path.to_owned(), cause: Box::new(cause), hint: "" }
+    BackupError::Location { what, path: path.to_owned(), cause: Box::new(cause), hint: "" }
 }
 
 /// Turns an error of the file system into the form that stores report.
@@ -221,7 +221,7 @@ fn bucket(rest: &str) -> Result<Operator, BackupError> {
 #[derive(Debug, PartialEq, Eq)]
 struct StoreSettings {
     /// The bucket's name is in the host name, not in the path. Some stores accept only that.
-    in_host: bool,
+    is_virtual_hosted: bool,
     /// The checksum sent with each object. Buckets with object lock refuse objects without one.
     checksum: Option<&'static str>,
 }
@@ -234,7 +234,7 @@ impl StoreSettings {
 
     /// Parses the two variables. Empty texts select the defaults.
     fn read(style: &str, checksum: &str) -> Result<StoreSettings, BackupError> {
-        let in_host = match style {
+        let is_virtual_hosted = match style {
             "" | "path" => false,
             "host" => true,
             _ => return Err(BackupError::Invalid(format!("{STYLE} must be `path` or `host`"))),
@@ -245,13 +245,13 @@ impl StoreSettings {
             "none" => None,
             _ => return Err(BackupError::Invalid(format!("{CHECKSUM} must be `crc32c`, `md5` or `none`"))),
         };
-        Ok(StoreSettings { in_host, checksum })
+        Ok(StoreSettings { is_virtual_hosted, checksum })
     }
 }
 
 fn builder(bucket: &str, prefix: &str, settings: &StoreSettings) -> services::S3 {
     let mut builder = services::S3::default().bucket(bucket).root(&format!("/{prefix}")).disable_ec2_metadata();
-    if settings.in_host {
+    if settings.is_virtual_hosted {
         builder = builder.enable_virtual_host_style();
     }
     if let Some(algorithm) = settings.checksum {

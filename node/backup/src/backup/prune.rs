@@ -2,7 +2,7 @@
 //! Invariant: a chunk is deleted only after every manifest that refers to it, and never while a backup is being made.
 
 use super::manifest::{self, Manifest};
-use super::work::{Work, mark, unmark};
+use super::work::{JobKind, mark, remove_marker};
 use super::{BackupError, BackupLocation, chunk, new_id};
 use std::collections::HashSet;
 
@@ -18,16 +18,16 @@ pub struct Pruned {
 /// Keeps the newest `keep` backups and their chunks, and deletes all others.
 /// # Errors
 /// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest of a backup to keep
-/// cannot be read, so its chunks are not known. `Place`.
+/// cannot be read, so its chunks are not known. `Location`.
 pub async fn prune(place: &BackupLocation, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
     if keep == 0 {
         return Err(BackupError::Invalid("at least one backup must be kept".into()));
     }
     let id = new_id(now_ms)?;
-    mark(place, Work::Prune, &id, now_ms).await?;
+    mark(place, JobKind::Prune, &id, now_ms).await?;
     let done = run(place, keep).await;
-    let unmarked = unmark(place, Work::Prune, &id).await;
-    // If both failed, the caller gets the error of the deletion, not that of removing the mark.
+    let unmarked = remove_marker(place, JobKind::Prune, &id).await;
+    // If both failed, the caller gets the error of the deletion, not that of removing the marker.
     let pruned = done?;
     unmarked.map(|()| pruned)
 }

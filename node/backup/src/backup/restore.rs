@@ -7,7 +7,7 @@ use super::verify::{READS_MAX, fetch};
 use super::{BackupError, BackupLocation, since};
 use at_rest::{Key, MasterKeys};
 use cluster::meta::{MetaState, NewClusterParams};
-use cluster::offline::{Draft, ErasureOutcome, OfflineError, RestoreSummary};
+use cluster::offline::{ClusterBuilder, ErasureOutcome, OfflineError, RestoreSummary};
 use futures_util::StreamExt;
 use node_base::setup_link;
 use proto::ids::{META_SHARD, SessionId};
@@ -18,14 +18,14 @@ use std::path::Path;
 /// The result of a restore.
 pub struct Restored {
     pub manifest: Manifest,
-    pub drafted: RestoreSummary,
+    pub restore_summary: RestoreSummary,
     /// Sessions in the backup that had been erased after it was made. They were erased again.
     pub erased: u64,
     /// Sessions that keep events from after an erasure whose time is not recorded. They may have been erased again
     /// after the backup.
     pub maybe_erased: Vec<SessionId>,
     /// The names of agents who were removed or suspended after the backup was made. The restore reapplied this.
-    pub agents_out: Vec<String>,
+    pub agents_deactivated: Vec<String>,
     /// The names of agents whose role was lowered after the backup was made. The restore reapplied this.
     pub agents_demoted: Vec<String>,
     /// Names of agents whose password link was revoked.
@@ -35,7 +35,7 @@ pub struct Restored {
 /// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do
 /// not run it on a node's own runtime.
 /// # Errors
-/// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Place`, `Offline`.
+/// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Location`, `Offline`.
 pub async fn restore(
     place: &BackupLocation,
     id: Option<&str>,
@@ -60,38 +60,37 @@ pub async fn restore(
     };
     rows(place, master.as_ref(), meta_group, load).await?;
     let since = since(place, manifest.name, manifest.started_ms).await?;
-    let agents_out = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
+    let agents_deactivated = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
     let agents_demoted =
         state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
-    // A link works once, and any of them may have been used since. So they are revoked even if other credentials are
-    // kept.
+    // Password links are single-use and may have been used since the backup, so they are always revoked.
     let links_revoked = state.revoke_links(fresh.at_ms);
     state.apply(fresh.at_ms, setup_link::revoke());
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
     let erasures: Vec<_> = erasures.collect();
     let (mut erased, mut maybe_erased) = (0, Vec::new());
-    let mut draft = Draft::begin(dir, state, at(meta_group), fresh)?;
-    let shards: Vec<_> = draft.data_shards().collect();
+    let mut builder = ClusterBuilder::begin(dir, state, at(meta_group), fresh)?;
+    let shards: Vec<_> = builder.data_shards().collect();
     if shards.len() as u32 != manifest.shards {
         return Err(OfflineError::Refused(format!("the shards in {id} do not match its meta group")).into());
     }
     for shard in shards {
         let group = manifest.groups.iter().find(|group| group.shard == shard);
         let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
-        let mut filling = draft.shard(shard)?;
-        rows(place, master.as_ref(), group, |key, value| Ok(filling.put(key, value)?)).await?;
+        let mut shard_builder = builder.shard(shard)?;
+        rows(place, master.as_ref(), group, |key, value| Ok(shard_builder.put(key, value)?)).await?;
         for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
         {
-            match filling.erase(*session, *erasure, fresh.at_ms)? {
+            match shard_builder.erase(*session, *erasure, fresh.at_ms)? {
                 ErasureOutcome::Erased => erased += 1,
                 ErasureOutcome::Kept if since.erased[session].is_none() => maybe_erased.push(*session),
                 ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
             }
         }
-        draft.filled(filling, Some(at(group)))?;
+        builder.filled(shard_builder, Some(at(group)))?;
     }
-    let drafted = draft.finish()?;
-    Ok(Restored { manifest, drafted, erased, maybe_erased, agents_out, agents_demoted, links_revoked })
+    let restore_summary = builder.finish()?;
+    Ok(Restored { manifest, restore_summary, erased, maybe_erased, agents_deactivated, agents_demoted, links_revoked })
 }
 
 fn at(group: &Group) -> LogPoint {

@@ -25,7 +25,7 @@ pub struct Verified {
 }
 
 /// What a chunk must contain, and which backups need it.
-struct Needed {
+struct ExpectedChunk {
     rows: u64,
     bytes: u64,
     key: Option<Key>,
@@ -35,7 +35,7 @@ struct Needed {
 
 /// Checks one backup, or all of them.
 /// # Errors
-/// `Place`: the location cannot be read. `Damaged`: there is no such backup. Damage inside a backup is part of the
+/// `Location`: the location cannot be read. `Damaged`: there is no such backup. Damage inside a backup is part of the
 /// result, not an error.
 pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKeys) -> Result<Verified, BackupError> {
     let ids = match id {
@@ -46,14 +46,14 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
         return Err(BackupError::Damaged(format!("there is no backup at {}", place.text())));
     }
     let mut verified = Verified { backups: ids.len(), ..Verified::default() };
-    let mut needed: BTreeMap<String, Needed> = BTreeMap::new();
+    let mut needed: BTreeMap<String, ExpectedChunk> = BTreeMap::new();
     for (at, id) in ids.into_iter().enumerate() {
         let is_newest = at + 1 == verified.backups;
         match Manifest::read(place, &id).await.and_then(|manifest| Ok((manifest.key(masters)?, manifest))) {
             Ok((key, manifest)) => {
                 for (shard, chunk) in manifest.chunks() {
                     let entry = needed.entry(chunk.name.clone());
-                    let needed = entry.or_insert(Needed {
+                    let needed = entry.or_insert(ExpectedChunk {
                         rows: chunk.rows,
                         bytes: chunk.bytes,
                         key: key.clone(),
@@ -64,7 +64,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
                     needed.is_in_newest |= is_newest;
                 }
             }
-            Err(error @ (BackupError::Place { .. } | BackupError::Key(_))) => return Err(error),
+            Err(error @ (BackupError::Location { .. } | BackupError::Key(_))) => return Err(error),
             Err(error) => {
                 verified.damage.push(error.to_string());
                 verified.is_newest_damaged |= is_newest;
@@ -79,7 +79,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
     let mut reads = futures_util::stream::iter(reads).buffer_unordered(READS_MAX);
     while let Some((name, needed, found)) = reads.next().await {
         let why = match found {
-            Err(error @ BackupError::Place { .. }) => return Err(error),
+            Err(error @ BackupError::Location { .. }) => return Err(error),
             Err(error) => error.to_string(),
             Ok(chunk) if (chunk.rows, chunk.bytes.len() as u64) != (needed.rows, needed.bytes) => {
                 format!("chunk {name} has {} rows, expected {}", chunk.rows, needed.rows)
@@ -98,7 +98,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
 
 /// Reads one chunk and checks it against its name.
 /// # Errors
-/// `Place`; `Damaged`: missing or changed.
+/// `Location`; `Damaged`: missing or changed.
 pub async fn fetch(place: &BackupLocation, master: Option<&Key>, name: &str) -> Result<Chunk, BackupError> {
     // Rows that do not compress grow by less than 1%.
     let packed = place.get(&chunk::path(name), UNPACKED_BYTES_MAX * 101 / 100).await?;

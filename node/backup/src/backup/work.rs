@@ -8,51 +8,56 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// An older mark is ignored, because its process has died.
-const MARK_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
-/// The maximum size of a mark, in bytes.
-const MARK_BYTES_MAX: u64 = 64;
+/// An older marker is ignored, because its process has died.
+const MARKER_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+/// The maximum size of a marker, in bytes.
+const MARKER_BYTES_MAX: u64 = 64;
 
 /// The kinds of work at a backup location.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Work {
+pub enum JobKind {
     Backup,
     Prune,
 }
 
-impl Work {
+impl JobKind {
     fn name(self) -> &'static str {
         match self {
-            Work::Backup => "backup",
-            Work::Prune => "prune",
+            JobKind::Backup => "backup",
+            JobKind::Prune => "prune",
         }
     }
 }
 
-/// Writes a mark that work is running, and then looks for marks of others. Both sides write first, so if two begin at
-/// the same time, at least one sees the other.
+/// Writes a marker for this job, and then looks for other jobs' markers. Both sides write first, so if two begin at the
+/// same time, at least one sees the other.
 /// # Errors
-/// `Busy`, `Place`. In that case the mark is removed again, if the location is writable.
-pub async fn mark(place: &BackupLocation, work: Work, id: &str, now_ms: u64) -> Result<(), BackupError> {
+/// `Busy`, `Location`. In that case the marker is removed again, if the location is writable.
+pub async fn mark(place: &BackupLocation, work: JobKind, id: &str, now_ms: u64) -> Result<(), BackupError> {
     let path = format!("running/{}-{id}", work.name());
     place.put(&path, now_ms.to_string().into_bytes()).await?;
     let free = check_for_conflicts(place, work, &path, now_ms).await;
     if free.is_err() {
-        let _ = unmark(place, work, id).await;
+        let _ = remove_marker(place, work, id).await;
     }
     free
 }
 
-async fn check_for_conflicts(place: &BackupLocation, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
+async fn check_for_conflicts(
+    place: &BackupLocation,
+    work: JobKind,
+    path: &str,
+    now_ms: u64,
+) -> Result<(), BackupError> {
     for other in place.list("running/").await? {
         // Backups do not conflict with each other.
-        let conflicts = other.starts_with(Work::Prune.name()) || work == Work::Prune;
+        let conflicts = other.starts_with(JobKind::Prune.name()) || work == JobKind::Prune;
         if !conflicts || path.ends_with(&other) {
             continue;
         }
-        let at = place.get(&format!("running/{other}"), MARK_BYTES_MAX).await?;
+        let at = place.get(&format!("running/{other}"), MARKER_BYTES_MAX).await?;
         let Some(at) = at.and_then(|bytes| String::from_utf8(bytes).ok()?.parse::<u64>().ok()) else { continue };
-        if Duration::from_millis(now_ms.saturating_sub(at)) < MARK_AGE_MAX {
+        if Duration::from_millis(now_ms.saturating_sub(at)) < MARKER_AGE_MAX {
             return Err(BackupError::Busy(format!(
                 "{other} is in progress at {}; if its process has died, delete running/{other} there",
                 place.text()
@@ -62,10 +67,10 @@ async fn check_for_conflicts(place: &BackupLocation, work: Work, path: &str, now
     Ok(())
 }
 
-/// Removes the mark.
+/// Removes the marker.
 /// # Errors
-/// `Place`: the mark stays, and is ignored after a day.
-pub async fn unmark(place: &BackupLocation, work: Work, id: &str) -> Result<(), BackupError> {
+/// `Location`: the marker stays, and is ignored after a day.
+pub async fn remove_marker(place: &BackupLocation, work: JobKind, id: &str) -> Result<(), BackupError> {
     place.delete([format!("running/{}-{id}", work.name())].into_iter()).await
 }
 
@@ -135,14 +140,14 @@ mod tests {
     async fn backups_run_concurrently_but_prune_is_exclusive() {
         let dir = tempfile::tempdir().unwrap();
         let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
-        mark(&place, Work::Backup, "a", 1_000).await.unwrap();
-        mark(&place, Work::Backup, "b", 1_000).await.unwrap();
-        assert!(matches!(mark(&place, Work::Prune, "c", 2_000).await, Err(BackupError::Busy(_))));
-        unmark(&place, Work::Backup, "a").await.unwrap();
-        unmark(&place, Work::Backup, "b").await.unwrap();
-        mark(&place, Work::Prune, "c", 2_000).await.unwrap();
-        assert!(matches!(mark(&place, Work::Backup, "d", 3_000).await, Err(BackupError::Busy(_))));
+        mark(&place, JobKind::Backup, "a", 1_000).await.unwrap();
+        mark(&place, JobKind::Backup, "b", 1_000).await.unwrap();
+        assert!(matches!(mark(&place, JobKind::Prune, "c", 2_000).await, Err(BackupError::Busy(_))));
+        remove_marker(&place, JobKind::Backup, "a").await.unwrap();
+        remove_marker(&place, JobKind::Backup, "b").await.unwrap();
+        mark(&place, JobKind::Prune, "c", 2_000).await.unwrap();
+        assert!(matches!(mark(&place, JobKind::Backup, "d", 3_000).await, Err(BackupError::Busy(_))));
         let day_later = 2_000 + 25 * 3_600_000;
-        mark(&place, Work::Backup, "e", day_later).await.unwrap();
+        mark(&place, JobKind::Backup, "e", day_later).await.unwrap();
     }
 }

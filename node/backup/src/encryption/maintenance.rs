@@ -14,12 +14,12 @@ use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-const DATA_KEY_LIFE_MS: u64 = 7 * 24 * 3_600_000;
+const DATA_KEY_TTL_MS: u64 = 7 * 24 * 3_600_000;
 /// This rate leaves most of the disk and network capacity to messages.
 const REWRITE_BYTES_PER_S: f64 = 20e6;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Work {
+pub(super) struct MaintenanceState {
     /// Objects that the current rewrite has checked.
     pub archive_objects: u64,
     /// Why the last attempt failed.
@@ -45,7 +45,7 @@ fn pause_after(bytes: usize) -> Duration {
 impl Encryption {
     async fn step(&'static self, node: Arc<ClusterNode>, archive: &Archive) -> anyhow::Result<()> {
         let (keyring, progress) = (&self.keyring, self.keyring.progress());
-        if now_ms().saturating_sub(keyring.current().created_ms) >= DATA_KEY_LIFE_MS {
+        if now_ms().saturating_sub(keyring.current().created_ms) >= DATA_KEY_TTL_MS {
             cluster::blocking(|| keyring.new_data_key(None, now_ms())).await??;
         }
         // The archive's folders are not known before the meta group has loaded.
@@ -94,7 +94,7 @@ impl Encryption {
             let rewritten = self.keyring.rewrite(&file.path, |bytes| std::thread::park_timeout(pause_after(bytes)));
             rewritten.with_context(|| format!("cannot rewrite {}", file.path.display())).err()
         };
-        // One damaged file must not keep the others plain.
+        // One damaged file must not prevent the others from being encrypted.
         if let Some(error) = others.iter().filter_map(rewrite).reduce(|first, _| first) {
             bail!(error);
         }

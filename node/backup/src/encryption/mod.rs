@@ -1,6 +1,6 @@
 //! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting
 //! (docs/operate/encryption.md).
-//! Invariant: a missing or wrong key stops the start before any file changes.
+//! Invariant: a missing or wrong key aborts startup before any file changes.
 
 mod maintenance;
 pub mod requests;
@@ -19,8 +19,8 @@ use std::sync::{Arc, OnceLock};
 
 /// The format version that introduced encrypted files.
 const VERSION: u16 = 4;
-/// In a join token, the fingerprint of the cluster's master key follows this.
-const TOKEN_MARK: &str = "+key-";
+/// In a join token, this prefix precedes the fingerprint of the cluster's master key.
+const TOKEN_KEY_PREFIX: &str = "+key-";
 
 static ENCRYPTION: OnceLock<Encryption> = OnceLock::new();
 
@@ -29,7 +29,7 @@ pub struct Encryption {
     pub keyring: Arc<Keyring>,
     source: KeySource,
     masters: Mutex<MasterKeys>,
-    work: Mutex<maintenance::Work>,
+    work: Mutex<maintenance::MaintenanceState>,
 }
 
 impl Encryption {
@@ -75,7 +75,7 @@ pub fn unlock(dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Key
 pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secret>) -> anyhow::Result<MasterKeys> {
     let mut masters = settings.source.load()?;
     let is_encrypted = unlock(dir, &masters)?.is_some();
-    match cluster::node::check_mark(dir) {
+    match cluster::node::read_version_marker(dir) {
         Ok(Some(version)) if version < VERSION && !is_encrypted && !masters.0.is_empty() => {
             let advice = "start without the key, run `everdesk admin upgrade finalize`, and then add the key";
             let text =
@@ -83,7 +83,7 @@ pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secr
             return Err(KeyError(text).into());
         }
         Ok(None) => {
-            let marked = join_token.and_then(|token| token.expose().split_once(TOKEN_MARK));
+            let marked = join_token.and_then(|token| token.expose().split_once(TOKEN_KEY_PREFIX));
             if let Some(id) = marked.and_then(|(_, rest)| rest.split('.').next()?.to_owned().try_into().ok()) {
                 masters.find(id, "the cluster")?;
                 masters.0.sort_by_key(|key| key.id() != id);
@@ -136,6 +136,6 @@ impl EncryptionSettings {
 }
 
 /// The suffix for the secret of a join token. It keeps a node without the cluster's master key from joining.
-pub fn join_token_mark() -> String {
-    Encryption::get().map(|on| format!("{TOKEN_MARK}{}", on.keyring.master().id())).unwrap_or_default()
+pub fn join_token_suffix() -> String {
+    Encryption::get().map(|on| format!("{TOKEN_KEY_PREFIX}{}", on.keyring.master().id())).unwrap_or_default()
 }

@@ -71,7 +71,7 @@ impl KeySource {
 
     /// Reads the file or runs the command, and blocks meanwhile. Without either there are no keys.
     /// # Errors
-    /// A `KeyError` for the file. A command's failure is another error, because a KMS may be back soon.
+    /// `KeyError` if the file is unusable. A failed command is not a `KeyError`, because a KMS outage may be temporary.
     pub fn load(&self) -> anyhow::Result<MasterKeys> {
         match (&self.encryption_key_file, &self.encryption_key_command) {
             (None, None) => Ok(MasterKeys::default()),

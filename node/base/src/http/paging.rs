@@ -19,7 +19,7 @@ pub fn limit(requested: Option<u32>) -> Result<usize, Problem> {
     }
 }
 
-/// Reads the id after which a page begins.
+/// Parses an optional ID parameter, such as `after`.
 /// # Errors
 /// 400: it is not an id of this kind.
 pub fn id_of<T: std::str::FromStr>(name: &str, requested: Option<&str>) -> Result<Option<T>, Problem> {
@@ -29,7 +29,7 @@ pub fn id_of<T: std::str::FromStr>(name: &str, requested: Option<&str>) -> Resul
 }
 
 /// Removes the extra entry that was read to detect a next page. Returns true if there is one.
-pub fn cut<T>(page: &mut Vec<T>, limit: usize) -> bool {
+pub fn truncate_page<T>(page: &mut Vec<T>, limit: usize) -> bool {
     let more = page.len() > limit;
     page.truncate(limit);
     more

@@ -1,12 +1,12 @@
-//! Derives the level from one sample a second.
-//! Invariant: the level rises after 3 of the last 5 samples, and falls only after 30 lower samples in a row.
+//! Derives the load shedding level from one load sample per second.
+//! Invariant: the level rises if 3 of the last 5 samples are higher, and falls only after 30 lower samples in a row.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 /// With fewer commands in a second, load is not the cause of their latency, and shedding would not help.
 const BUSY_COMMANDS_MIN: usize = 100;
-/// These need not be in a row, because a stalling disk commits nothing in some seconds.
+/// The high samples need not be consecutive, because a stalling disk can go a whole second without a commit.
 const RISE_SAMPLES: usize = 3;
 const RISE_WINDOW: usize = 5;
 const FALL_WINDOW: usize = 30;

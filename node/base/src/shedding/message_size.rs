@@ -1,4 +1,4 @@
-//! Applies the setting `message_bytes_max` where a message enters the cluster.
+//! Applies the setting `message_bytes_max` on the node that receives a message.
 //! Invariant: replicas check only the protocol's limit, so a change of the setting cannot make them diverge.
 
 use proto::client::limits::TEXT_BYTES_MAX;
@@ -19,17 +19,17 @@ pub fn limit(command: Command) -> (Command, bool) {
     let too_large = BYTES_MAX.load(Ordering::Relaxed) + 1..=TEXT_BYTES_MAX;
     match command {
         Command::Send { session, from, device, n, cid, text, .. } if too_large.contains(&text.len()) => {
-            (Command::Bar { session, from, device, n, cid }, true)
+            (Command::RejectSend { session, from, device, n, cid }, true)
         }
         Command::Act { session, from, device, n, cid, act: Act::Edit { text, .. }, .. }
             if too_large.contains(&text.len()) =>
         {
-            (Command::Bar { session, from, device, n, cid }, true)
+            (Command::RejectSend { session, from, device, n, cid }, true)
         }
         Command::SendEncrypted { session, from, device, n, cid, content, .. }
             if too_large.contains(&content.envelope.data.0.len().min(TEXT_BYTES_MAX)) =>
         {
-            (Command::Bar { session, from, device, n, cid }, true)
+            (Command::RejectSend { session, from, device, n, cid }, true)
         }
         command => (command, false),
     }

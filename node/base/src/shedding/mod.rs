@@ -38,7 +38,7 @@ pub enum Work {
 
 /// A request that was refused because its work is shed.
 #[derive(Debug)]
-pub struct Shed;
+pub struct ShedError;
 
 /// This node's level, from 0 to 3.
 pub fn level() -> u8 {
@@ -57,24 +57,24 @@ pub fn is_shed(work: Work) -> bool {
 
 /// Admits a request, or counts it as refused.
 /// # Errors
-/// The work is shed now.
-pub fn admit(work: Work) -> Result<(), Shed> {
+/// The node is currently shedding this work.
+pub fn admit(work: Work) -> Result<(), ShedError> {
     if is_shed(work) {
         metrics::counter!("chat_load_shedding_refused_total").increment(1);
-        return Err(Shed);
+        return Err(ShedError);
     }
     Ok(())
 }
 
-impl From<Shed> for Problem {
-    fn from(_: Shed) -> Problem {
+impl From<ShedError> for Problem {
+    fn from(_: ShedError) -> Problem {
         let retry_after_ms = Some(RETRY_AFTER.as_millis() as u64);
         Problem { retry_after_ms, ..Problem::unavailable(OVERLOADED).of_kind("overloaded") }
     }
 }
 
-impl From<Shed> for ErrorInfo<'static> {
-    fn from(_: Shed) -> Self {
+impl From<ShedError> for ErrorInfo<'static> {
+    fn from(_: ShedError) -> Self {
         ErrorInfo::retry(ErrorCode::Overloaded, OVERLOADED, RETRY_AFTER)
     }
 }

@@ -1,5 +1,5 @@
 //! Charges the CPU time of requests to their site and agent. Shared work, such as replication, is not charged.
-//! Invariant: at most `ACCOUNTS_MAX` accounts are kept, and `SHOWN_MAX` sites and agents are reported.
+//! Invariant: at most `ACCOUNTS_MAX` accounts are kept, and `REPORTED_MAX` sites and agents are reported.
 
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 const ACCOUNTS_MAX: NonZeroUsize = NonZeroUsize::new(4_096).expect("not zero");
-const SHOWN_MAX: usize = 20;
+const REPORTED_MAX: usize = 20;
 /// One in this many socket frames is measured, because reading a thread's CPU clock is a system call.
 const SAMPLE_EVERY: u32 = 64;
 /// The time constant of the moving average.
@@ -25,7 +25,8 @@ pub type Owner = (SiteId, Option<AgentId>);
 
 /// The CPU time that one node has used for a site or an agent.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct CpuUse {
+#[schema(as = CpuUse)]
+pub struct CpuUsage {
     #[schema(value_type = String, example = "site1")]
     pub site: SiteId,
     /// Null for the whole site, which includes its agents.
@@ -58,7 +59,7 @@ impl FrameSample {
     /// `None` for most frames.
     pub fn begin() -> Option<FrameSample> {
         thread_local!(static PHASE: Cell<u32> = const { Cell::new(0) });
-        // Steps of the golden ratio have no short period, so clients that take turns are all sampled.
+        // A golden-ratio step has no short cycle, so clients that send in a fixed rotation are all sampled.
         let phase = PHASE.get().wrapping_add(0x9e37_79b9);
         PHASE.set(phase);
         (phase <= u32::MAX / SAMPLE_EVERY).then(|| FrameSample(thread_time()))
@@ -70,18 +71,18 @@ impl FrameSample {
 }
 
 /// The busiest sites, then the busiest agents.
-pub fn busiest() -> Vec<CpuUse> {
+pub fn busiest() -> Vec<CpuUsage> {
     let all = ACCOUNTS.lock().all(Instant::now());
     busiest_of(all)
 }
 
 /// The counters in the text format of Prometheus. The recorder cannot hold them, because it never drops a series.
 pub fn render() -> String {
-    let (uses, mut text) = (busiest(), String::new());
+    let (usages, mut text) = (busiest(), String::new());
     for (kind, is_agent) in [("site", false), ("agent", true)] {
         let name = format!("chat_{kind}_cpu_seconds_total");
-        text += &format!("# HELP {name} CPU time of the {SHOWN_MAX} busiest {kind}s\n# TYPE {name} counter\n");
-        for CpuUse { site, agent, seconds, .. } in uses.iter().filter(|used| used.agent.is_some() == is_agent) {
+        text += &format!("# HELP {name} CPU time of the {REPORTED_MAX} busiest {kind}s\n# TYPE {name} counter\n");
+        for CpuUsage { site, agent, seconds, .. } in usages.iter().filter(|usage| usage.agent.is_some() == is_agent) {
             let agent = agent.map(|agent| format!(",agent=\"{agent}\"")).unwrap_or_default();
             text += &format!("{name}{{site=\"{site}\"{agent}}} {seconds}\n");
         }
@@ -115,8 +116,8 @@ impl Accounts {
         }
     }
 
-    fn all(&self, now: Instant) -> Vec<CpuUse> {
-        let view = |(&(site, agent), account): (&Owner, &Account)| CpuUse {
+    fn all(&self, now: Instant) -> Vec<CpuUsage> {
+        let view = |(&(site, agent), account): (&Owner, &Account)| CpuUsage {
             site,
             agent,
             seconds: account.seconds,
@@ -132,10 +133,10 @@ impl Account {
     }
 }
 
-fn busiest_of(mut all: Vec<CpuUse>) -> Vec<CpuUse> {
+fn busiest_of(mut all: Vec<CpuUsage>) -> Vec<CpuUsage> {
     all.sort_by(|one, other| other.cores.total_cmp(&one.cores));
-    let (sites, agents): (Vec<_>, Vec<_>) = all.into_iter().partition(|used| used.agent.is_none());
-    sites.into_iter().take(SHOWN_MAX).chain(agents.into_iter().take(SHOWN_MAX)).collect()
+    let (sites, agents): (Vec<_>, Vec<_>) = all.into_iter().partition(|usage| usage.agent.is_none());
+    sites.into_iter().take(REPORTED_MAX).chain(agents.into_iter().take(REPORTED_MAX)).collect()
 }
 
 fn charge(owner: Owner, time: Duration) {
@@ -162,9 +163,9 @@ mod tests {
         accounts.add((SiteId(1), Some(AgentId(1))), 2.0, later);
         accounts.add((SiteId(1), None), 4.0, later);
         let shown = busiest_of(accounts.all(later));
-        assert_eq!((accounts.0.len(), shown.len()), (ACCOUNTS_MAX.get(), 2 * SHOWN_MAX));
+        assert_eq!((accounts.0.len(), shown.len()), (ACCOUNTS_MAX.get(), 2 * REPORTED_MAX));
         assert_eq!((shown[0].site, shown[0].seconds), (SiteId(1), 6.0));
-        assert_eq!((shown[SHOWN_MAX].agent, shown[SHOWN_MAX].seconds), (Some(AgentId(1)), 2.0));
+        assert_eq!((shown[REPORTED_MAX].agent, shown[REPORTED_MAX].seconds), (Some(AgentId(1)), 2.0));
     }
 
     #[test]

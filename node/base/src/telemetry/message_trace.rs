@@ -66,16 +66,16 @@ pub struct Trace {
 impl Trace {
     /// Records a step that happens now.
     pub fn note(&self, session: SessionId, seq: u64, step: Step) {
-        self.note_at(now_ms(), session, seq, step);
+        self.record_at(now_ms(), session, seq, step);
     }
 
-    /// Records a step with its time, so that many steps need the clock only once.
-    pub fn note_at(&self, at_ms: u64, session: SessionId, seq: u64, step: Step) {
+    /// Records a step with its time, so that one clock read can serve many steps.
+    pub fn record_at(&self, at_ms: u64, session: SessionId, seq: u64, step: Step) {
         self.rings[ring_of(session)].lock().put(Record { session, seq, at_ms, step });
     }
 
     /// Records that a message is acked now, and that it was accepted `took` ago.
-    pub fn note_acked(&self, session: SessionId, seq: u64, took: Duration) {
+    pub fn record_acked(&self, session: SessionId, seq: u64, took: Duration) {
         let now_ms = now_ms();
         let accepted_ms = now_ms.saturating_sub(took.as_millis() as u64);
         let mut ring = self.rings[ring_of(session)].lock();

@@ -122,7 +122,7 @@ mod tests {
         Recorder::new([Buckets::new("wait_seconds", "How long it took", &BOUNDS)])
     }
 
-    /// Registers without the macro, whose names must all be declared in `crate::telemetry::metrics`.
+    /// Avoids the macro, because every name passed to it must be declared in `crate::telemetry::metrics`.
     fn histogram_of(recorder: &impl metrics::Recorder) -> Histogram {
         recorder.describe_histogram("wait_seconds".into(), Some(Unit::Seconds), "How long it took".into());
         recorder.register_histogram(&Key::from_name("wait_seconds"), &Metadata::new("", metrics::Level::INFO, None))

@@ -16,7 +16,7 @@ const SECONDS: [f64; 18] = [
 /// Upper bounds of the buckets of histograms of counts.
 const COUNTS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 /// The histograms of counts.
-const WITH_COUNTS: [&str; 2] = ["chat_proposer_entry_commands", "chat_storage_sync_appends"];
+const COUNT_HISTOGRAMS: [&str; 2] = ["chat_proposer_entry_commands", "chat_storage_sync_appends"];
 
 /// The one histogram with a label.
 const BOT_ANSWER_SECONDS: &str = "chat_bot_answer_seconds";
@@ -239,7 +239,7 @@ pub fn install() -> anyhow::Result<Arc<Recorder>> {
 fn recorder() -> Recorder {
     let histograms = METRICS.iter().filter(|(kind, ..)| matches!(kind, Histogram));
     Recorder::new(histograms.flat_map(|(_, name, _, help)| {
-        let new = || Buckets::new(name, help, if WITH_COUNTS.contains(name) { &COUNTS } else { &SECONDS });
+        let new = || Buckets::new(name, help, if COUNT_HISTOGRAMS.contains(name) { &COUNTS } else { &SECONDS });
         match *name {
             BOT_ANSWER_SECONDS => Step::ALL.iter().map(|step| new().labeled("step", step.name())).collect(),
             _ => vec![new()],

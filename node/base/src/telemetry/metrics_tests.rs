@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Collects the metric names in the sources under `dir`, each with the macros that emit it.
-fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>>) {
+fn collect_emitted(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>>) {
     for entry in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if entry.is_dir() {
-            emitted_below(&entry, names);
+            collect_emitted(&entry, names);
             continue;
         }
         // This file names the macros without calling them.
@@ -16,20 +16,20 @@ fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>
             continue;
         }
         let code = std::fs::read_to_string(&entry).unwrap();
-        for mark in ["counter", "gauge", "histogram"] {
-            for call in code.split(&format!("::{mark}!(")).skip(1) {
+        for macro_name in ["counter", "gauge", "histogram"] {
+            for call in code.split(&format!("::{macro_name}!(")).skip(1) {
                 let literal = call.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next());
                 let Some(name) = literal else {
                     assert!(
                         entry.ends_with("base/src/telemetry/metrics.rs"),
-                        "{}: a name is not literal",
+                        "{}: the metric name must be a string literal",
                         entry.display()
                     );
                     continue;
                 };
                 // These names simulate the next release in tests and are never shipped.
                 if !name.starts_with("chat_next_") {
-                    names.entry(name.to_owned()).or_default().insert(mark);
+                    names.entry(name.to_owned()).or_default().insert(macro_name);
                 }
             }
         }
@@ -41,7 +41,7 @@ fn emitted() -> BTreeMap<String, BTreeSet<&'static str>> {
     for part in ["..", "../..", "../../extensions"].into_iter().flat_map(|dir| std::fs::read_dir(dir).unwrap()) {
         let sources = part.unwrap().path().join("src");
         if sources.is_dir() {
-            emitted_below(&sources, &mut names);
+            collect_emitted(&sources, &mut names);
         }
     }
     assert!(names.len() > 5, "{names:?}");
@@ -79,7 +79,7 @@ fn metric_names_follow_the_conventions() {
         assert!(name.starts_with("chat_"), "{name}");
         assert_eq!(matches!(kind, Counter), name.ends_with("_total"), "{name}");
         assert!(!name.ends_with("_count"), "{name}: tools mistake it for the count of a histogram");
-        let has_buckets = name.ends_with("_seconds") || WITH_COUNTS.contains(name);
+        let has_buckets = name.ends_with("_seconds") || COUNT_HISTOGRAMS.contains(name);
         assert!(!matches!(kind, Histogram) || has_buckets, "{name} has no buckets");
     }
     assert_eq!(METRICS.iter().map(|(_, name, ..)| name).collect::<BTreeSet<_>>().len(), METRICS.len());
@@ -106,17 +106,17 @@ fn labeled_counters_are_exported_before_their_first_increment() {
 #[test]
 fn every_label_that_is_emitted_is_registered() {
     let mut found = BTreeSet::new();
-    calls_below(Path::new(".."), &mut found);
+    collect_labeled_counters(Path::new(".."), &mut found);
     let known: BTreeSet<(String, String)> =
         labeled_counters().into_iter().map(|(name, label, _)| (name.to_owned(), label.to_owned())).collect();
     assert_eq!(found, known);
 }
 
 /// Collects the labeled counters in the sources under `dir`, each with the label's name.
-fn calls_below(dir: &Path, found: &mut BTreeSet<(String, String)>) {
+fn collect_labeled_counters(dir: &Path, found: &mut BTreeSet<(String, String)>) {
     for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {
-            calls_below(&path, found);
+            collect_labeled_counters(&path, found);
         } else if path.extension().is_some_and(|ext| ext == "rs") && !path.ends_with("metrics_tests.rs") {
             let code = std::fs::read_to_string(&path).unwrap();
             for call in code.split("::counter!(").skip(1) {

@@ -27,7 +27,7 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 const FILTER_DEFAULT: &str = "info,openraft=error";
 /// Verbose libraries, each with the level that applies unless the filter names the library.
 /// At `info`, ractor gives each actor a span, which is entered for every message and whose memory is never freed.
-const QUIET: [(&str, &str); 3] = [("openraft", "error"), ("actix_server", "warn"), ("ractor", "warn")];
+const NOISY_LIBRARIES: [(&str, &str); 3] = [("openraft", "error"), ("actix_server", "warn"), ("ractor", "warn")];
 
 /// The maximum length of a field value in a text line, in bytes before escaping.
 const FIELD_BYTES_MAX: usize = 4_096;
@@ -94,7 +94,7 @@ fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
             write!(writer, "{}=", field.name())?;
         }
         let text = format!("{value:?}");
-        let (kept, cut) = text.split_at(text.floor_char_boundary(FIELD_BYTES_MAX));
+        let (kept, omitted) = text.split_at(text.floor_char_boundary(FIELD_BYTES_MAX));
         for c in kept.chars() {
             // Unicode also has line separators and characters that reorder text.
             match c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
@@ -102,7 +102,7 @@ fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
                 false => writer.write_char(c)?,
             }
         }
-        writer.write_str(if cut.is_empty() { "" } else { "..." })
+        writer.write_str(if omitted.is_empty() { "" } else { "..." })
     };
     debug_fn(write).delimited(" ")
 }
@@ -118,7 +118,7 @@ pub fn filter() -> Option<String> {
     FILTER.get().map(|_| CURRENT.lock().clone())
 }
 
-/// Parses a filter. A plain level does not apply to the libraries in `QUIET`, because at `info` openraft writes
+/// Parses a filter. A plain level does not apply to the libraries in `NOISY_LIBRARIES`, because at `info` openraft writes
 /// megabytes a minute.
 /// # Errors
 /// The filter is malformed, or a word is neither a level nor a crate. Such a filter would silence all logs.
@@ -130,9 +130,9 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
     if let Some(unknown) = parts.iter().find(|part| !is_known(part)) {
         return Err(format!("`{unknown}` is not a log level: use one of {}, or TARGET=LEVEL", LEVELS.join(", ")));
     }
-    let is_loud = parts.iter().any(|part| is_level(part) && !matches!(*part, "off" | "error"));
+    let is_verbose = parts.iter().any(|part| is_level(part) && !matches!(*part, "off" | "error"));
     let is_unnamed = |target: &str| !parts.iter().any(|part| part.starts_with(target));
-    let quiet = QUIET.iter().filter(|(target, _)| is_loud && is_unnamed(target));
+    let quiet = NOISY_LIBRARIES.iter().filter(|(target, _)| is_verbose && is_unnamed(target));
     let quiet: String = quiet.map(|(target, level)| format!(",{target}={level}")).collect();
     let moved = parts.iter().flat_map(|part| moved_targets::for_current_targets(part));
     let moved: String = moved.map(|directive| format!(",{directive}")).collect();

@@ -13,12 +13,12 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 /// The maximum number of identical lines within a `WINDOW`.
-const SAME_MAX: u32 = 60;
+const IDENTICAL_MAX: u32 = 60;
 const WINDOW: Duration = Duration::from_secs(60);
 /// The maximum number of distinct lines that are tracked. Further lines always pass.
 const LINES_MAX: usize = 1_024;
 /// How many characters of a suppressed line are logged with its count.
-const SHOWN_MAX: usize = 200;
+const EXCERPT_CHARS_MAX: usize = 200;
 
 static LINES: Mutex<Lines> = Mutex::new(Lines(BTreeMap::new()));
 
@@ -29,7 +29,7 @@ struct Line {
     since: Instant,
     times: u32,
     level: Level,
-    shown: String,
+    excerpt: String,
 }
 
 impl Lines {
@@ -40,22 +40,22 @@ impl Lines {
         let hash = hasher.finish();
         if let Some(line) = self.0.get_mut(&hash) {
             line.times = line.times.saturating_add(1);
-            return line.times <= SAME_MAX;
+            return line.times <= IDENTICAL_MAX;
         }
         if self.0.len() < LINES_MAX {
-            let shown = text.chars().take(SHOWN_MAX).collect();
-            self.0.insert(hash, Line { since: now, times: 1, level, shown });
+            let excerpt = text.chars().take(EXCERPT_CHARS_MAX).collect();
+            self.0.insert(hash, Line { since: now, times: 1, level, excerpt });
         }
         true
     }
 
     /// Removes the lines whose window has ended. Returns those that were suppressed, with their counts.
-    fn forget(&mut self, now: Instant) -> Vec<(Level, u32, String)> {
+    fn remove_expired(&mut self, now: Instant) -> Vec<(Level, u32, String)> {
         let mut suppressed = Vec::new();
         self.0.retain(|_, line| {
             let is_over = now.duration_since(line.since) >= WINDOW;
-            if is_over && line.times > SAME_MAX {
-                suppressed.push((line.level, line.times - SAME_MAX, std::mem::take(&mut line.shown)));
+            if is_over && line.times > IDENTICAL_MAX {
+                suppressed.push((line.level, line.times - IDENTICAL_MAX, std::mem::take(&mut line.excerpt)));
             }
             !is_over
         });
@@ -93,7 +93,7 @@ impl Visit for Text {
 
 /// Logs how often lines were suppressed. Call it every few seconds.
 pub fn report() {
-    let suppressed = LINES.lock().forget(Instant::now());
+    let suppressed = LINES.lock().remove_expired(Instant::now());
     for (level, times, line) in suppressed {
         match level {
             Level::ERROR => tracing::error!(times, line, "suppressed a repeated log line"),
@@ -111,12 +111,15 @@ mod tests {
     fn repeated_line_is_suppressed_and_counted() {
         let (mut lines, start) = (Lines(BTreeMap::new()), Instant::now());
         let written = (0..1_000).filter(|_| lines.admit(Level::ERROR, "n2 does not answer", start)).count();
-        assert_eq!(written, SAME_MAX as usize);
-        assert!(lines.admit(Level::ERROR, "n3 does not answer", start), "another line");
-        assert!(lines.forget(start + WINDOW / 2).is_empty());
-        let suppressed = lines.forget(start + WINDOW);
-        assert_eq!(suppressed, [(Level::ERROR, 1_000 - SAME_MAX, "n2 does not answer".to_owned())]);
-        assert!(lines.admit(Level::ERROR, "n2 does not answer", start + WINDOW), "once more in the next minute");
+        assert_eq!(written, IDENTICAL_MAX as usize);
+        assert!(lines.admit(Level::ERROR, "n3 does not answer", start), "a different line is not suppressed");
+        assert!(lines.remove_expired(start + WINDOW / 2).is_empty());
+        let suppressed = lines.remove_expired(start + WINDOW);
+        assert_eq!(suppressed, [(Level::ERROR, 1_000 - IDENTICAL_MAX, "n2 does not answer".to_owned())]);
+        assert!(
+            lines.admit(Level::ERROR, "n2 does not answer", start + WINDOW),
+            "the line passes again in the next window"
+        );
     }
 
     #[test]

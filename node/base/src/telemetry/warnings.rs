@@ -236,7 +236,7 @@ pub fn clear(is_over: impl Fn(&Warning) -> bool) -> bool {
 }
 
 /// Sets a warning, or clears the one that matches `is_about`. Logs when the warning starts and ends.
-pub fn update(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool, over: &str) {
+pub fn update(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool, resolved_message: &str) {
     match current {
         Some(warning) => {
             let text = warning.to_string();
@@ -244,7 +244,7 @@ pub fn update(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool, ove
                 tracing::error!("{text}");
             }
         }
-        None if clear(is_about) => tracing::info!("{over}"),
+        None if clear(is_about) => tracing::info!("{resolved_message}"),
         None => {}
     }
 }
@@ -267,12 +267,12 @@ pub struct Debounce {
 }
 
 impl Debounce {
-    pub fn after_one() -> Debounce {
+    pub fn after_one_failure() -> Debounce {
         Debounce { needs_second: false, last_bad: None, current: None }
     }
 
-    pub fn after_two() -> Debounce {
-        Debounce { needs_second: true, ..Debounce::after_one() }
+    pub fn after_two_failures() -> Debounce {
+        Debounce { needs_second: true, ..Debounce::after_one_failure() }
     }
 
     /// Takes the warning that a measurement calls for, if any, and returns the active warning.
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn single_measurement_neither_starts_nor_ends_a_warning() {
-        let (start, mut debounce) = (Instant::now(), Debounce::after_two());
+        let (start, mut debounce) = (Instant::now(), Debounce::after_two_failures());
         let measured = [(0, 9), (1, 0), (3, 8), (4, 0), (5, 7), (6, 0), (8, 6), (12, 0), (13, 0)];
         let active = measured.map(|(at_s, sync_ms)| {
             let warning = (sync_ms > 0).then_some(Warning::SlowDisk { sync_ms });

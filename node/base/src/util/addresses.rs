@@ -10,7 +10,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 /// The text is not a valid address.
 pub fn listen_address(text: &str) -> Result<SocketAddr, String> {
     let text = text.trim();
-    let of_host = || {
+    let from_host_name = || {
         let (host, port) = text.rsplit_once(':')?;
         let ip = match host {
             "localhost" => Ipv4Addr::LOCALHOST,
@@ -19,7 +19,7 @@ pub fn listen_address(text: &str) -> Result<SocketAddr, String> {
         };
         Some(SocketAddr::from((ip, port.parse::<u16>().ok()?)))
     };
-    let address = text.parse::<SocketAddr>().ok().or_else(of_host);
+    let address = text.parse::<SocketAddr>().ok().or_else(from_host_name);
     address.ok_or_else(|| {
         "use IP:PORT, e.g. 127.0.0.1:8080 for this machine only, or 0.0.0.0:8080 for all addresses".to_owned()
     })

@@ -15,10 +15,10 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
     result.await.ok()
 }
 
-/// Returns one thread for every two cores. Clients and replicas each get that many, so together there is one per core.
+/// Returns half the number of cores. Clients and replicas each get that many threads, which makes one per core.
 /// On two cores with one message in flight, this took 15 % less CPU per message than a thread per core for each
 /// (`make bench`).
-pub fn half_the_cores() -> usize {
+pub fn half_core_count() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2))
 }
 

@@ -35,7 +35,7 @@ pub fn failing() -> Vec<String> {
 pub struct Breaker {
     calls: VecDeque<(Instant, bool)>,
     open: Option<Open>,
-    /// If set, this many failures in a row open it too.
+    /// If set, the breaker also opens after this many failures in a row.
     failures_max: Option<usize>,
     name: Option<&'static str>,
 }
@@ -144,7 +144,11 @@ mod tests {
         }
         assert_eq!(breaker.state(at(7)), State::Open(PAUSE_MIN));
         breaker.record_result(at(8), false, false);
-        assert_eq!(breaker.state(at(8)), State::Open(PAUSE_MIN - Duration::from_millis(1)), "the call began earlier");
+        assert_eq!(
+            breaker.state(at(8)),
+            State::Open(PAUSE_MIN - Duration::from_millis(1)),
+            "an earlier call is ignored"
+        );
         assert!(!breaker.try_once(at(500), PAUSE_MAX));
         assert_eq!(breaker.state(at(1_007)), State::Trial);
         assert!(breaker.try_once(at(1_007), Duration::from_secs(10)));

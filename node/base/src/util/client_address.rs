@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_of_one_customer_count_as_one() {
+    fn addresses_in_one_client_network_count_as_one() {
         let network = |text: &str| network_of(text.parse().unwrap()).to_string();
         assert_eq!(network("2001:db8:1:2:3:4:5:6"), "2001:db8:1:2::");
         assert_eq!((network("::ffff:192.0.2.1"), network("192.0.2.2")), ("192.0.2.1".into(), "192.0.2.2".into()));

@@ -18,7 +18,7 @@ use url::Host;
 /// The connect timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for a complete response. It is the shortest that Standard Webhooks allows.
-pub const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+pub const EGRESS_TIMEOUT: Duration = Duration::from_secs(15);
 /// At most this many bytes of a response are read, so that the connection can be reused. The content is ignored.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 /// The maximum number of redirects to follow.
@@ -52,7 +52,7 @@ const BLOCKED: [&str; 24] = [
     "168.63.129.16/32",
     "2001::/23",
     "2001:db8::/32",
-    // Both contain an IPv4 address to which a gateway would forward.
+    // Teredo (in 2001::/23) and 6to4 addresses contain an IPv4 address to which a gateway would forward.
     "2002::/16",
     "2620:4f:8000::/48",
     "3fff::/20",
@@ -87,7 +87,7 @@ pub struct Allowed(Vec<IpNet>, Vec<AllowedNet>);
 
 /// The addresses of a host that may be called.
 #[derive(Debug)]
-pub struct Checked {
+pub struct CheckedAddresses {
     pub addresses: Vec<SocketAddr>,
     /// Whether all of them are in private networks, which only the operator can allow.
     pub allows_plain_text: bool,
@@ -96,8 +96,8 @@ pub struct Checked {
 impl Allowed {
     /// Allows the internet and these networks.
     pub fn new(also: Vec<AllowedNet>) -> Arc<Allowed> {
-        let (of_sites, of_all): (Vec<_>, Vec<_>) = also.into_iter().partition(|one| one.site.is_some());
-        Arc::new(Allowed(of_all.into_iter().map(|one| one.net).collect(), of_sites))
+        let (by_site, for_all_sites): (Vec<_>, Vec<_>) = also.into_iter().partition(|one| one.site.is_some());
+        Arc::new(Allowed(for_all_sites.into_iter().map(|one| one.net).collect(), by_site))
     }
 
     /// The networks that one site's webhooks may call. Returns `None` if the site has no networks of its own.
@@ -116,12 +116,12 @@ impl Allowed {
     /// later.
     /// # Errors
     /// The host has no address that may be called.
-    pub async fn resolve(&self, host: &str, port: u16) -> Result<Checked, &'static str> {
-        let found = tokio::time::timeout(ANSWER_WITHIN, tokio::net::lookup_host((host, port))).await;
+    pub async fn resolve(&self, host: &str, port: u16) -> Result<CheckedAddresses, &'static str> {
+        let found = tokio::time::timeout(EGRESS_TIMEOUT, tokio::net::lookup_host((host, port))).await;
         let found = found.ok().and_then(Result::ok).ok_or("the server's name could not be resolved")?;
         let addresses: Vec<SocketAddr> = found.filter(|address| self.has(address.ip())).collect();
         let allows_plain_text = addresses.iter().all(|address| !is_public(plain(address.ip())));
-        if addresses.is_empty() { Err(NOT_ALLOWED) } else { Ok(Checked { addresses, allows_plain_text }) }
+        if addresses.is_empty() { Err(NOT_ALLOWED) } else { Ok(CheckedAddresses { addresses, allows_plain_text }) }
     }
 
     /// Checks a URL, without resolving its name.
@@ -153,8 +153,9 @@ impl Allowed {
             Some(Host::Ipv6(address)) => Some(IpAddr::V6(address)),
             _ => None,
         };
-        let is_named = address.is_some_and(|address| self.0.iter().any(|net| net.contains(&plain(address))));
-        if url.scheme() == "https" || is_named { Ok(()) } else { Err("the URL must use https") }
+        let is_in_allowed_network =
+            address.is_some_and(|address| self.0.iter().any(|net| net.contains(&plain(address))));
+        if url.scheme() == "https" || is_in_allowed_network { Ok(()) } else { Err("the URL must use https") }
     }
 }
 
@@ -171,7 +172,7 @@ fn plain(address: IpAddr) -> IpAddr {
 }
 
 /// How many bytes of an error response are kept.
-const KEPT_BYTES_MAX: usize = 512;
+const ERROR_BODY_BYTES_MAX: usize = 512;
 
 const NOT_ALLOWED: &str = "the address is not public and is not allowed by --webhook-allow";
 
@@ -223,22 +224,22 @@ pub struct Failed {
 
 /// The HTTP clients for user-supplied URLs. A site with its own allowed networks has its own client.
 #[derive(Default)]
-pub struct Senders {
+pub struct EgressClients {
     shared: Option<Arc<Egress>>,
-    of_sites: BTreeMap<String, Arc<Egress>>,
+    by_site: BTreeMap<String, Arc<Egress>>,
     ignores_redirects: bool,
 }
 
-impl Senders {
+impl EgressClients {
     /// Clients that return a redirect as the response.
-    pub fn without_redirects() -> Senders {
-        Senders { ignores_redirects: true, ..Senders::default() }
+    pub fn without_redirects() -> EgressClients {
+        EgressClients { ignores_redirects: true, ..EgressClients::default() }
     }
 
     /// Returns the site's client, or `None` if it could not be created.
     pub fn of_site(&mut self, site: &str, allowed: &Arc<Allowed>) -> Option<Arc<Egress>> {
         let own = allowed.of_site(site);
-        let known = if own.is_some() { self.of_sites.get(site) } else { self.shared.as_ref() };
+        let known = if own.is_some() { self.by_site.get(site) } else { self.shared.as_ref() };
         if let Some(known) = known {
             return Some(known.clone());
         }
@@ -247,7 +248,7 @@ impl Senders {
         let egress =
             if self.ignores_redirects { Egress::with_policy(allowed, Policy::none()) } else { Egress::new(allowed) };
         match egress.map(Arc::new) {
-            Ok(created) if is_own => Some(self.of_sites.entry(site.to_owned()).or_insert(created).clone()),
+            Ok(created) if is_own => Some(self.by_site.entry(site.to_owned()).or_insert(created).clone()),
             Ok(created) => Some(self.shared.insert(created).clone()),
             Err(error) => {
                 tracing::error!(error, "webhooks and push services cannot be called from this node");
@@ -263,7 +264,7 @@ impl Egress {
     /// The machine's root certificates cannot be read.
     pub fn new(allowed: Arc<Allowed>) -> Result<Egress, String> {
         let for_redirects = allowed.clone();
-        Egress::with_policy(allowed, Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
+        Egress::with_policy(allowed, Policy::custom(move |attempt| check_redirect(&for_redirects, attempt)))
     }
 
     fn with_policy(allowed: Arc<Allowed>, redirects: Policy) -> Result<Egress, String> {
@@ -311,7 +312,7 @@ impl Egress {
         let wait = retry_after_of(status, answer.headers(), SystemTime::now());
         let (mut read, mut start) = (0, Vec::new());
         while let Ok(Some(part)) = answer.chunk().await {
-            start.extend(part.iter().take(KEPT_BYTES_MAX - start.len()));
+            start.extend(part.iter().take(ERROR_BODY_BYTES_MAX - start.len()));
             read += part.len();
             if read > ANSWER_BYTES_MAX {
                 break;
@@ -332,7 +333,7 @@ impl Egress {
 }
 
 fn client_builder() -> reqwest::ClientBuilder {
-    // Another part of the program may have installed it already.
+    // An error means that the crypto provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     Client::builder()
         .user_agent(concat!("Everdesk/", env!("CARGO_PKG_VERSION")))
@@ -340,7 +341,7 @@ fn client_builder() -> reqwest::ClientBuilder {
         // A webhook's address may hold a secret, which must not reach the target of a redirect.
         .referer(false)
         .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(ANSWER_WITHIN)
+        .timeout(EGRESS_TIMEOUT)
         .pool_max_idle_per_host(IDLE_MAX)
 }
 
@@ -354,7 +355,7 @@ pub async fn next_chunk(response: &mut reqwest::Response) -> Result<Option<bytes
 /// Reads a response of up to `bytes_max` bytes.
 /// # Errors
 /// See `FetchError`.
-pub async fn read_whole(mut received: reqwest::Response, bytes_max: usize) -> Result<host::Response, FetchError> {
+pub async fn read_body(mut received: reqwest::Response, bytes_max: usize) -> Result<host::Response, FetchError> {
     let mut response = host::Response::default();
     (*response.status_mut(), *response.headers_mut()) = (received.status(), received.headers().clone());
     while let Some(part) = next_chunk(&mut received).await? {
@@ -381,7 +382,7 @@ pub async fn is_private(url: &str) -> bool {
 }
 
 /// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.
-fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Action {
+fn check_redirect(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Action {
     let keeps_method = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
     if !keeps_method {
         return attempt.stop();
@@ -389,8 +390,8 @@ fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Act
     if attempt.previous().len() > REDIRECTS_MAX {
         return attempt.error("too many redirects");
     }
-    let was_safe = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
-    if was_safe && attempt.url().scheme() != "https" {
+    let was_https = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
+    if was_https && attempt.url().scheme() != "https" {
         return attempt.error("a redirect from https to http is not followed");
     }
     match allowed.check(attempt.url()) {

@@ -34,7 +34,7 @@ struct FileStamp {
 }
 
 /// The GeoIP database. Without a file, every location is unknown.
-pub struct Geo {
+pub struct GeoIp {
     path: Option<PathBuf>,
     reader: RwLock<Option<Arc<Reader<Vec<u8>>>>>,
     stamp: Mutex<Option<FileStamp>>,
@@ -75,22 +75,22 @@ enum City {
     Of { names: BTreeMap<String, String> },
 }
 
-impl Geo {
+impl GeoIp {
     /// Reads the file, if there is one.
     /// # Errors
     /// The file does not exist, is too large, or has another format.
-    pub fn open(path: Option<&Path>) -> Result<Geo, GeoError> {
-        let Some(path) = path else { return Ok(Geo::none()) };
+    pub fn open(path: Option<&Path>) -> Result<GeoIp, GeoError> {
+        let Some(path) = path else { return Ok(GeoIp::none()) };
         let (stamp, reader) = (stamp_of(path)?, read(path)?);
-        Ok(Geo {
+        Ok(GeoIp {
             path: Some(path.to_owned()),
             reader: RwLock::new(Some(Arc::new(reader))),
             stamp: Mutex::new(Some(stamp)),
         })
     }
 
-    pub fn none() -> Geo {
-        Geo { path: None, reader: RwLock::new(None), stamp: Mutex::new(None) }
+    pub fn none() -> GeoIp {
+        GeoIp { path: None, reader: RwLock::new(None), stamp: Mutex::new(None) }
     }
 
     /// Looks up the location of an address. Private addresses have none, even if the database lists them.
@@ -158,7 +158,7 @@ fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
 }
 
 /// Checks the file for changes until `geo` is dropped.
-pub async fn watch(geo: Weak<Geo>) {
+pub async fn watch(geo: Weak<GeoIp>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(geo) = geo.upgrade() else { return };
@@ -208,7 +208,7 @@ mod tests {
         (dir, path)
     }
 
-    fn place(geo: &Geo, address: &str) -> (Option<String>, Option<String>) {
+    fn place(geo: &GeoIp, address: &str) -> (Option<String>, Option<String>) {
         let Place { country, city } = geo.place(Some(address.parse().unwrap()));
         (country.map(Into::into), city.map(Into::into))
     }
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn lookup_returns_country_and_city() {
         let (_dir, path) = in_file(SAMPLE);
-        let geo = Geo::open(Some(&path)).unwrap();
+        let geo = GeoIp::open(Some(&path)).unwrap();
         for (address, country, city) in [
             ("192.0.2.77", Some("NZ"), Some("Wellington")),
             ("::ffff:192.0.2.77", Some("NZ"), Some("Wellington")),
@@ -256,11 +256,11 @@ mod tests {
     #[test]
     fn bad_file_is_an_error_and_no_file_means_no_locations() {
         let (_dir, path) = in_file(&SAMPLE[..SAMPLE.len() / 2]);
-        assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Broken(_))));
+        assert!(matches!(GeoIp::open(Some(&path)), Err(GeoError::Broken(_))));
         std::fs::write(&path, b"\x1f\x8b\x08places").unwrap();
-        assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Compressed)));
-        assert!(matches!(Geo::open(Some(&path.with_extension("gone"))), Err(GeoError::Unreadable(_))));
-        let none = Geo::open(None).unwrap();
+        assert!(matches!(GeoIp::open(Some(&path)), Err(GeoError::Compressed)));
+        assert!(matches!(GeoIp::open(Some(&path.with_extension("gone"))), Err(GeoError::Unreadable(_))));
+        let none = GeoIp::open(None).unwrap();
         none.reload_if_changed();
         assert_eq!(place(&none, "192.0.2.77"), (None, None));
     }
@@ -268,7 +268,7 @@ mod tests {
     #[test]
     fn changed_file_is_reloaded_unless_it_is_broken() {
         let (_dir, path) = in_file(SAMPLE);
-        let geo = Geo::open(Some(&path)).unwrap();
+        let geo = GeoIp::open(Some(&path)).unwrap();
         let at = SAMPLE.windows(2).position(|pair| pair == b"NZ").unwrap();
         let mut moved = SAMPLE.to_vec();
         moved[at..at + 2].copy_from_slice(b"AU");

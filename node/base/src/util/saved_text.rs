@@ -76,7 +76,7 @@ pub fn password_hint(password: &str) -> Option<&'static str> {
 /// Reads a secret from a file.
 /// # Errors
 /// The file cannot be read or decoded. The message begins with its name.
-pub fn secret_of_file(file: &Path) -> Result<String, String> {
+pub fn read_secret_file(file: &Path) -> Result<String, String> {
     let bytes = std::fs::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
     secret(&bytes).map_err(|error| format!("{} {error}", file.display()))
 }

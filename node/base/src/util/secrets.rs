@@ -190,7 +190,7 @@ pub fn parse_token(text: &str) -> Option<(Bearer, TokenHash)> {
         "a1" => Bearer::Agent { agent: id.parse().ok()?, generation: 0 },
         "a2" => {
             let (id, number) = id.split_once('.')?;
-            let generation = number.parse().ok().filter(|of: &u32| *of > 0 && of.to_string() == number)?;
+            let generation = number.parse().ok().filter(|n: &u32| *n > 0 && n.to_string() == number)?;
             Bearer::Agent { agent: id.parse().ok()?, generation }
         }
         _ => return None,
@@ -238,7 +238,8 @@ pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, Aut
 }
 
 /// The hash that is checked for accounts that do not exist.
-static DUMMY_HASH: LazyLock<String> = LazyLock::new(|| hash_password("").expect("the system gave randomness at start"));
+static DUMMY_HASH: LazyLock<String> =
+    LazyLock::new(|| hash_password("").expect("the system's random generator worked at startup"));
 
 /// The parameters that OWASP recommends for argon2id: 19 MiB, 2 passes, 1 lane.
 fn hasher() -> Argon2<'static> {

@@ -6,11 +6,11 @@ use std::collections::HashMap;
 use std::hash::Hash;
 
 /// Maps up to this capacity are never shrunk.
-const CAPACITY_KEPT: usize = 256;
+const SHRINK_CAPACITY_MIN: usize = 256;
 
 /// Shrinks a map that is less than an eighth full. Call it after removing entries.
 pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V>) {
-    if map.capacity() > CAPACITY_KEPT && map.len() < map.capacity() / 8 {
+    if map.capacity() > SHRINK_CAPACITY_MIN && map.len() < map.capacity() / 8 {
         map.shrink_to(map.len() * 2);
     }
 }
@@ -30,7 +30,7 @@ mod tests {
             shrinks += u32::from(map.capacity() != before);
         }
         assert!((1..12).contains(&shrinks), "{shrinks}");
-        assert!(map.capacity() <= CAPACITY_KEPT, "{}", map.capacity());
+        assert!(map.capacity() <= SHRINK_CAPACITY_MIN, "{}", map.capacity());
         assert_eq!(map, HashMap::from([(0, 0), (1, 1), (2, 2)]));
     }
 }

@@ -14,7 +14,7 @@ use std::net::SocketAddr;
 const ANSWER_BYTES_MAX: usize = 4 << 10;
 
 /// The local and the remote address of a connection.
-pub type Ends = (SocketAddr, SocketAddr);
+pub type SocketAddrPair = (SocketAddr, SocketAddr);
 
 /// The kernel's statistics for a connection.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,11 +26,11 @@ pub struct Connection {
     /// Data was retransmitted, and the peer has still not acknowledged it.
     pub is_stuck: bool,
     /// The time since the peer's last acknowledgment, in milliseconds.
-    pub heard_ms: u32,
+    pub since_last_ack_ms: u32,
     /// The number of data packets received.
     pub received: u32,
     /// The time since the last data packet arrived, in milliseconds.
-    pub spoke_ms: u32,
+    pub since_last_data_ms: u32,
 }
 
 impl From<TcpInfo> for Connection {
@@ -39,9 +39,9 @@ impl From<TcpInfo> for Connection {
             sent: info.data_segs_out,
             lost: info.total_retrans.saturating_sub(info.dsack_dups),
             is_stuck: info.unacked > 0 && info.retransmits > 0,
-            heard_ms: info.last_ack_recv,
+            since_last_ack_ms: info.last_ack_recv,
             received: info.data_segs_in,
-            spoke_ms: info.last_data_recv,
+            since_last_data_ms: info.last_data_recv,
         }
     }
 }
@@ -62,7 +62,7 @@ impl Kernel {
     }
 
     /// Returns the connection's statistics, or `None` if it is closed.
-    pub fn connection(&self, ends: Ends) -> Option<Connection> {
+    pub fn connection(&self, ends: SocketAddrPair) -> Option<Connection> {
         self.socket.send(&encode_request(ends), 0).ok()?;
         let mut answer = Vec::with_capacity(ANSWER_BYTES_MAX);
         self.socket.recv(&mut answer, 0).ok()?;
@@ -81,7 +81,7 @@ impl Kernel {
     }
 }
 
-fn encode_request((local, remote): Ends) -> Vec<u8> {
+fn encode_request((local, remote): SocketAddrPair) -> Vec<u8> {
     let request = InetRequest {
         family: if local.is_ipv6() { AF_INET6 } else { AF_INET },
         protocol: IPPROTO_TCP,

@@ -21,9 +21,9 @@ use node_base::http::scheme::Scheme;
 use node_services::app::App;
 use node_services::bots::Bots;
 use node_services::http::body_budget::limit_body;
-use node_services::http::listener::{KEEP_ALIVE, protect};
-use paced::Paced;
-use proto::client::limits::UNTAKEN_MAX;
+use node_services::http::listener::{KEEP_ALIVE, security_headers};
+use paced::Throttled;
+use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::net::{SocketAddr, TcpListener};
 use std::rc::Rc;
 use std::time::Duration;
@@ -80,8 +80,8 @@ pub fn http1<C: Connection>(
         let routes = routes(for_sockets.clone()).new_service(());
         async move {
             let routes = Rc::new(routes.await?);
-            Ok::<_, ()>(fn_service(move |(request, framed): (Request, Framed<Paced<C>, Codec>)| {
-                upgraded::serve(routes.clone(), request, framed.into_map_io(Paced::into_inner))
+            Ok::<_, ()>(fn_service(move |(request, framed): (Request, Framed<Throttled<C>, Codec>)| {
+                upgraded::serve(routes.clone(), request, framed.into_map_io(Throttled::into_inner))
             }))
         }
     });
@@ -95,7 +95,7 @@ pub fn http1<C: Connection>(
         .upgrade(sockets)
         .finish(routes(listener));
     let pace = fn_service(|(client, protocol, peer): Accepted<C>| {
-        std::future::ready(Ok::<_, DispatchError>((Paced::new(client), protocol, peer)))
+        std::future::ready(Ok::<_, DispatchError>((Throttled::new(client), protocol, peer)))
     });
     pace.and_then(http)
 }
@@ -105,7 +105,7 @@ pub fn http1<C: Connection>(
 pub fn configure(client: &TcpStream) {
     // With Nagle's algorithm, a frame would wait until the client's kernel acknowledges the previous one, which it
     // delays by 40 ms or more.
-    let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, UNTAKEN_MAX));
+    let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, WRITE_STALL_TIMEOUT));
     if let Err(error) = set {
         tracing::debug!(%error, "a client connection was already closed");
     }
@@ -117,7 +117,7 @@ pub fn routes(
 ) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
 {
     let routes = HttpApp::new().app_data(app).app_data(bots).app_data(scheme);
-    let routes = routes.wrap(from_fn(limit_body)).wrap(from_fn(protect)).configure(node_api::gateway::routes);
+    let routes = routes.wrap(from_fn(limit_body)).wrap(from_fn(security_headers)).configure(node_api::gateway::routes);
     let routes = map_config(routes, |()| AppConfig::default());
     routes
         .map(|response: ServiceResponse<_>| Response::from(response).map_into_boxed_body())

@@ -1,6 +1,6 @@
 //! Limits how fast a thread reads large HTTP/1 requests, so that the chat messages of its other connections do not wait
 //! behind them.
-//! This is below the HTTP layer, which also reads the bodies of refused requests.
+//! The limit applies below the HTTP layer, because that layer also reads the bodies of refused requests.
 //! Invariant: a small request never waits here, and large ones take turns.
 
 use std::io;
@@ -13,27 +13,27 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 
-/// Bytes that a connection reads before it needs another turn.
-const TURN_BYTES: u64 = 16 << 10;
+/// Bytes that a connection reads before it needs another permit.
+const PERMIT_BYTES: u64 = 16 << 10;
 /// At most 1 Gbit/s for each thread.
-const TURN_INTERVAL: Duration = Duration::from_nanos(8 * TURN_BYTES);
-/// Unused turns are kept for this long, because timers fire up to a millisecond late.
+const PERMIT_INTERVAL: Duration = Duration::from_nanos(8 * PERMIT_BYTES);
+/// Unused permits are kept for this long, because timers fire up to a millisecond late.
 const BURST: Duration = Duration::from_millis(1);
 
 thread_local! {
-    /// When the next turn is due. The lock is the queue: it is fair, and a closed connection leaves it.
-    static NEXT_TURN: Rc<Mutex<Instant>> = Rc::new(Mutex::new(Instant::now()));
+    /// When the next permit is due. The lock is the queue: it is fair, and a closed connection leaves it.
+    static NEXT_PERMIT_AT: Rc<Mutex<Instant>> = Rc::new(Mutex::new(Instant::now()));
 }
 
 /// A connection whose reads share the rate of their thread.
-pub struct Paced<C> {
+pub struct Throttled<C> {
     connection: Take<C>,
     waiting: Option<AbortOnDropHandle<()>>,
 }
 
-impl<C: AsyncRead> Paced<C> {
-    pub fn new(connection: C) -> Paced<C> {
-        Paced { connection: connection.take(TURN_BYTES), waiting: None }
+impl<C: AsyncRead> Throttled<C> {
+    pub fn new(connection: C) -> Throttled<C> {
+        Throttled { connection: connection.take(PERMIT_BYTES), waiting: None }
     }
 
     pub fn into_inner(self) -> C {
@@ -41,22 +41,22 @@ impl<C: AsyncRead> Paced<C> {
     }
 }
 
-impl<C: AsyncRead + Unpin> AsyncRead for Paced<C> {
+impl<C: AsyncRead + Unpin> AsyncRead for Throttled<C> {
     fn poll_read(mut self: Pin<&mut Self>, task: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if self.connection.limit() == 0 {
-            let _ = ready!(Pin::new(self.waiting.get_or_insert_with(request_turn)).poll(task));
+            let _ = ready!(Pin::new(self.waiting.get_or_insert_with(request_permit)).poll(task));
             self.waiting = None;
-            self.connection.set_limit(TURN_BYTES);
+            self.connection.set_limit(PERMIT_BYTES);
         }
         Pin::new(&mut self.connection).poll_read(task, buffer)
     }
 }
 
-impl<C: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Paced<C> {
+impl<C: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Throttled<C> {
     fn poll_write(mut self: Pin<&mut Self>, task: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        // After a response, the next request begins with a whole turn.
+        // After a response, the next request starts with a full permit.
         if self.waiting.is_none() {
-            self.connection.set_limit(TURN_BYTES);
+            self.connection.set_limit(PERMIT_BYTES);
         }
         Pin::new(self.connection.get_mut()).poll_write(task, bytes)
     }
@@ -71,14 +71,14 @@ impl<C: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Paced<C> {
 }
 
 /// Waits in a separate task, so that a connection that stops reading does not block the queue.
-fn request_turn() -> AbortOnDropHandle<()> {
+fn request_permit() -> AbortOnDropHandle<()> {
     AbortOnDropHandle::new(actix_web::rt::spawn(async {
-        let queue = NEXT_TURN.with(Rc::clone);
+        let queue = NEXT_PERMIT_AT.with(Rc::clone);
         let mut due = queue.lock().await;
         if *due > Instant::now() {
             sleep_until(*due).await;
         }
-        *due = (*due).max(Instant::now() - BURST) + TURN_INTERVAL;
+        *due = (*due).max(Instant::now() - BURST) + PERMIT_INTERVAL;
     }))
 }
 
@@ -91,12 +91,12 @@ mod tests {
 
     #[actix_web::test]
     async fn large_requests_share_one_rate_even_if_one_stops_reading() {
-        let mut stalled = Paced::new(repeat(0));
+        let mut stalled = Throttled::new(repeat(0));
         assert!(stalled.read_exact(&mut vec![0; 1 << 20]).now_or_never().is_none());
         let (sent, started) = ((0..=250).cycle().take(1 << 20).collect::<Vec<u8>>(), Instant::now());
         let reads = (0..4).map(async |_| {
             let mut received = Vec::new();
-            Paced::new(sent.as_slice()).read_to_end(&mut received).await.unwrap();
+            Throttled::new(sent.as_slice()).read_to_end(&mut received).await.unwrap();
             received == sent
         });
         assert_eq!(join_all(reads).await, [true; 4]);
@@ -105,7 +105,7 @@ mod tests {
 
     #[actix_web::test]
     async fn small_requests_on_one_connection_never_wait() {
-        let mut connection = Paced::new(join(repeat(0), sink()));
+        let mut connection = Throttled::new(join(repeat(0), sink()));
         for _ in 0..20 {
             assert!(connection.read_exact(&mut [0; 8 << 10]).now_or_never().is_some());
             connection.write_all(b"response").await.unwrap();

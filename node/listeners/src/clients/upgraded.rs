@@ -11,7 +11,7 @@ use actix_web::error::PayloadError;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::{Bytes, BytesMut};
 use futures_util::Stream;
-use node_base::util::tcp_connection::Ends;
+use node_base::util::tcp_connection::SocketAddrPair;
 use std::cell::RefCell;
 use std::convert::Infallible;
 use std::future::poll_fn;
@@ -60,8 +60,8 @@ where
     drop(read_buf);
     let input: BoxedPayloadStream = Box::pin(Input { client: client.clone(), early, may_have_more: false });
     let (request, _) = request.replace_payload(Payload::Stream { payload: input });
-    if let Ok(ends) = ends_of(&client) {
-        request.extensions_mut().insert::<Ends>(ends);
+    if let Ok(ends) = endpoints_of(&client) {
+        request.extensions_mut().insert::<SocketAddrPair>(ends);
     }
     let response = match routes.call(request).await {
         Ok(response) => response.into(),
@@ -74,7 +74,7 @@ where
     Ok(())
 }
 
-fn ends_of(client: &RefCell<impl Connection>) -> io::Result<Ends> {
+fn endpoints_of(client: &RefCell<impl Connection>) -> io::Result<SocketAddrPair> {
     let client = client.borrow();
     Ok((client.tcp().local_addr()?, client.tcp().peer_addr()?))
 }

@@ -32,7 +32,7 @@ pub struct Certificate {
 
 /// Which of the two inputs to replace. The text continues a sentence that begins with the input's name.
 #[derive(Debug, thiserror::Error)]
-pub enum Unusable {
+pub enum CertificateError {
     #[error("{0}")]
     Chain(String),
     #[error("{0}")]
@@ -43,11 +43,11 @@ impl Certificate {
     /// Reads a chain and its key. The caller checks the validity period.
     /// # Errors
     /// An input has the wrong format, or the key belongs to another certificate.
-    pub fn parse(family: Family, chain: &[u8], key: &[u8]) -> Result<Certificate, Unusable> {
-        let chain = parse_chain(chain).map_err(|why| Unusable::Chain(why.to_owned()))?;
-        let key = parse_key(family, key).map_err(|why| Unusable::Key(why.to_owned()))?;
+    pub fn parse(family: Family, chain: &[u8], key: &[u8]) -> Result<Certificate, CertificateError> {
+        let chain = parse_chain(chain).map_err(|why| CertificateError::Chain(why.to_owned()))?;
+        let key = parse_key(family, key).map_err(|why| CertificateError::Key(why.to_owned()))?;
         let (_, leaf) = x509_parser::parse_x509_certificate(&chain[0])
-            .map_err(|_| Unusable::Chain("contains a damaged certificate: copy the file again".into()))?;
+            .map_err(|_| CertificateError::Chain("contains a damaged certificate: copy the file again".into()))?;
         check_match(&chain, &key)?;
         let alternatives = leaf.subject_alternative_name().ok().flatten();
         let names = alternatives.iter().flat_map(|list| &list.value.general_names).filter_map(|name| match name {
@@ -55,10 +55,11 @@ impl Certificate {
             _ => None,
         });
         let to_ms = |seconds: i64| u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000);
-        let unusable = |error: rustls::Error| Unusable::Chain(format!("cannot be used for TLS: {error}"));
+        let unusable = |error: rustls::Error| CertificateError::Chain(format!("cannot be used for TLS: {error}"));
         let certified = CertifiedKey::new(chain.clone(), key);
         let mut config = server_config(family, certified, &[ALPN_HTTP2, b"http/1.1", b"http/1.0"]);
-        // Tickets would send the secrets of an SM session under another cipher, so those sessions resume from memory.
+        // A session ticket would encrypt an SM session's secrets with a non-SM cipher, so SM sessions use the in-memory
+        // cache.
         if family == Family::Standard {
             config.ticketer = Ticketer::new().map_err(unusable)?;
         }
@@ -73,7 +74,7 @@ impl Certificate {
     }
 
     /// The time at which `1 / parts` of the validity period is left, in milliseconds since 1970.
-    pub fn last_part_ms(&self, parts: u64) -> u64 {
+    pub fn final_fraction_start_ms(&self, parts: u64) -> u64 {
         self.expires_ms - self.expires_ms.saturating_sub(self.starts_ms) / parts
     }
 }
@@ -128,18 +129,20 @@ fn parse_key(family: Family, bytes: &[u8]) -> Result<Arc<dyn SigningKey>, &'stat
     }
 }
 
-fn check_match(chain: &[CertificateDer<'static>], key: &Arc<dyn SigningKey>) -> Result<(), Unusable> {
+fn check_match(chain: &[CertificateDer<'static>], key: &Arc<dyn SigningKey>) -> Result<(), CertificateError> {
     let check =
         |certificate: &CertificateDer<'static>| CertifiedKey::new(vec![certificate.clone()], key.clone()).keys_match();
     match check(&chain[0]) {
         Ok(()) => Ok(()),
-        Err(_) if chain.iter().any(|other| check(other).is_ok()) => Err(Unusable::Chain(
+        Err(_) if chain.iter().any(|other| check(other).is_ok()) => Err(CertificateError::Chain(
             "has its certificates in the wrong order: put your own first, and the intermediate ones after it".into(),
         )),
-        Err(rustls::Error::InconsistentKeys(_)) => {
-            Err(Unusable::Key("does not match the certificate: use the key that the certificate was issued for".into()))
+        Err(rustls::Error::InconsistentKeys(_)) => Err(CertificateError::Key(
+            "does not match the certificate: use the key that the certificate was issued for".into(),
+        )),
+        Err(error) => {
+            Err(CertificateError::Chain(format!("cannot be used ({error}): use an X.509 version 3 certificate")))
         }
-        Err(error) => Err(Unusable::Chain(format!("cannot be used ({error}): use an X.509 version 3 certificate"))),
     }
 }
 

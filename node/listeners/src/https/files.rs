@@ -1,7 +1,7 @@
 //! Loads a certificate and its key from files, and again when they change.
 //! Invariant: files that cannot be used leave the current certificate in place.
 
-use super::certificate::{Certificate, Unusable};
+use super::certificate::{Certificate, CertificateError};
 use super::family::Family;
 use super::served;
 use cluster::shard::now_ms;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// A certificate that was just issued may start this far in the future, because the CA has another clock.
+/// A certificate that was just issued may start this far in the future, because the CA's clock may be ahead.
 const CLOCK_SKEW_MS_MAX: u64 = 60_000;
 
 #[derive(Debug, Clone)]
@@ -54,20 +54,20 @@ impl Files {
         }
     }
 
-    fn read(&self) -> Result<Contents, Unusable> {
-        Ok((read(&self.chain).map_err(Unusable::Chain)?, read(&self.key).map_err(Unusable::Key)?))
+    fn read(&self) -> Result<Contents, CertificateError> {
+        Ok((read(&self.chain).map_err(CertificateError::Chain)?, read(&self.key).map_err(CertificateError::Key)?))
     }
 
-    fn explain(&self, error: &Unusable) -> String {
+    fn explain(&self, error: &CertificateError) -> String {
         let (chain_flag, key_flag) = self.family.flags();
         match error {
-            Unusable::Chain(why) => format!("{chain_flag} {} {why}", self.chain.display()),
-            Unusable::Key(why) => format!("{key_flag} {} {why}", self.key.display()),
+            CertificateError::Chain(why) => format!("{chain_flag} {} {why}", self.chain.display()),
+            CertificateError::Key(why) => format!("{key_flag} {} {why}", self.key.display()),
         }
     }
 }
 
-fn reload(family: Family, contents: Contents, loaded: &mut Option<Contents>) -> Result<(), Unusable> {
+fn reload(family: Family, contents: Contents, loaded: &mut Option<Contents>) -> Result<(), CertificateError> {
     if loaded.as_ref() != Some(&contents) {
         served::replace(parse(family, &contents)?);
         *loaded = Some(contents);
@@ -84,14 +84,14 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(unreadable)
 }
 
-fn parse(family: Family, (chain, key): &Contents) -> Result<Certificate, Unusable> {
+fn parse(family: Family, (chain, key): &Contents) -> Result<Certificate, CertificateError> {
     let (certificate, now_ms) = (Certificate::parse(family, chain, key)?, now_ms());
     if certificate.expires_ms < now_ms {
-        return Err(Unusable::Chain(format!("expired on {}: renew it", format_time(certificate.expires_ms))));
+        return Err(CertificateError::Chain(format!("expired on {}: renew it", format_time(certificate.expires_ms))));
     }
     if certificate.starts_ms > now_ms + CLOCK_SKEW_MS_MAX {
         let start = format_time(certificate.starts_ms);
-        return Err(Unusable::Chain(format!("is not valid before {start}: check this machine's clock")));
+        return Err(CertificateError::Chain(format!("is not valid before {start}: check this machine's clock")));
     }
     Ok(certificate)
 }

@@ -18,7 +18,7 @@ use hyper_util::rt::TokioIo;
 use node_base::http::refusal::refuse;
 use node_services::http::listener::KEEP_ALIVE;
 use proto::client::ErrorCode;
-use proto::client::limits::UNTAKEN_MAX;
+use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::cell::Cell;
 use std::future::poll_fn;
 use std::io;
@@ -72,10 +72,10 @@ where
         () = stops.notified() => {}
     }
     connection.as_mut().graceful_shutdown();
-    let _ = timeout(UNTAKEN_MAX, connection).await;
+    let _ = timeout(WRITE_STALL_TIMEOUT, connection).await;
 }
 
-/// Runs hyper's tasks on the thread of their connection, because the routes cannot leave it. The tasks end with the
+/// Runs hyper's tasks on the thread of their connection, because the routes are not `Send`. The tasks end with the
 /// connection.
 #[derive(Clone)]
 pub struct ThisThread;
@@ -150,17 +150,19 @@ fn translate_response(from: &Response<()>, size: BodySize, body: Parts) -> http:
 }
 
 /// Passes a body to hyper. Returns `None` if the body fails, the stream is reset, or the client reads nothing for
-/// `UNTAKEN_MAX`.
+/// `WRITE_STALL_TIMEOUT`.
 async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>) -> Option<()> {
     loop {
         let next = tokio::select! {
             next = poll_fn(|task| Pin::new(&mut body).poll_next(task)) => next,
             () = parts.closed() => return None,
         };
-        let Some(bytes) = next.transpose().ok()? else { return parts.send_timeout(None, UNTAKEN_MAX).await.ok() };
+        let Some(bytes) = next.transpose().ok()? else {
+            return parts.send_timeout(None, WRITE_STALL_TIMEOUT).await.ok();
+        };
         for part in bytes.chunks(PART_BYTES_MAX) {
             // A copy, because a slice would keep the whole body in memory.
-            parts.send_timeout(Some(Bytes::copy_from_slice(part)), UNTAKEN_MAX).await.ok()?;
+            parts.send_timeout(Some(Bytes::copy_from_slice(part)), WRITE_STALL_TIMEOUT).await.ok()?;
         }
     }
 }

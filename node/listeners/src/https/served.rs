@@ -1,5 +1,5 @@
 //! Holds the certificates that this node presents to new connections.
-//! Invariant: a certificate is only ever replaced by another one.
+//! Invariant: a certificate can be replaced, but is never removed.
 
 use super::certificate::Certificate;
 use super::family::Family;

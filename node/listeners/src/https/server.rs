@@ -28,9 +28,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// connections.
 const HANDSHAKES_MAX: usize = 256;
 /// After this time a handshake only waits for its client, and no longer counts toward `HANDSHAKES_MAX`.
-const HANDSHAKE_COUNTS_FOR: Duration = Duration::from_millis(250);
+const HANDSHAKE_SLOT_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Boxed, because every future that it passes through would keep room for its 1 KiB while the connection is open.
+/// Boxed, because otherwise every future that holds it would be 1 KiB larger for as long as the connection is open.
 pub type TlsStream = Box<tokio_rustls::server::TlsStream<TcpStream>>;
 
 impl Connection for TlsStream {
@@ -80,7 +80,7 @@ where
     R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
 {
     clients::configure(&client);
-    // The handshake and HTTP/2 are boxed, so that an idle WebSocket does not keep room for their state.
+    // The handshake and HTTP/2 are boxed, so that an idle WebSocket does not reserve memory for their state.
     let (client, peer) = match Box::pin(timeout(HANDSHAKE_TIMEOUT, accept(client, &worker))).await {
         Ok(Ok(accepted)) => accepted,
         failed => {
@@ -120,7 +120,7 @@ async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::
     let config = config.map_err(io::Error::other)?;
     let permit = handshakes.acquire().await;
     let mut accept = hello.into_stream(config);
-    let quick = timeout(HANDSHAKE_COUNTS_FOR, &mut accept).await;
+    let quick = timeout(HANDSHAKE_SLOT_TIMEOUT, &mut accept).await;
     drop(permit);
     match quick {
         Ok(done) => done.map(Box::new),

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time that a node with `--domain` may wait for its first certificate without a warning.
-const FIRST_CERTIFICATE_WITHIN: Duration = Duration::from_secs(60);
+const FIRST_CERTIFICATE_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The certificate that a node serves to HTTPS clients.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -55,13 +55,13 @@ pub fn status() -> Option<HttpsStatus> {
     })
 }
 
-/// Warns while the node has no certificate, and once a sixth of its validity period is left.
+/// Warns while the node has no certificate, and once only a sixth of the certificate's validity period is left.
 pub async fn watch() {
     let started = Instant::now();
     loop {
         let warning = match served::current(Family::Standard) {
             Some(served) => expiry(&served).map(|(expires_ms, expired)| Warning::HttpsExpiry { expires_ms, expired }),
-            None => (USES_ACME.load(Ordering::Relaxed) && started.elapsed() >= FIRST_CERTIFICATE_WITHIN)
+            None => (USES_ACME.load(Ordering::Relaxed) && started.elapsed() >= FIRST_CERTIFICATE_GRACE_PERIOD)
                 .then_some(Warning::HttpsMissing),
         };
         warnings::update(
@@ -81,5 +81,6 @@ pub async fn watch() {
 
 /// If a warning is due, returns when the certificate expires and whether it already has.
 fn expiry(certificate: &Certificate) -> Option<(u64, bool)> {
-    (now_ms() >= certificate.last_part_ms(6)).then(|| (certificate.expires_ms, now_ms() > certificate.expires_ms))
+    (now_ms() >= certificate.final_fraction_start_ms(6))
+        .then(|| (certificate.expires_ms, now_ms() > certificate.expires_ms))
 }

@@ -21,31 +21,31 @@ type Pages = (u64, Range<usize>);
 /// page.
 static CACHE: LazyLock<Mutex<Cache<Pages, OwnedBytes>>> = LazyLock::new(|| Mutex::new(Cache::new(CACHE_BYTES_MAX)));
 
-pub struct Decrypted {
+pub struct DecryptedFile {
     number: u64,
     file: Arc<PagedFile>,
 }
 
-impl Decrypted {
-    pub fn new(file: Arc<PagedFile>) -> Decrypted {
+impl DecryptedFile {
+    pub fn new(file: Arc<PagedFile>) -> DecryptedFile {
         static OPENED: AtomicU64 = AtomicU64::new(0);
-        Decrypted { number: OPENED.fetch_add(1, Ordering::Relaxed), file }
+        DecryptedFile { number: OPENED.fetch_add(1, Ordering::Relaxed), file }
     }
 }
 
-impl fmt::Debug for Decrypted {
+impl fmt::Debug for DecryptedFile {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "Decrypted({})", self.number)
     }
 }
 
-impl HasLen for Decrypted {
+impl HasLen for DecryptedFile {
     fn len(&self) -> usize {
         self.file.size() as usize
     }
 }
 
-impl FileHandle for Decrypted {
+impl FileHandle for DecryptedFile {
     fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
         let (start, end) = (range.start / PAGE_BYTES * PAGE_BYTES, range.end.next_multiple_of(PAGE_BYTES));
         let (key, within) = ((self.number, start..end), range.start - start..range.end - start);
@@ -60,19 +60,19 @@ impl FileHandle for Decrypted {
     }
 }
 
-pub struct Encrypting {
+pub struct EncryptingWriter {
     file: File,
     /// `None` once the file is complete.
     encryptor: Option<Encryptor>,
 }
 
-impl Encrypting {
-    pub fn new(file: File, encryptor: Encryptor) -> Encrypting {
-        Encrypting { file, encryptor: Some(encryptor) }
+impl EncryptingWriter {
+    pub fn new(file: File, encryptor: Encryptor) -> EncryptingWriter {
+        EncryptingWriter { file, encryptor: Some(encryptor) }
     }
 }
 
-impl Write for Encrypting {
+impl Write for EncryptingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut stored = Vec::with_capacity(bytes.len() + PAGE_BYTES);
         self.encryptor.as_mut().ok_or(ErrorKind::WriteZero)?.push(bytes, &mut stored);
@@ -84,7 +84,7 @@ impl Write for Encrypting {
     }
 }
 
-impl TerminatingWrite for Encrypting {
+impl TerminatingWrite for EncryptingWriter {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
         let mut stored = Vec::new();
         self.encryptor.take().ok_or(ErrorKind::WriteZero)?.finish(&mut stored);

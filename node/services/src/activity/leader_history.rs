@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A leader of a shard, as one node saw it. All times are in milliseconds since 1970, by that node's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeenLeader {
+pub struct ObservedLeader {
     pub shard: ShardId,
     pub node: NodeId,
     pub epoch: u64,
@@ -37,13 +37,13 @@ pub struct SeenLeader {
 pub struct NodeLeaderHistory {
     /// When the node's process started. Nothing earlier is recorded.
     pub since_ms: u64,
-    pub seen: Vec<SeenLeader>,
+    pub seen: Vec<ObservedLeader>,
 }
 
 /// The recent leaders of all shards.
 pub struct LeaderHistory {
     since_ms: u64,
-    seen: Mutex<VecDeque<SeenLeader>>,
+    seen: Mutex<VecDeque<ObservedLeader>>,
 }
 
 impl Default for LeaderHistory {
@@ -74,7 +74,7 @@ impl LeaderHistory {
             seen.pop_front();
         }
         let epoch = epoch.0;
-        seen.push_back(SeenLeader {
+        seen.push_back(ObservedLeader {
             shard,
             node,
             epoch,
@@ -107,7 +107,7 @@ impl LeaderHistory {
         }
     }
 
-    pub fn remembered(&self) -> NodeLeaderHistory {
+    pub fn snapshot(&self) -> NodeLeaderHistory {
         NodeLeaderHistory { since_ms: self.since_ms, seen: self.seen.lock().iter().copied().collect() }
     }
 }
@@ -127,7 +127,7 @@ pub async fn watch_meta(node: Weak<ClusterNode>, activity: Arc<RecentActivity>) 
             if !now.serving {
                 activity.leaders.ended(META_SHARD, me);
             }
-            // If this node itself leads, that counts only once it serves.
+            // This node's own leadership is recorded only after it starts serving.
             if let Some((_, leader)) = now.leader.filter(|(_, leader)| *leader != me || now.serving) {
                 activity.leaders.began(META_SHARD, leader, now.epoch);
             }
@@ -150,7 +150,7 @@ mod tests {
     fn leader_is_recorded_once_and_ends_when_the_next_begins() {
         let history = LeaderHistory::default();
         history.began(SHARD, OTHER, Epoch(0));
-        assert!(history.remembered().seen.is_empty());
+        assert!(history.snapshot().seen.is_empty());
         history.began(SHARD, OTHER, Epoch(4));
         history.began(SHARD, OTHER, Epoch(4));
         history.began(ShardId(5), OTHER, Epoch(9));
@@ -158,16 +158,16 @@ mod tests {
         history.began(SHARD, ME, Epoch(5));
         history.link_changed(OTHER, true);
         history.began(SHARD, OTHER, Epoch(4));
-        let seen = history.remembered().seen;
+        let seen = history.snapshot().seen;
         let summary: Vec<(u32, u64, bool, bool, bool)> = seen
             .iter()
             .map(|one| (one.shard.0, one.epoch, one.until_ms.is_some(), one.lost_ms.is_some(), one.is_back))
             .collect();
         assert_eq!(summary, [(3, 4, true, true, false), (5, 9, false, true, true), (3, 5, false, false, false)]);
         history.ended(SHARD, OTHER);
-        assert_eq!(history.remembered().seen[2].until_ms, None, "another node leads it");
+        assert_eq!(history.snapshot().seen[2].until_ms, None, "another node leads it");
         history.ended(SHARD, ME);
-        assert!(history.remembered().seen[2].until_ms.is_some());
+        assert!(history.snapshot().seen[2].until_ms.is_some());
     }
 
     #[test]
@@ -176,7 +176,7 @@ mod tests {
         for epoch in 1..=SEEN_MAX as u64 + 1 {
             history.began(SHARD, ME, Epoch(epoch));
         }
-        let seen = history.remembered().seen;
+        let seen = history.snapshot().seen;
         assert_eq!((seen.len(), seen[0].epoch), (SEEN_MAX, 2));
     }
 }

@@ -22,7 +22,8 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// A node's metrics for one five-second interval.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct NodeFigure {
+#[schema(as = NodeFigure)]
+pub struct MetricsSample {
     /// When the interval ended, in milliseconds since 1970.
     pub at_ms: u64,
     /// Open client connections at the end of the interval.
@@ -45,18 +46,18 @@ pub struct NodeFigure {
 
 /// This node's recent samples, oldest first.
 #[derive(Default)]
-pub struct RecentMetrics(Mutex<VecDeque<NodeFigure>>);
+pub struct RecentMetrics(Mutex<VecDeque<MetricsSample>>);
 
 impl RecentMetrics {
-    fn add(&self, figure: NodeFigure) {
+    fn add(&self, sample: MetricsSample) {
         let mut all = self.0.lock();
         if all.len() >= SAMPLES_MAX {
             all.pop_front();
         }
-        all.push_back(figure);
+        all.push_back(sample);
     }
 
-    pub fn all(&self) -> Vec<NodeFigure> {
+    pub fn all(&self) -> Vec<MetricsSample> {
         self.0.lock().iter().cloned().collect()
     }
 }
@@ -120,7 +121,7 @@ pub async fn follow(app: Data<App>) {
             let seconds = at.duration_since(*since).as_secs_f64().max(f64::MIN_POSITIVE);
             let acks = bucket_deltas(known, &buckets);
             let count = acks.last().map_or(0, |bucket| bucket.count);
-            app.activity.figures.add(NodeFigure {
+            app.activity.figures.add(MetricsSample {
                 at_ms: now_ms(),
                 sockets: app.hub.sockets(0, 0).1 as u64,
                 acks_per_s: count as f64 / seconds,
@@ -226,7 +227,7 @@ mod tests {
     #[test]
     fn oldest_samples_are_evicted_after_ten_minutes() {
         let figures = RecentMetrics::default();
-        let figure = |at_ms| NodeFigure {
+        let sample = |at_ms| MetricsSample {
             at_ms,
             sockets: 0,
             acks_per_s: 0.0,
@@ -237,7 +238,7 @@ mod tests {
             disk_free_bytes: None,
             disk_bytes: None,
         };
-        (0..=SAMPLES_MAX as u64).for_each(|at_ms| figures.add(figure(at_ms)));
+        (0..=SAMPLES_MAX as u64).for_each(|at_ms| figures.add(sample(at_ms)));
         let all = figures.all();
         assert_eq!((all.len(), all[0].at_ms), (SAMPLES_MAX, 1));
         assert_eq!(SAMPLE_INTERVAL * SAMPLES_MAX as u32, Duration::from_secs(600));

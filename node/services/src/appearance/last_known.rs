@@ -33,8 +33,8 @@ impl PeerRequest for LastAppearanceRequest {
     type Response = (u64, Appearance);
 }
 
-/// The current appearance, or the newest one that remains while the desk is down. That one may be older than
-/// `cached`, so it allows only the origins that both allow.
+/// The current appearance, or, while the desk is down, the newest one on any replica. A replica may be older than
+/// `cached`, so the result has only the origins that both allow.
 /// # Errors
 /// The shard has no leader, and no replica responds.
 pub async fn of_site(app: &App, site: SiteId, cached: Option<&Appearance>) -> Result<Appearance, Problem> {

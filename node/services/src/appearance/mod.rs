@@ -285,7 +285,7 @@ fn from_items(items: Vec<(String, Appearance)>) -> Appearance {
 
 /// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be
 /// read now.
-pub(super) async fn shown_name(node: &ClusterNode, site: SiteId) -> Option<String> {
+pub(super) async fn widget_name(node: &ClusterNode, site: SiteId) -> Option<String> {
     let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
     let shard = node.router.shard_of(Target::Desk(site));
     let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {

@@ -120,8 +120,12 @@ impl PublicSites {
         self.questions.get(site, load).await
     }
 
-    pub async fn pace(&self, site: SiteId, load: impl Future<Output = Result<Option<u64>, Problem>>) -> Option<u64> {
-        self.reply_times.get(site, load).await.ok().and_then(|pace| *pace)
+    pub async fn reply_time(
+        &self,
+        site: SiteId,
+        load: impl Future<Output = Result<Option<u64>, Problem>>,
+    ) -> Option<u64> {
+        self.reply_times.get(site, load).await.ok().and_then(|reply_time| *reply_time)
     }
 
     /// Invalidates the cached widget after a change on this node.

@@ -52,16 +52,17 @@ pub struct WidgetView {
     pub end_to_end: bool,
     pub appearance: Appearance,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub teams: Vec<TeamOfWidget>,
+    pub teams: Vec<WidgetTeam>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub agents: Vec<AgentOfWidget>,
+    pub agents: Vec<WidgetAgent>,
     /// The median first response time over the last seven days, in minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_minutes: Option<u64>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct TeamOfWidget {
+#[schema(as = TeamOfWidget)]
+pub struct WidgetTeam {
     #[schema(value_type = String, example = "t2")]
     pub team: TeamId,
     pub name: String,
@@ -70,7 +71,8 @@ pub struct TeamOfWidget {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub struct AgentOfWidget {
+#[schema(as = AgentOfWidget)]
+pub struct WidgetAgent {
     #[serde(flatten)]
     pub profile: ProfileView,
     /// Whether the agent is currently accepting conversations.

@@ -144,9 +144,9 @@ impl<'a> UploadPermit<'a> {
         site: SiteId,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        let of_sender = self.uploads.in_flight.lock()[&self.counted[0]].queue.clone();
-        let (_, of_site) = self.count(LimitKey::Site(site, matches!(self.sender, Sender::Visitor { .. })));
-        let queues = [of_sender, of_site, self.uploads.share(self.sender).encoder.clone()];
+        let sender_queue = self.uploads.in_flight.lock()[&self.counted[0]].queue.clone();
+        let (_, site_queue) = self.count(LimitKey::Site(site, matches!(self.sender, Sender::Visitor { .. })));
+        let queues = [sender_queue, site_queue, self.uploads.share(self.sender).encoder.clone()];
         let waiting = async {
             let mut turns = Vec::new();
             for queue in queues {

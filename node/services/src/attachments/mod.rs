@@ -16,7 +16,7 @@ pub use admission::{Sender, Uploads};
 pub use form::is_form;
 pub use portrait::{logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};
-pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
+pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, from_channel};
 
 use crate::app::App;
 use crate::http::registry::register_public;
@@ -37,7 +37,7 @@ const IMAGES: &[&str] = &["image/png", "image/jpeg", "image/gif"];
 /// The routes for visitors and browsers. The routes that only agents use are in `node/api`.
 pub fn open_routes() -> Vec<Route<Open>> {
     let read = |path, words, about, handler: fn() -> actix_web::Route, types| {
-        let route = Route::get(path, Open::Readers, words, about, handler).query::<serve::Signed>();
+        let route = Route::get(path, Open::Readers, words, about, handler).query::<serve::UrlSignature>();
         route.sends(types).refuses(&[400, 401, 403, 404, 503])
     };
     let image = "/v1/images/{session}/{attachment}";

@@ -2,7 +2,7 @@
 //! Invariant: nothing about an attachment is revealed before a token or signature has been checked. A file that was not
 //! re-encoded is never displayed as a document: it is downloaded or played.
 
-use super::range::{self, Requested};
+use super::range::{self, RequestedRange};
 use super::{bearer, find_attachment, unauthorized, unknown};
 use crate::app::App;
 use crate::auth::access::{Access, Scope};
@@ -38,7 +38,7 @@ pub struct AttachmentPath {
 /// The signature of a signed URL, which can be used instead of a token.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
-pub struct Signed {
+pub struct UrlSignature {
     /// When the URL expires, as a Unix timestamp in seconds.
     #[param(nullable = false)]
     until: Option<u64>,
@@ -68,7 +68,7 @@ pub async fn image(
     app: Data<App>,
     request: HttpRequest,
     path: Path<AttachmentPath>,
-    signed: Query<Signed>,
+    signed: Query<UrlSignature>,
 ) -> Result<HttpResponse, Problem> {
     let wanted = AttachmentRequest::of(&path, true, Variant::Whole)?;
     serve(app, &request, wanted, signed.into_inner()).await
@@ -79,7 +79,7 @@ pub async fn thumbnail(
     app: Data<App>,
     request: HttpRequest,
     path: Path<AttachmentPath>,
-    signed: Query<Signed>,
+    signed: Query<UrlSignature>,
 ) -> Result<HttpResponse, Problem> {
     let wanted = AttachmentRequest::of(&path, true, Variant::Thumbnail)?;
     serve(app, &request, wanted, signed.into_inner()).await
@@ -90,7 +90,7 @@ pub async fn file(
     app: Data<App>,
     request: HttpRequest,
     path: Path<AttachmentPath>,
-    signed: Query<Signed>,
+    signed: Query<UrlSignature>,
 ) -> Result<HttpResponse, Problem> {
     let wanted = AttachmentRequest::of(&path, false, Variant::Whole)?;
     serve(app, &request, wanted, signed.into_inner()).await
@@ -100,7 +100,7 @@ async fn serve(
     app: Data<App>,
     request: &HttpRequest,
     wanted: AttachmentRequest,
-    signed: Signed,
+    signed: UrlSignature,
 ) -> Result<HttpResponse, Problem> {
     let state = authorize(&app, request, &wanted, signed).await?;
     let bytes = match wanted.variant {
@@ -113,13 +113,13 @@ async fn serve(
     let mut response = HttpResponse::Ok();
     set_headers(&mut response, &wanted, &state);
     let range = match range::requested(request.headers(), bytes) {
-        Requested::Whole => 0..bytes,
-        Requested::Part(range) => {
+        RequestedRange::Whole => 0..bytes,
+        RequestedRange::Part(range) => {
             response.status(StatusCode::PARTIAL_CONTENT);
             response.insert_header((header::CONTENT_RANGE, format!("bytes {}-{}/{bytes}", range.start, range.end - 1)));
             range
         }
-        Requested::PastTheEnd => return Ok(past_the_end(bytes)),
+        RequestedRange::Unsatisfiable => return Ok(range_not_satisfiable(bytes)),
     };
     let mut reader = Reader { app, wanted, end: range.end, at: range.start, object: None };
     reader.object = reader.object_of(state);
@@ -129,7 +129,7 @@ async fn serve(
     Ok(response.no_chunking(range.end - range.start).streaming(parts(first, reader)))
 }
 
-fn past_the_end(bytes: u64) -> HttpResponse {
+fn range_not_satisfiable(bytes: u64) -> HttpResponse {
     let detail = format!("the range must start within the file, which has {bytes} bytes");
     let mut response = Problem::new(StatusCode::RANGE_NOT_SATISFIABLE, detail).error_response();
     let size = header::HeaderValue::from_str(&format!("bytes */{bytes}")).expect("the text is ASCII");
@@ -178,10 +178,10 @@ async fn authorize(
     app: &Data<App>,
     request: &HttpRequest,
     wanted: &AttachmentRequest,
-    signed: Signed,
+    signed: UrlSignature,
 ) -> Result<AttachmentState, Problem> {
     let AttachmentRequest { session, id, as_image, variant } = wanted;
-    if let Signed { until: Some(until_s), sign: Some(sign) } = signed {
+    if let UrlSignature { until: Some(until_s), sign: Some(sign) } = signed {
         let path = attachment_urls::path(*session, *id, *as_image, *variant);
         let is_valid = |state: &AttachmentState| {
             let now_ms = cluster::shard::now_ms();
@@ -191,7 +191,7 @@ async fn authorize(
         return find_attachment(app, *session, *id, None).await?.filter(is_valid).ok_or_else(unauthorized);
     }
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
-    if let Some((own, hash)) = visitor_login::of_token(app, token).await? {
+    if let Some((own, hash)) = visitor_login::resolve_token(app, token).await? {
         let found = find_attachment(app, own, *id, Some(hash)).await?.filter(|_| own == *session);
         return found.filter(|state| state.seq.is_some() || state.by == Party::Visitor).ok_or_else(unknown);
     }
@@ -283,11 +283,12 @@ impl Reader {
     async fn read_from_archive(&self, object: FileObject) -> Result<Bytes, Problem> {
         let at = usize::try_from(self.at).unwrap_or(usize::MAX);
         let (archive, name) = (self.app.archive.clone(), object.name.clone());
-        let fetched = self.app.on_raft(async move { archive.fetch_part(&object, at / FILE_PART_BYTES).await }).await;
+        let fetched =
+            self.app.on_cluster_runtime(async move { archive.fetch_part(&object, at / FILE_PART_BYTES).await }).await;
         match fetched {
             Some(Err(ArchiveError::Missing)) => Err(self.missing(&name).await),
             Some(Ok(bytes)) => Ok(bytes.slice((at % FILE_PART_BYTES).min(bytes.len())..)),
-            Some(Err(_)) => Err(Problem::unavailable(Refused::ArchiveAway.told().2)),
+            Some(Err(_)) => Err(Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)),
             None => Err(Problem::unavailable("the node is stopping")),
         }
     }
@@ -298,7 +299,7 @@ impl Reader {
             Ok(state) => match state.and_then(|state| self.object_of(state)) {
                 Some(now) if now.name == object => {
                     self.app.archive.report_lost(object);
-                    Problem::unavailable(Refused::ArchiveAway.told().2)
+                    Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)
                 }
                 _ => unknown(),
             },

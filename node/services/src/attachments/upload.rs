@@ -39,9 +39,9 @@ use tokio::sync::SemaphorePermit;
 use utoipa::{IntoParams, ToSchema};
 
 /// Time limit for receiving the bytes of an upload.
-const BODY_WITHIN: Duration = Duration::from_secs(60);
+const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a chunk is retried while its shard has no leader.
-const STORE_WITHIN: Duration = Duration::from_secs(20);
+const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time between two attempts.
 pub(super) const PAUSE: Duration = Duration::from_millis(200);
 /// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the
@@ -126,7 +126,7 @@ pub async fn from_visitor(
     body: web::Payload,
 ) -> Answer<Uploaded> {
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
-    let (session, hash) = visitor_login::of_token(&app, token).await?.ok_or_else(unauthorized)?;
+    let (session, hash) = visitor_login::resolve_token(&app, token).await?.ok_or_else(unauthorized)?;
     let id = id_of(&request, session, Party::Visitor, &hash)?;
     let known = find_attachment(&app, session, id, Some(hash)).await?;
     let name = query.into_inner().name();
@@ -168,7 +168,7 @@ pub async fn check_visitor(
     let started = Instant::now();
     let view = loop {
         match of(app, session).await {
-            Err(problem) if problem.status == 503 && started.elapsed() < STORE_WITHIN => {
+            Err(problem) if problem.status == 503 && started.elapsed() < STORE_TIMEOUT => {
                 tokio::time::sleep(PAUSE).await;
             }
             found => break found?,
@@ -179,7 +179,7 @@ pub async fn check_visitor(
         return Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed"));
     }
     // This node may not have the site's blocklist yet if the visitor's socket is on another node.
-    app.on_raft(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
+    app.on_cluster_runtime(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
     if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
         let why = "the visitor is blocked or not verified, or the text contains a blocked word";
@@ -213,7 +213,7 @@ pub async fn from_agent(
 /// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
 /// # Errors
 /// The file is too large, or cannot be stored now.
-pub async fn of_channel(
+pub async fn from_channel(
     app: &Data<App>,
     site: SiteId,
     session: SessionId,
@@ -362,7 +362,7 @@ impl Upload<'_> {
     /// Retries the command until the shard accepts or refuses it. Every command here is idempotent.
     async fn propose(&self, command: Command) -> Result<(), Problem> {
         let shard = self.app.cluster.router.shard_of(Target::Session(self.session));
-        let until = Instant::now() + STORE_WITHIN;
+        let until = Instant::now() + STORE_TIMEOUT;
         loop {
             match call_shard(self.app, shard, ShardCall::Propose(command.clone())).await {
                 ShardReply::Refused(Refused::AttachmentInvalid) => {
@@ -394,8 +394,8 @@ fn check_size(file: &[u8]) -> Result<(), Problem> {
 async fn read(request: &HttpRequest, body: web::Payload, permit: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
     let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
     let reading = read_body(request, body, bytes_max, |bytes| permit.reserve_bytes(bytes as u32));
-    let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_WITHIN.as_secs()));
-    tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
+    let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_TIMEOUT.as_secs()));
+    tokio::time::timeout(BODY_TIMEOUT, reading).await.map_err(late)??.ok_or_else(too_large)
 }
 
 /// Hashes a file as it was uploaded. The permit limits the number of threads.

@@ -1,7 +1,7 @@
 //! Writes the audit log: one entry before an administrative action, and one with its result. The entries are stored in
 //! hash chains in `chat`.
 //! Invariant: no administrative action begins before its entry is on the disks of a quorum. The only exceptions are
-//! routes that must also work without a majority (`works_alone`), for which a warning in the node's log replaces the
+//! routes that must also work without a majority (`works_without_quorum`), for which a warning in the node's log replaces the
 //! entry.
 
 mod refusals;
@@ -25,7 +25,7 @@ use node_base::util::client_address;
 use node_sockets::calls::quorum::no_majority;
 use proto::ids::SiteId;
 use proto::log::command::{Target, TokenHash};
-use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
+use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ impl Default for Audit {
     }
 }
 
-/// The caller, as the log names them, and the chain for their entries.
+/// The caller's identity in the audit log, and the chain that gets their entries.
 #[derive(Debug, Clone)]
 pub struct Actor {
     /// A site's chain, or `OPERATORS` for the operators' chain.
@@ -96,8 +96,13 @@ fn bounded(target: &str) -> String {
     format!("{}{hash}", &target[..end])
 }
 
-fn build_entry<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceRequest) -> Result<AuditAct, Problem> {
-    Ok(AuditAct {
+fn build_entry<A>(
+    app: &App,
+    actor: &Actor,
+    route: &Route<A>,
+    request: &ServiceRequest,
+) -> Result<AuditAction, Problem> {
+    Ok(AuditAction {
         act: new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?,
         phase: AuditPhase::Begun,
         who: actor.who.clone(),
@@ -114,7 +119,7 @@ fn build_entry<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceR
 /// Passes a request on to its route. For an administrative action, an entry is written before and after.
 /// # Errors
 /// The errors of the routes.
-pub async fn pass_on<A, B: MessageBody + 'static>(
+pub async fn run_middleware<A, B: MessageBody + 'static>(
     app: &Data<App>,
     route: &Route<A>,
     actor: Actor,
@@ -128,14 +133,15 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         return Ok(request.into_response(Problem::from(error).error_response()));
     }
     if !route.is_audited() {
-        return idempotency::pass_on(app, route, bearer, request, next).await;
+        return idempotency::run_middleware(app, route, bearer, request, next).await;
     }
     let shard = app.cluster.router.shard_of(Target::Desk(actor.chain));
     // A site's chain is in the shard of its desk, which most of the site's routes also change.
     let can_queue = app.cluster.can_queue_audit() && (actor.chain == OPERATORS || route.works_without_desk);
-    let no_majority = if can_queue && !route.works_alone { None } else { no_majority(&app.cluster, shard).await };
+    let no_majority =
+        if can_queue && !route.works_without_quorum { None } else { no_majority(&app.cluster, shard).await };
     if let Some(why) = &no_majority
-        && route.works_alone
+        && route.works_without_quorum
     {
         tracing::warn!(
             who = actor.who,
@@ -143,7 +149,7 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
             why,
             "performing an action that cannot be recorded in the audit log"
         );
-        return idempotency::pass_on(app, route, bearer, request, next).await;
+        return idempotency::run_middleware(app, route, bearer, request, next).await;
     }
     if let Some(why) = no_majority {
         return Ok(request.into_response(Problem::unavailable(format!("{why}; nothing was changed")).error_response()));
@@ -153,12 +159,12 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };
     // Boxed, because the compiler cannot handle futures that are nested so deeply.
-    let result = Box::pin(idempotency::pass_on(app, route, bearer, request, next)).await;
+    let result = Box::pin(idempotency::run_middleware(app, route, bearer, request, next)).await;
     let status = match &result {
         Ok(response) => response.status(),
         Err(error) => error.as_response_error().status_code(),
     };
-    let ended = AuditAct { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
+    let ended = AuditAction { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
     if let Some(write_task) = write_in_background(app, actor.chain, ended) {
         // With this wait, a caller who reads the log after the response usually finds the result there.
         let _ = tokio::time::timeout(RESULT_TIMEOUT, write_task).await;
@@ -172,17 +178,17 @@ async fn begin<A>(
     route: &Route<A>,
     actor: &Actor,
     request: &mut ServiceRequest,
-) -> Result<(AuditAct, u64), Problem> {
+) -> Result<(AuditAction, u64), Problem> {
     let mut act = build_entry(app, actor, route, request)?;
     // An import or a model is too large to read twice. Its handler reads it under its own limit.
-    if !(route.has_file && route.is_once) {
+    if !(route.has_file && route.is_idempotent) {
         let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
         // A body with a password is not hashed, because readers of the log could use the hash to test guesses.
         act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
         restore_body(request, body);
     }
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
-    match app.on_raft(async move { cluster.write_audit(chain, first).await }).await {
+    match app.on_cluster_runtime(async move { cluster.write_audit(chain, first).await }).await {
         Some(Ok(seq)) => Ok((act, seq)),
         Some(Err(AuditWriteError::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
         Some(Err(AuditWriteError::Unavailable)) | None => {
@@ -193,7 +199,7 @@ async fn begin<A>(
 
 /// Writes an entry in the background, retrying for up to [`RESULT_RETRY_PERIOD`]. Returns `None` if too many entries
 /// are waiting.
-fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::JoinHandle<()>> {
+fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAction) -> Option<tokio::task::JoinHandle<()>> {
     let Ok(permit) = app.audit.waiting.clone().try_acquire_owned() else {
         metrics::counter!("chat_audit_untold_total").increment(1);
         return None;
@@ -226,7 +232,7 @@ pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &Se
     }
     if let Ok(act) = build_entry(app, actor, route, request) {
         // The task is detached, and ends by itself.
-        drop(write_in_background(app, actor.chain, AuditAct { phase: AuditPhase::Refused { status }, ..act }));
+        drop(write_in_background(app, actor.chain, AuditAction { phase: AuditPhase::Refused { status }, ..act }));
     }
 }
 

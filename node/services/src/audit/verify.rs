@@ -104,7 +104,7 @@ impl FromStr for PointView {
 /// Where a chain is broken, and why.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("broken at {seq}: {why}")]
-pub struct Broken {
+pub struct ChainBreak {
     pub seq: u64,
     pub why: String,
 }
@@ -146,18 +146,18 @@ pub struct Verifier {
 }
 
 impl Verifier {
-    /// Starts after the entry `cut`. `saved` is a head of the chain that was saved earlier.
+    /// Starts after the entry `start`. `saved` is a head of the chain that was saved earlier.
     /// # Errors
     /// The starting point is not valid, or is later than the saved head.
-    pub fn new(chain: &str, cut: PointView, saved: Option<PointView>) -> Result<Verifier, Broken> {
-        if cut.seq == 0 && cut != PointView::origin() {
-            return Err(Broken { seq: 0, why: "a chain must start with an all-zero hash".into() });
+    pub fn new(chain: &str, start: PointView, saved: Option<PointView>) -> Result<Verifier, ChainBreak> {
+        if start.seq == 0 && start != PointView::origin() {
+            return Err(ChainBreak { seq: 0, why: "a chain must start with an all-zero hash".into() });
         }
-        if let Some(saved) = saved.as_ref().filter(|saved| saved.seq < cut.seq) {
-            let why = format!("the saved head is entry {}, but the log starts at {}", saved.seq, cut.seq + 1);
-            return Err(Broken { seq: cut.seq, why });
+        if let Some(saved) = saved.as_ref().filter(|saved| saved.seq < start.seq) {
+            let why = format!("the saved head is entry {}, but the log starts at {}", saved.seq, start.seq + 1);
+            return Err(ChainBreak { seq: start.seq, why });
         }
-        let mut verifier = Verifier { chain: chain.to_owned(), at: cut, ts_ms: 0, saved, found: false };
+        let mut verifier = Verifier { chain: chain.to_owned(), at: start, ts_ms: 0, saved, found: false };
         verifier.check_saved_head()?;
         Ok(verifier)
     }
@@ -167,7 +167,7 @@ impl Verifier {
         &self.at
     }
 
-    fn check_saved_head(&mut self) -> Result<(), Broken> {
+    fn check_saved_head(&mut self) -> Result<(), ChainBreak> {
         match &self.saved {
             Some(saved) if saved.seq == self.at.seq => {
                 self.found = saved.hash == self.at.hash;
@@ -178,14 +178,14 @@ impl Verifier {
         }
     }
 
-    fn broken(&self, seq: u64, why: impl Into<String>) -> Broken {
-        Broken { seq, why: why.into() }
+    fn broken(&self, seq: u64, why: impl Into<String>) -> ChainBreak {
+        ChainBreak { seq, why: why.into() }
     }
 
     /// Checks the next entry.
     /// # Errors
     /// The entry does not follow from the previous one.
-    pub fn next(&mut self, entry: &EntryView) -> Result<(), Broken> {
+    pub fn next(&mut self, entry: &EntryView) -> Result<(), ChainBreak> {
         let seq = self.at.seq + 1;
         if entry.seq != seq {
             return Err(self.broken(seq, format!("found entry {} instead", entry.seq)));
@@ -207,7 +207,7 @@ impl Verifier {
     /// Ends the check. `head`: the last position according to the log.
     /// # Errors
     /// Entries are missing at the end.
-    pub fn end(self, head: &PointView) -> Result<PointView, Broken> {
+    pub fn end(self, head: &PointView) -> Result<PointView, ChainBreak> {
         if self.at != *head {
             return Err(
                 self.broken(self.at.seq + 1, format!("the entry is missing; the log claims to end at {}", head.seq))
@@ -269,7 +269,7 @@ mod tests {
         entries.last().map_or_else(PointView::origin, |last| PointView { seq: last.seq, hash: last.hash.clone() })
     }
 
-    fn checked(entries: &[EntryView], head: &PointView, saved: Option<&PointView>) -> Result<PointView, Broken> {
+    fn checked(entries: &[EntryView], head: &PointView, saved: Option<&PointView>) -> Result<PointView, ChainBreak> {
         let mut verifier = Verifier::new(CHAIN, PointView::origin(), saved.cloned())?;
         entries.iter().try_for_each(|entry| verifier.next(entry))?;
         verifier.end(head)
@@ -365,18 +365,22 @@ mod tests {
     }
 
     #[test]
-    fn chain_verifies_from_the_point_where_it_was_cut() {
+    fn truncated_chain_verifies_from_its_first_entry() {
         let all = good(20);
-        let from = |cut: usize, saved: Option<PointView>| {
-            let mut verifier = Verifier::new(CHAIN, head_of(&all[..cut]), saved)?;
-            all[cut..].iter().try_for_each(|entry| verifier.next(entry))?;
+        let from = |start: usize, saved: Option<PointView>| {
+            let mut verifier = Verifier::new(CHAIN, head_of(&all[..start]), saved)?;
+            all[start..].iter().try_for_each(|entry| verifier.next(entry))?;
             verifier.end(&head_of(&all))
         };
         assert!(from(10, None).is_ok());
-        assert!(from(10, Some(head_of(&all[..10]))).is_ok(), "the saved head is the cut");
-        assert_eq!(from(10, Some(head_of(&all[..9]))).unwrap_err().seq, 10, "the saved head precedes the cut");
-        let false_cut = PointView { seq: 0, hash: "1".repeat(64) };
-        assert!(Verifier::new(CHAIN, false_cut, None).is_err());
+        assert!(from(10, Some(head_of(&all[..10]))).is_ok(), "the saved head is the starting point");
+        assert_eq!(
+            from(10, Some(head_of(&all[..9]))).unwrap_err().seq,
+            10,
+            "the saved head precedes the starting point"
+        );
+        let invalid_start = PointView { seq: 0, hash: "1".repeat(64) };
+        assert!(Verifier::new(CHAIN, invalid_start, None).is_err());
     }
 
     #[test]

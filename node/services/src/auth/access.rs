@@ -144,7 +144,7 @@ impl Caller {
         }
     }
 
-    /// The caller as the audit log names them.
+    /// The caller's identity in the audit log.
     pub fn actor(&self) -> Actor {
         let (who, role) = match &self.who {
             Who::Agent { agent, role } => (format!("agent:{agent}"), role_name(*role)),

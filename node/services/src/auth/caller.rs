@@ -31,7 +31,7 @@ async fn find_in_meta<T>(app: &Data<App>, lookup: impl Fn(&MetaState) -> Option<
         return Ok(found);
     }
     let cluster = app.cluster.clone();
-    let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
+    let is_current = app.on_cluster_runtime(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
     if is_current != Some(true) {
         return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
     }

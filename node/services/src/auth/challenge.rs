@@ -8,7 +8,7 @@ use altcha::{Challenge, CreateChallengeOptions, Payload, VerifySolutionOptions};
 use node_base::rate_limit_rules::Limit;
 use node_base::shedding::{self, Work};
 use node_sockets::rate_limits::buckets::Rate;
-use node_sockets::rate_limits::{Key, Limited};
+use node_sockets::rate_limits::{Key, LimitExceeded};
 use proto::ids::SiteId;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -29,12 +29,12 @@ pub async fn admit_visitor(
     site: SiteId,
     network: Option<IpAddr>,
     solution: Option<Value>,
-) -> Result<(), (Limited, Option<Box<Challenge>>)> {
+) -> Result<(), (LimitExceeded, Option<Box<Challenge>>)> {
     let limits = &app.hub.rate_limits;
-    let of_address = network.map(|network| (Limit::AddressVisitors, Key::from(network)));
-    let mut counts = of_address.into_iter().chain([(Limit::SiteVisitors, Key::from(site))]);
+    let address_limit = network.map(|network| (Limit::AddressVisitors, Key::from(network)));
+    let mut counts = address_limit.into_iter().chain([(Limit::SiteVisitors, Key::from(site))]);
     let limited = counts.clone().try_for_each(|(limit, key)| limits.take(limit, key, 1)).err();
-    let shed = shedding::is_shed(Work::UnchallengedVisitors).then_some(Limited::BY_SHEDDING);
+    let shed = shedding::is_shed(Work::UnchallengedVisitors).then_some(LimitExceeded::BY_SHEDDING);
     let Some(limited) = limited.or(shed) else { return Ok(()) };
     let Some(secret) = secret(app) else { return Err((limited, None)) };
     let data = BTreeMap::from([("for".to_owned(), Value::from(format!("{site} {network:?}")))]);

@@ -31,8 +31,8 @@ pub enum Credential {
 /// What the caller's route requires.
 #[derive(Debug, Clone, Copy)]
 enum Requirement {
-    OfSite(Access),
-    OfOperators(Role),
+    Site(Access),
+    Operator(Role),
 }
 
 /// A caller's right to stay connected, for as long as `is_still_valid` returns true.
@@ -45,11 +45,11 @@ pub struct Permit {
 
 impl Permit {
     pub fn of_site(credential: Credential, access: Access) -> Permit {
-        Permit { credential, needs: Requirement::OfSite(access), checked_at: Instant::now() }
+        Permit { credential, needs: Requirement::Site(access), checked_at: Instant::now() }
     }
 
-    pub fn of_operators(credential: Credential, role: Role) -> Permit {
-        Permit { credential, needs: Requirement::OfOperators(role), checked_at: Instant::now() }
+    pub fn for_operator(credential: Credential, role: Role) -> Permit {
+        Permit { credential, needs: Requirement::Operator(role), checked_at: Instant::now() }
     }
 
     pub fn credential(&self) -> Credential {
@@ -77,21 +77,21 @@ impl Permit {
         let now_ms = now_ms();
         let is_unexpired = |expires_ms: Option<u64>| expires_ms.is_none_or(|expires_ms| now_ms < expires_ms);
         match (self.credential, self.needs) {
-            (Credential::Login { agent, generation, .. }, Requirement::OfSite(access)) => state
+            (Credential::Login { agent, generation, .. }, Requirement::Site(access)) => state
                 .logged_in(agent, generation)
                 .is_some_and(|row| access.allows(&crate::auth::access::Who::Agent { agent, role: row.role })),
-            (Credential::Key(key), Requirement::OfSite(access)) => state.api_key(&key).is_some_and(|row| {
+            (Credential::Key(key), Requirement::Site(access)) => state.api_key(&key).is_some_and(|row| {
                 let who = crate::auth::access::Who::Key { name: row.name.clone(), scopes: row.scopes.clone() };
                 is_unexpired(row.expires_ms) && access.allows(&who)
             }),
-            (Credential::Operator(token), Requirement::OfOperators(min_role)) => {
+            (Credential::Operator(token), Requirement::Operator(min_role)) => {
                 let is_founder_token = state.cluster.as_ref().is_some_and(|row| same_hash(&row.admin_token, &token));
                 let created = state.api_tokens.get(&token).filter(|_| !state.is_revoked_founder_token(&token));
                 is_founder_token
                     || same_hash(local_token, &token)
                     || created.is_some_and(|row| is_unexpired(row.expires_ms) && row.role >= min_role)
             }
-            (Credential::Password(stored), Requirement::OfOperators(_)) => {
+            (Credential::Password(stored), Requirement::Operator(_)) => {
                 let now = state.cluster.as_ref().map(|row| node_base::util::secrets::hash_token(&row.admin_password));
                 now.is_some_and(|now| same_hash(&now, &stored))
             }

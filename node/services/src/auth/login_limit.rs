@@ -2,7 +2,7 @@
 //! Invariant: an attempt is counted before its password is checked, so concurrent attempts cannot exceed the limit.
 //! Nobody can lock out an agent at an address where that agent has logged in before.
 
-use node_base::util::background::half_the_cores;
+use node_base::util::background::half_core_count;
 use node_base::util::client_address::network_of;
 use node_base::util::secrets;
 use parking_lot::Mutex;
@@ -20,14 +20,14 @@ const FAILURES_MAX: u32 = 10;
 /// The same limit summed over all addresses where the account has never logged in. It stops distributed guessing.
 const FAILURES_TOTAL_MAX: u32 = 100;
 /// The same limit for one address, summed over all accounts that have never logged in there. Logins in progress count,
-/// so it is higher than what an office sends at once.
+/// so it must exceed the number of simultaneous logins from one office.
 const FAILURES_PER_ADDRESS_MAX: u32 = 200;
 /// A window starts with the first failure.
 const WINDOW: Duration = Duration::from_secs(60);
 /// The maximum number of counters, about 2 MiB. This is more than the password checks of one window can touch.
 const COUNTS_MAX: usize = 32_768;
 /// How long an address stays known after an account logged in there.
-const KNOWN_FOR: Duration = Duration::from_secs(30 * 86_400);
+const KNOWN_ADDRESS_TTL: Duration = Duration::from_secs(30 * 86_400);
 /// The maximum number of known addresses.
 const KNOWN_MAX: usize = 16_384;
 /// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core.
@@ -104,7 +104,7 @@ struct Failures {
 pub struct Attempt {
     /// The counter of the account at that address.
     here: TokenHash,
-    /// The counter of the account at all addresses; `None` when it has logged in from here before.
+    /// The counter of the account at all addresses; `None` if it has logged in from this address before.
     everywhere: Option<TokenHash>,
     /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in
     /// from here before.
@@ -123,12 +123,12 @@ pub enum Queue {
 }
 
 /// A permit to check or hash one password.
-pub struct Turn {
+pub struct HashPermit {
     _queue: OwnedSemaphorePermit,
     _check: OwnedSemaphorePermit,
 }
 
-impl Turn {
+impl HashPermit {
     /// Runs `work` on a background thread. The permit is held until the work ends, even if the client disconnects.
     /// Returns `None` if it panics.
     pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
@@ -147,7 +147,7 @@ impl LoginLimit {
     pub fn admit(&self, account: Account<'_>, address: Option<IpAddr>, now: Instant) -> Result<Attempt, Duration> {
         let address = address.map(|address| network_of(address).to_string()).unwrap_or_default();
         let here = account.hash(&address);
-        let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_FOR);
+        let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_ADDRESS_TTL);
         let is_new_here = !is_known && matches!(account, Account::Agent { .. });
         let address = is_new_here.then(|| secrets::hash_token(&format!("address/{address}")));
         let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
@@ -210,11 +210,11 @@ impl LoginLimit {
     }
 
     /// Waits for a turn to check or hash a password. Returns `None` if too many are waiting or the wait times out.
-    pub async fn turn(&self, queue: Queue) -> Option<Turn> {
+    pub async fn turn(&self, queue: Queue) -> Option<HashPermit> {
         let queue = self.join(queue)?;
         let turn = async {
             let queue = queue.acquire_owned().await.ok()?;
-            Some(Turn { _queue: queue, _check: self.checks.clone().acquire_owned().await.ok()? })
+            Some(HashPermit { _queue: queue, _check: self.checks.clone().acquire_owned().await.ok()? })
         };
         tokio::time::timeout(QUEUE_TIMEOUT, turn).await.ok()?
     }
@@ -249,7 +249,7 @@ impl Attempt {
 
 /// Password checks use at most half of the cores, which leaves the rest for messages.
 fn checks_max() -> usize {
-    static MAX: LazyLock<usize> = LazyLock::new(|| half_the_cores().min(CHECKS_MAX));
+    static MAX: LazyLock<usize> = LazyLock::new(|| half_core_count().min(CHECKS_MAX));
     *MAX
 }
 
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_team_that_logs_in_at_once_waits_for_its_turn() {
+    async fn concurrent_team_logins_are_queued() {
         let limit = &LoginLimit::default();
         let logins = (0..50).map(|number| async move { limit.turn(Queue::Operators).await?.run(move || number).await });
         let checked: Vec<u32> = join_all(logins).await.into_iter().flatten().collect();

@@ -1,10 +1,11 @@
 //! Reads and changes the sign-in records in the meta group.
-//! Invariant: a change applies only to the record that it was computed from, so a code works once in the whole cluster.
+//! Invariant: a change applies only to the record that it was computed from, so a one-time code works only once in the
+//! cluster.
 
 use crate::app::App;
 use cluster::meta::{MetaState, SIGN_IN_CONFLICT};
 use node_base::http::problem::Problem;
-use node_sockets::calls::meta::{META_WITHIN, propose, read_meta};
+use node_sockets::calls::meta::{META_TIMEOUT, propose, read_meta};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{MetaCommand, SecretBytes, TokenHash};
 use proto::model::sign_in::{SignInOwner, SignInRow};
@@ -87,7 +88,7 @@ where
 {
     for _ in 0..ATTEMPTS_MAX {
         let node = app.cluster.clone();
-        if app.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await != Some(true) {
+        if app.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await != Some(true) {
             break;
         }
         let before = read::<T>(app, owner)?;

@@ -18,11 +18,11 @@ use proto::log::command::TokenHash;
 /// visitor's token.
 /// # Errors
 /// 401: the login has ended. 503: it cannot be checked now.
-pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, TokenHash)>, Problem> {
+pub async fn resolve_token(app: &App, token: &str) -> Result<Option<(SessionId, TokenHash)>, Problem> {
     let Some((Bearer::Visitor { session, proven_by }, hash)) = secrets::parse_token(token) else { return Ok(None) };
     if proven_by.is_some() {
         let node = app.cluster.clone();
-        match app.on_raft(async move { login_status(&node, proven_by).await }).await {
+        match app.on_cluster_runtime(async move { login_status(&node, proven_by).await }).await {
             Some(LoginStatus::Valid) => {}
             Some(LoginStatus::Ended) => return Err(crate::attachments::unauthorized()),
             Some(LoginStatus::Unknown) | None => {
@@ -39,7 +39,7 @@ pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, Token
 pub async fn authenticate(app: &App, request: &HttpRequest) -> Result<SessionId, Problem> {
     let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
-    let (session, hash) = of_token(app, token).await?.ok_or_else(unauthorized)?;
+    let (session, hash) = resolve_token(app, token).await?.ok_or_else(unauthorized)?;
     // This attachment does not exist, but the session's leader checks the token before it looks for it.
     find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
         if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }

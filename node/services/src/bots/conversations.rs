@@ -38,7 +38,7 @@ impl Bots {
 
     /// Cancels the tasks of a shard that this node no longer leads.
     pub fn left(&self, shard: ShardId) {
-        self.running.lock().extract_if(.., |_, (of, _)| *of == shard).for_each(|(_, (_, token))| token.cancel());
+        self.running.lock().extract_if(.., |_, (id, _)| *id == shard).for_each(|(_, (_, token))| token.cancel());
     }
 
     /// Cancels the session's task, and starts one that looks at the conversation again.
@@ -49,7 +49,7 @@ impl Bots {
         }
         let (bots, shard) = (self.clone(), shard.clone());
         self.spawn(async move {
-            token.run_until_cancelled(Box::pin(bots.attend(&shard, session))).await;
+            token.run_until_cancelled(Box::pin(bots.handle_question(&shard, session))).await;
             let mut running = bots.running.lock();
             if running.get(&session).is_some_and(|(_, current)| Arc::ptr_eq(current, &token)) {
                 running.remove(&session);
@@ -78,10 +78,10 @@ pub(super) async fn watch(bots: Weak<Bots>) {
         let sites: Option<BTreeSet<_>> = node.with_meta(|state| {
             state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
         });
-        let of_site = |site| {
+        let enabled_bots = |site| {
             bots.bots_of(&bots.site(site)).into_iter().filter(|bot| bot.settings().on).map(move |bot| (site, bot.id))
         };
-        let are_on: BTreeSet<_> = sites.into_iter().flatten().flat_map(of_site).collect();
+        let are_on: BTreeSet<_> = sites.into_iter().flatten().flat_map(enabled_bots).collect();
         // A bot can be turned on and off between two checks.
         were_on.append(&mut bots.offered.lock());
         let stopped: BTreeSet<BotId> = were_on.difference(&are_on).map(|(_, bot)| *bot).collect();

@@ -3,7 +3,7 @@
 use super::Bots;
 use super::settings::{BotSettings, StoredBot};
 use knowledge::Entry;
-use node_sockets::calls::meta::META_WITHIN;
+use node_sockets::calls::meta::META_TIMEOUT;
 use node_sockets::site::routing::ConditionView;
 use proto::log::command::{Command, MetaCommand, Target};
 use proto::model::bot::BOTS_SINCE;
@@ -43,6 +43,6 @@ async fn try_seed(bots: &Bots) -> Option<()> {
     };
     let settings = serde_json::to_string(&StoredBot { settings, model_file: None }).ok()?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: BOT.to_owned() };
-    let reply = node.meta_propose(MetaCommand::PutConnector { key, settings, secret: None }, META_WITHIN).await;
+    let reply = node.meta_propose(MetaCommand::PutConnector { key, settings, secret: None }, META_TIMEOUT).await;
     matches!(reply, MetaReply::Done | MetaReply::Refused { .. }).then_some(())
 }

@@ -3,7 +3,7 @@
 
 use super::Bots;
 use encoder::Encoder;
-use node_base::util::background::half_the_cores;
+use node_base::util::background::half_core_count;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub fn status() -> EncoderStatus {
 
 pub(super) struct Slot {
     loaded: Mutex<Option<Arc<Encoder>>>,
-    /// When the encoder that the last check found was installed.
+    /// The encoder's installation time, as of the last check.
     seen: Mutex<Option<SystemTime>>,
     /// Limits how many questions are encoded at the same time.
     pub turns: Semaphore,
@@ -36,7 +36,7 @@ pub(super) struct Slot {
 
 impl Default for Slot {
     fn default() -> Slot {
-        let turns = Semaphore::new(half_the_cores());
+        let turns = Semaphore::new(half_core_count());
         Slot { loaded: Mutex::default(), seen: Mutex::default(), turns }
     }
 }

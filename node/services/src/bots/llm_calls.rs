@@ -14,8 +14,8 @@ use proto::peer::ShardCall;
 use std::sync::Arc;
 use std::time::Duration;
 
-const FIRST_BYTE_WITHIN: Duration = Duration::from_secs(10);
-const COMPLETE_WITHIN: Duration = Duration::from_secs(25);
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// An LLM connector.
 pub struct Llm {
@@ -33,9 +33,10 @@ pub enum LlmError {
     Limit(&'static str),
     #[error("{0}")]
     Outage(String),
-    /// The reply does not end. A visitor can provoke that, so it does not count toward the circuit breaker.
+    /// The reply is too long or repeats itself. A visitor can provoke that, so it does not count toward the circuit
+    /// breaker.
     #[error("{0}")]
-    Endless(String),
+    Unterminated(String),
     /// The service works, but its reply to this request cannot be used.
     #[error("{0}")]
     Unusable(String),
@@ -44,7 +45,7 @@ pub enum LlmError {
 impl From<llm::Error> for LlmError {
     fn from(error: llm::Error) -> LlmError {
         match error {
-            llm::Error::Repetition | llm::Error::TooLong => LlmError::Endless(error.to_string()),
+            llm::Error::Repetition | llm::Error::TooLong => LlmError::Unterminated(error.to_string()),
             _ if error.is_outage() => LlmError::Outage(error.to_string()),
             _ => LlmError::Unusable(error.to_string()),
         }
@@ -58,21 +59,21 @@ impl From<FetchError> for LlmError {
 }
 
 /// Adds a call's tokens to the budget when it is dropped.
-struct Charge<'a> {
+struct TokenUsageGuard<'a> {
     bots: &'a Arc<Bots>,
     site: &'a Site,
     connector: &'a str,
     tokens: u64,
 }
 
-impl Drop for Charge<'_> {
+impl Drop for TokenUsageGuard<'_> {
     fn drop(&mut self) {
         let (bots, site, connector, tokens) = (self.bots.clone(), self.site.id, self.connector.to_owned(), self.tokens);
         if tokens == 0 {
             return;
         }
         metrics::counter!("chat_bot_tokens_total").increment(tokens);
-        // This node's next call must see it before the desk reports it.
+        // Update the local count now, so that this node's next call sees it before the desk reports it.
         let used = self.site.tokens_today(&connector).saturating_add(tokens);
         self.site.desk.lock().tokens.insert(0, (connector.clone(), used));
         let count = ShardCall::Propose(Command::CountTokens { site, connector, tokens });
@@ -125,13 +126,13 @@ impl Bots {
         if daily_tokens > 0 && site.tokens_today(&llm.name) >= daily_tokens {
             return Err(LlmError::Limit("today's token budget is used up"));
         }
-        let (Ok(_of_site), Ok(_of_node)) = (site.llm_calls.try_acquire(), self.llm_calls.try_acquire()) else {
+        let (Ok(_site_permit), Ok(_node_permit)) = (site.llm_calls.try_acquire(), self.llm_calls.try_acquire()) else {
             return Err(LlmError::Limit("too many LLM requests are in progress: try again in a moment"));
         };
         let (id, mask) = ((url.clone(), model.clone()), !egress::is_private(&url).await);
-        let plain = site.plain_llms.lock().contains(&id);
+        let plain = site.llms_without_schema.lock().contains(&id);
         let mut endpoint = Endpoint { format, url, model, key: llm.key.clone(), mask, plain };
-        let mut charge = Charge { bots: self, site, connector: &llm.name, tokens: 0 };
+        let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
         loop {
             let (request, call) = make(&endpoint)?;
             let attempt = self.outbound.admit(&self.site_name(site.id), request)?;
@@ -142,7 +143,7 @@ impl Bots {
                 continue;
             }
             if result.is_ok() && endpoint.plain {
-                site.plain_llms.lock().insert(id);
+                site.llms_without_schema.lock().insert(id);
             }
             return result.map_err(|(_, error)| error).inspect_err(|error| {
                 tracing::warn!(site = %site.id, connector = llm.name, %error, "an LLM call failed");
@@ -155,18 +156,18 @@ impl Bots {
 async fn stream(
     attempt: &crate::extensions::Attempt,
     mut call: Call,
-    charge: &mut Charge<'_>,
+    charge: &mut TokenUsageGuard<'_>,
     on_text: &mut impl FnMut(&str),
 ) -> Result<Reply, (Option<u16>, LlmError)> {
     // The prompt is billed even if the call is cancelled before the first byte.
     charge.tokens = call.tokens();
     let start = async {
-        let mut response = attempt.send(COMPLETE_WITHIN).await.inspect_err(|_| charge.tokens = 0)?;
+        let mut response = attempt.send(COMPLETION_TIMEOUT).await.inspect_err(|_| charge.tokens = 0)?;
         let first = egress::next_chunk(&mut response).await?;
         Ok::<_, FetchError>((response, first))
     };
     let silent = |_| FetchError::Failed("it did not answer within 10 seconds".to_owned());
-    let started = tokio::time::timeout(FIRST_BYTE_WITHIN, start).await.map_err(silent).flatten();
+    let started = tokio::time::timeout(FIRST_BYTE_TIMEOUT, start).await.map_err(silent).flatten();
     let (mut response, mut chunk) = started.map_err(|error| (None, error.into()))?;
     let status = response.status().as_u16();
     if !response.status().is_success() {

@@ -17,7 +17,7 @@ mod typing;
 mod webhook;
 
 pub use demo::seed as seed_demo;
-pub use models::{ModelState, ModelStatus, model_pieces};
+pub use models::{ModelState, ModelStatus, model_chunks};
 pub use opening::Opening;
 pub use questions::{turns, user_of};
 pub use site::Site;
@@ -69,7 +69,7 @@ pub struct Bots {
     /// The bots that were offered a conversation since the last check for bots that were turned off.
     offered: Mutex<BTreeSet<(SiteId, BotId)>>,
     answers: Mutex<LruCache<u128, BotAnswer>>,
-    /// One training on words and one with the encoder run at a time, so that minutes of encoding never delay a site's
+    /// Word-based and encoder-based training each have one permit, so that minutes of encoding never delay a site's
     /// first model.
     trainings: [Semaphore; 2],
     /// One evaluation or import runs at a time.
@@ -123,8 +123,8 @@ impl Bots {
         if self.data_dir.is_some() { background::run(work).await } else { Some(work()) }
     }
 
-    /// Waits for the turn to run an import or an evaluation. `None`: another one takes too long.
-    pub async fn batch_turn(&self) -> Option<OwnedSemaphorePermit> {
+    /// Waits for the turn to run an import or an evaluation. Returns `None` if the wait times out.
+    pub async fn batch_permit(&self) -> Option<OwnedSemaphorePermit> {
         tokio::time::timeout(BATCH_WAIT_MAX, self.batch_work.clone().acquire_owned()).await.ok()?.ok()
     }
 

@@ -6,7 +6,7 @@ use base64ct::{Base64, Encoding};
 use bots::{KnowledgeBase, TrainingSet};
 use chat::limits::BOT_MODEL_PIECE_BYTES_MAX;
 use encoder::Encoder;
-use matcher::{Embed, Model, Ranking, Report, VectorCache};
+use matcher::{Embedder, Model, Ranking, Report, VectorCache};
 use proto::model::resources::ItemKind;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -70,7 +70,7 @@ fn hash_of(parts: &impl bincode::Encode) -> u128 {
 }
 
 /// The hash of a model file, and the resources that store it.
-pub fn model_pieces(file: &[u8]) -> (String, Vec<(String, Option<String>)>) {
+pub fn model_chunks(file: &[u8]) -> (String, Vec<(String, Option<String>)>) {
     let hash = format!("{:032x}", xxh3_128(file));
     let piece = |(number, bytes)| (format!("{hash}/{number:04}"), Some(Base64::encode_string(bytes)));
     let pieces = file.chunks(BOT_MODEL_PIECE_BYTES_MAX / 4 * 3).enumerate().map(piece).collect();
@@ -175,10 +175,10 @@ impl Bots {
         }
         let _turn = self.trainings[usize::from(vectors.is_some())].acquire().await;
         let train = move || {
-            let embed = vectors.as_deref().map(|vectors| vectors as &dyn Embed);
+            let embed = vectors.as_deref().map(|vectors| vectors as &dyn Embedder);
             Model::train(&set.classes, embed).map_err(|error| error.to_string())
         };
-        self.make_model(site, key, train).await
+        self.build_model(site, key, train).await
     }
 
     async fn download_model(&self, site: &Site, file: &str, key: u128) -> Option<ModelState> {
@@ -190,19 +190,19 @@ impl Bots {
                 pieces.iter().flat_map(|piece| Base64::decode_vec(&piece.text).unwrap_or_default()).collect();
             Model::from_bytes(&bytes).map_err(|error| format!("{error}: upload the model file again"))
         };
-        Some(self.make_model(site, key, read).await)
+        Some(self.build_model(site, key, read).await)
     }
 
     /// Makes a model in the background, and saves it. A file that was not fully written fails its checksum and is made
     /// again.
-    async fn make_model(
+    async fn build_model(
         &self,
         site: &Site,
         key: u128,
         make: impl FnOnce() -> Result<Model, String> + Send + 'static,
     ) -> ModelState {
         let dir = self.model_dir(site);
-        let made = self.compute(move || {
+        let built = self.compute(move || {
             let model = make()?;
             let save = |dir: &PathBuf| {
                 std::fs::create_dir_all(dir).and_then(|()| at_rest::write(&dir.join(file_name(key)), &model.to_bytes()))
@@ -212,7 +212,7 @@ impl Bots {
             }
             Ok(model)
         });
-        match made.await.unwrap_or_else(|| Err("training panicked".to_owned())) {
+        match built.await.unwrap_or_else(|| Err("training panicked".to_owned())) {
             Ok(model) => ModelState { key, model: Some(Arc::new(model)), error: None },
             Err(error) => {
                 tracing::error!(site = %site.id, error, "a bot has no model, so it hands off every question");
@@ -290,7 +290,7 @@ impl Bots {
         let vectors = vectors.map(|(encoder, dir)| VectorCache::open(&dir.join(VECTORS_FILE), encoder));
         matcher::cross_validate(
             &base.training_set(Some(bot)).classes,
-            vectors.as_ref().map(|vectors| vectors as &dyn Embed),
+            vectors.as_ref().map(|vectors| vectors as &dyn Embedder),
         )
     }
 }

@@ -1,14 +1,14 @@
 //! Adds a site's bots and experiments to the visitor's message that opens a conversation. Replicas then choose among
 //! them from the command alone.
-//! Invariant: a wrong guess is safe. The bots are ignored if a conversation is open, and without them a new one goes to
-//! agents.
+//! Invariant: misjudging whether a conversation is open is safe. An open conversation ignores the bots, and a new one
+//! without bots goes to agents.
 
 use super::Bots;
 use crate::experiments;
 use cluster::shard::Shard;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Party};
-use proto::model::bot::Candidate;
+use proto::model::bot::BotCandidate;
 use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::model::connector::ConnectorKind;
 use proto::model::experiment::ExperimentStep;
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 /// How long a conversation counts as open after a message. It is shorter than the minimum idle time after which a bot
 /// closes one.
-const OPEN_FOR: Duration = Duration::from_secs(30);
+const OPEN_STATE_TTL: Duration = Duration::from_secs(30);
 
 /// Remembers for a session's actor that its conversation is open, so that most messages read no state.
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Opening {
             }
         };
         let now = Instant::now();
-        let is_open = self.open_until.replace(now + OPEN_FOR).is_some_and(|until| now < until);
+        let is_open = self.open_until.replace(now + OPEN_STATE_TTL).is_some_and(|until| now < until);
         // An email is a reply to an agent's email, so it goes to agents.
         if is_open || *device == channels::email::DEVICE || *device == DEVICE_WITHOUT_BOTS {
             return None;
@@ -68,12 +68,12 @@ impl Opening {
 
 impl Bots {
     /// The bots that are on duty, highest priority first.
-    fn candidates(&self, site: SiteId) -> Vec<Candidate> {
+    fn candidates(&self, site: SiteId) -> Vec<BotCandidate> {
         let site = self.site(site);
         let mut all = self.bots_of(&site);
         all.sort_by_key(|bot| Reverse(bot.settings().priority));
         let desk = site.base().map(|_| site.desk.lock().clone());
-        let candidates: Vec<Candidate> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
+        let candidates: Vec<BotCandidate> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
         self.offered.lock().extend(candidates.iter().map(|candidate| (site.id, candidate.terms.bot)));
         candidates
     }

@@ -21,14 +21,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// The newest events of a conversation that a bot reads.
+/// How many of a conversation's newest events a bot reads.
 const EVENTS_MAX: u64 = 100;
-/// Most pending messages that a bot reads, and the bytes of each.
+/// The maximum number of pending messages that a bot reads, and the maximum size of each.
 const MESSAGES_MAX: usize = 10;
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 /// An LLM is asked after this long without a further message, so that several lines form one question.
-const SILENCE: Duration = Duration::from_millis(600);
-const META_WITHIN: Duration = Duration::from_secs(3);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(600);
+const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// Longer answers are not cached.
 const CACHED_BYTES_MAX: usize = 4 << 10;
@@ -79,7 +79,7 @@ fn read(shard: &Shard, session: SessionId) -> Option<(SessionView, Vec<Event>)> 
 impl Bots {
     /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the
     /// question's deadline.
-    pub(super) async fn attend(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
+    pub(super) async fn handle_question(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
         let (started, epoch) = (Instant::now(), shard.serving());
         while epoch.is_some() && shard.serving() == epoch {
             let Some((view, events)) = read(shard, session) else { return };
@@ -139,7 +139,7 @@ impl Bots {
             return Some(bot);
         }
         // This node may have just started, or not know a new bot yet.
-        self.node()?.meta_catch_up(META_WITHIN).await;
+        self.node()?.meta_catch_up(META_TIMEOUT).await;
         find()
     }
 
@@ -198,14 +198,14 @@ fn message(seq: u64, text: &str) -> Message {
 }
 
 /// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so
-/// agents' requests, which may contain notes, use another user than the visitor's.
+/// agents' requests, which may contain notes, use a different user ID than the visitor's.
 pub fn user_of(session: SessionId, is_agent: bool) -> String {
     hex::encode(&node_base::util::secrets::hash_token(&format!("{session} {is_agent}"))[..16])
 }
 
 /// The form of a text in the key of the answer cache. It keeps everything that an LLM could read as an instruction, so
 /// that one visitor cannot choose the answer that others get.
-fn cache_form(text: &str) -> String {
+fn cache_key_text(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(['?', '？', '.', '。']).to_lowercase()
 }
 
@@ -236,8 +236,8 @@ impl Run<'_> {
         };
         let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
         let made_from = (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, self.model.key);
-        let history: Vec<String> = self.history.iter().map(|(_, turn)| cache_form(&turn.text)).collect();
-        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, history, cache_form(&message.text))));
+        let history: Vec<String> = self.history.iter().map(|(_, turn)| cache_key_text(&turn.text)).collect();
+        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, history, cache_key_text(&message.text))));
         if let Some(mut answer) = self.bots.answers.lock().get(&key).cloned() {
             metrics::counter!("chat_bot_cache_hits_total").increment(1);
             answer.record.question_seq = message.seq;
@@ -285,7 +285,7 @@ impl Services for Run<'_> {
         let result = match self.conversation {
             Some((shard, session, _)) => {
                 let after_silence = async {
-                    tokio::time::sleep(SILENCE).await;
+                    tokio::time::sleep(DEBOUNCE_DELAY).await;
                     call.await
                 };
                 typing.show_during(self.bots, shard, session, self.bot, after_silence).await
@@ -294,7 +294,7 @@ impl Services for Run<'_> {
         };
         match result {
             Ok(reply) => LlmOutcome::Reply(reply),
-            Err(LlmError::Outage(_) | LlmError::Endless(_)) => LlmOutcome::Outage,
+            Err(LlmError::Outage(_) | LlmError::Unterminated(_)) => LlmOutcome::Outage,
             Err(LlmError::Limit(_) | LlmError::Unusable(_)) => LlmOutcome::Skipped,
         }
     }

@@ -6,7 +6,7 @@ use chat::limits::DEVICE_BYTES_MAX;
 use knowledge::detect::Pattern;
 use node_sockets::site::routing::ConditionView;
 use proto::ids::{BotId, TeamId};
-use proto::model::bot::{BotDesk, BotTerms, Candidate};
+use proto::model::bot::{BotCandidate, BotDesk, BotParameters};
 use proto::model::desk::Condition;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -173,15 +173,15 @@ impl Bot {
     }
 
     /// `None` if the bot takes no conversations now. Without `desk`, business hours are not known yet.
-    pub fn candidate(&self, desk: Option<&BotDesk>) -> Option<Candidate> {
+    pub fn candidate(&self, desk: Option<&BotDesk>) -> Option<BotCandidate> {
         let BotSettings { on, hours, team, answer_s, idle_s, cooldown_s, .. } = *self.settings();
         let is_on_duty =
             hours == BotHours::Always || desk.is_some_and(|desk| desk.is_closed == (hours == BotHours::Closed));
         let (name, answer_ms, idle_ms) = (self.display_name().to_owned(), answer_s * 1_000, idle_s * 1_000);
-        (on && is_on_duty).then(|| Candidate {
+        (on && is_on_duty).then(|| BotCandidate {
             when: self.when.clone(),
             cooldown_ms: cooldown_s.map_or(desk.map_or(0, |desk| desk.sticky_ms), |seconds| u64::from(seconds) * 1_000),
-            terms: BotTerms { bot: self.id, name, answer_ms, idle_ms, team },
+            terms: BotParameters { bot: self.id, name, answer_ms, idle_ms, team },
         })
     }
 }

@@ -34,7 +34,7 @@ pub struct Site {
     pub(super) training: [Semaphore; 2],
     pub(super) llm_calls: Semaphore,
     /// The LLM endpoints that refuse a response schema, by URL and model.
-    pub(super) plain_llms: Mutex<BTreeSet<(String, String)>>,
+    pub(super) llms_without_schema: Mutex<BTreeSet<(String, String)>>,
     unused_checks: AtomicU32,
 }
 
@@ -49,7 +49,7 @@ impl Site {
             models: watch::Sender::default(),
             training: [Semaphore::new(1), Semaphore::new(1)],
             llm_calls: Semaphore::new(LLM_CALLS_MAX),
-            plain_llms: Mutex::default(),
+            llms_without_schema: Mutex::default(),
             unused_checks: AtomicU32::new(0),
         })
     }
@@ -122,7 +122,7 @@ impl Bots {
         Some(base)
     }
 
-    /// The knowledge base that this node has, without waiting for the desk unless it has none.
+    /// Returns the cached knowledge base, or loads it from the desk if none is cached.
     pub async fn base_of(self: &Arc<Self>, site: &Arc<Site>) -> Option<Arc<KnowledgeBase>> {
         match site.base() {
             Some(base) => Some(base),

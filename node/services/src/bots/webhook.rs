@@ -17,8 +17,8 @@ impl Bots {
     pub(super) async fn send_question(&self, session: SessionId, view: &SessionView, messages: &[Message]) -> bool {
         let (Some(node), Some(bot), site) = (self.node(), &view.bot, self.site_name(view.site)) else { return false };
         let receivers: Option<Vec<_>> = node.with_meta(|state| {
-            let of_site = state.webhooks.iter().filter(|(_, row)| row.site == view.site && row.rules.on);
-            let subscribed = of_site.filter(|(_, row)| row.rules.kinds.iter().any(|kind| kind == QUESTION_KIND));
+            let enabled = state.webhooks.iter().filter(|(_, row)| row.site == view.site && row.rules.on);
+            let subscribed = enabled.filter(|(_, row)| row.rules.kinds.iter().any(|kind| kind == QUESTION_KIND));
             subscribed
                 .filter_map(|(id, row)| Some((row.rules.url.clone(), state.webhook_secrets.get(id)?.clone())))
                 .collect()

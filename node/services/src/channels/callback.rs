@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 const PATHS: [&str; 2] = ["/v1/channels/{site}/{name}", "/v1/channels/{site}"];
 /// How long a callback waits for the poll that it starts. WeCom waits 5 s for the response.
-const POLL_WITHIN: Duration = Duration::from_secs(4);
+const POLL_TIMEOUT: Duration = Duration::from_secs(4);
 
 #[derive(Deserialize)]
 struct CallbackPath {
@@ -87,7 +87,7 @@ async fn store(app: &Data<App>, account: &Arc<LiveAccount>, inbound: Inbound) ->
     if let Some(hint) = inbound.poll {
         // A long poll outlasts the callback, which the platform then repeats.
         let task = app.runtime.spawn(polling::poll(app.clone(), account.clone(), hint));
-        let polled = tokio::time::timeout(POLL_WITHIN, task).await.ok().and_then(Result::ok);
+        let polled = tokio::time::timeout(POLL_TIMEOUT, task).await.ok().and_then(Result::ok);
         polled.ok_or_else(|| Problem::unavailable("the messages are still being fetched"))?.map_err(unavailable)?;
     }
     Ok(inbound.response)

@@ -1,5 +1,5 @@
-//! Sends the queued messages of the shards that this node leads to their platforms, and copies the files that a
-//! callback had no time for.
+//! Sends the queued messages of the shards that this node leads to their platforms, and downloads the files that a
+//! callback did not have time to fetch.
 //! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
 //! repeats at most that part.
 
@@ -136,7 +136,7 @@ impl Worker {
         };
         self.log(work, ChannelChange::Failed { seq: of.seq, attempt: of.attempt, reason, detail: detail.clone() })
             .await;
-        // An account that is off lists its failures, too.
+        // The failure is recorded even if the account is turned off.
         if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
             count(&account, "out", "failed");
             status::add_failure(&self.app, &account, self.session, of.seq, detail).await;

@@ -24,7 +24,7 @@ use cluster::shard::now_ms;
 use host::{Error, Host};
 use lettre::{Address, Message};
 use node_base::util::circuit_breaker::State;
-use node_base::util::egress::Checked;
+use node_base::util::egress::CheckedAddresses;
 use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};
 use proto::model::channel::{ChannelChange, FailureReason};
@@ -33,7 +33,7 @@ use std::time::Duration;
 /// How often a batch that is still open is checked.
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time limit for testing one server.
-const TEST_WITHIN: Duration = Duration::from_secs(12);
+const TEST_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
 /// # Errors
@@ -44,7 +44,7 @@ pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option
         return Ok(None);
     }
     let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
-    let read = move || Incoming::read(raw).map(|email| (email.addressed_to(&mailboxes), email));
+    let read = move || Incoming::read(raw).map(|email| (email.find_recipient_mailbox(&mailboxes), email));
     let (mut at, email) = NodeHost(app.clone()).parse(read).await??;
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
@@ -84,12 +84,12 @@ async fn store(app: &Data<App>, account: &LiveAccount, email: Incoming) -> Resul
 pub async fn connect(app: &Data<App>, account: &LiveAccount) -> Result<(), Failure> {
     let late = |what: &str| Failure::retry(format!("the {what} server did not answer in time"));
     if let Some(server) = MailServer::imap(account) {
-        let opened = tokio::time::timeout(TEST_WITHIN, Box::pin(polling::open(app, account, &server))).await;
+        let opened = tokio::time::timeout(TEST_TIMEOUT, Box::pin(polling::open(app, account, &server))).await;
         opened.map_err(|_| late("IMAP"))?.map_err(Failure::Setup)?.log_out().await;
     }
     let from = sender(app, account)?;
     if let Some(server) = smtp_server(app, account, &from).await? {
-        let checked = tokio::time::timeout(TEST_WITHIN, Box::pin(server.check())).await;
+        let checked = tokio::time::timeout(TEST_TIMEOUT, Box::pin(server.check())).await;
         checked.map_err(|_| late("SMTP"))?.map_err(|failure| smtp_failure(account, &failure))?;
     }
     Ok(())
@@ -169,18 +169,18 @@ fn no_mailer() -> Failure {
 async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
     let Some(server) = MailServer::smtp(account) else { return Ok(None) };
     let checked = resolve(app, account, &server).await;
-    let created = checked.and_then(|checked| Server::of_mailbox(&server, checked, Mailbox::login(account), from));
+    let created = checked.and_then(|checked| Server::for_mailbox(&server, checked, Mailbox::login(account), from));
     created.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
 }
 
-async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<Checked, String> {
+async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<CheckedAddresses, String> {
     let (site, _) = site_of(app, account.site).map_err(|problem| problem.detail)?;
     app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
 }
 
 fn smtp_failure(account: &Account, failure: &SmtpFailure) -> Failure {
     let why = without_password(account, &failure.why);
-    match (failure.stage, failure.is_unfit || failure.code.is_some_and(|code| code >= 500)) {
+    match (failure.stage, failure.is_unsupported || failure.code.is_some_and(|code| code >= 500)) {
         (_, false) => Failure::retry(format!("SMTP: {why}")),
         (Stage::Recipient, true) => Failure::Refused(FailureReason::Unreachable, format!("SMTP: {why}")),
         (Stage::Text, true) => Failure::Refused(FailureReason::Unsupported, format!("SMTP: {why}")),

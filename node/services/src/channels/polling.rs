@@ -50,7 +50,7 @@ pub async fn watch(weak: Weak<App>) {
 async fn poll_regularly(app: Weak<App>, account: Arc<LiveAccount>, interval: Duration) {
     let mut retry = RETRY_MIN;
     while let Some(app) = app.upgrade() {
-        // A platform's errors are on the account's page, and the next poll is the retry.
+        // Errors are already shown on the account's page, and the next poll retries.
         let polled = match account.platform.spec().name {
             "email" => Box::pin(email::poll(&app.into(), &account)).await,
             _ => Box::pin(poll(app.into(), account.clone(), String::new())).await,

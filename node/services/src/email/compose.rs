@@ -3,8 +3,8 @@
 //! email again gives the same result.
 
 use super::texts;
-use crate::transcript::{Line, Reader, ShownNames, Transcript, document, escaped, lines};
-use channels::email::reply_address::{self, day_of};
+use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, escaped, lines};
+use channels::email::reply_address::{self, epoch_day};
 use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
 use lettre::message::header::{HeaderName, HeaderValue};
@@ -26,7 +26,7 @@ const CHARS_MAX: usize = 200_000;
 const CONFIRM_DAYS: u16 = 7;
 
 /// The shard's data about the conversation of an email.
-pub struct Facts {
+pub struct EmailContext {
     pub events: Vec<Event>,
     /// Whether there are earlier messages that are not in `events`.
     pub cut: bool,
@@ -41,7 +41,7 @@ pub struct Facts {
     pub now_ms: u64,
 }
 
-impl Facts {
+impl EmailContext {
     fn attribute(&self, name: &str) -> Option<&str> {
         let known = self.attributes.iter().find(|(whose, known, _)| *whose == Whose::Visitor && known == name);
         known.map(|(_, _, value)| value.as_str())
@@ -81,7 +81,7 @@ pub struct Site<'a> {
     pub name: &'a str,
     pub rules: &'a EmailRules,
     pub clock: &'a SiteClock,
-    pub names: &'a ShownNames,
+    pub names: &'a DisplayNames,
     /// The reply address, without a signature. `None`: replies do not reach the conversation.
     pub replies_to: Option<&'a Address>,
 }
@@ -118,7 +118,7 @@ pub(super) fn sender_name(site: &str, chosen: &str) -> String {
 }
 
 /// The parts of an email.
-pub(super) struct Parts {
+pub(super) struct EmailParts {
     pub to: Mailbox,
     pub reply_to: Option<Address>,
     pub subject: String,
@@ -128,7 +128,7 @@ pub(super) struct Parts {
 }
 
 /// Composes an email. Returns `None` if it is no longer needed or there is no address.
-pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
+pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<Result<Message, String>> {
     let parts = match email.kind {
         EmailKind::Missed => missed(site, email, facts)?,
         EmailKind::Form => form(site, email, facts)?,
@@ -154,15 +154,15 @@ pub fn test(
     to: Address,
     id: u128,
 ) -> Result<Message, String> {
-    let (subject, text) = texts::of_test(rules.language);
+    let (subject, text) = texts::test_email_texts(rules.language);
     let (subject, html) = (format!("{subject}: {}", one_line(name)), page("en", &paragraph(text)));
     let to = Mailbox::new(None, to);
-    let parts = Parts { to, reply_to: None, subject, text: format!("{text}\n"), html, unsubscribe: None };
+    let parts = EmailParts { to, reply_to: None, subject, text: format!("{text}\n"), html, unsubscribe: None };
     message(from, &sender_name(name, &rules.sender), &format!("{site}.{id:032x}.test"), parts)
 }
 
-pub(super) fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Message, String> {
-    let Parts { to, reply_to, subject, text, html, unsubscribe } = parts;
+pub(super) fn message(from: &Address, sender: &str, id: &str, parts: EmailParts) -> Result<Message, String> {
+    let EmailParts { to, reply_to, subject, text, html, unsubscribe } = parts;
     let header = |name: &'static str, value: String| HeaderValue::new(HeaderName::new_from_ascii_str(name), value);
     let mut builder = Message::builder()
         .from(Mailbox::new((!sender.is_empty()).then(|| sender.to_owned()), from.clone()))
@@ -215,11 +215,11 @@ pub fn sent_text(
     let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
     for texts in texts::ALL {
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
-        paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
+        paragraphs.extend([texts.missed_intro, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
     }
     let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
         let files: String = line.files.iter().map(|name| file_label(name)).collect();
-        let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.taken_back.to_owned()));
+        let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.recalled.to_owned()));
         paragraphs.push(format!("{} {time}\n{body}\n{files}", line.name));
     };
     site.lines(events, reader, visitor).iter().for_each(|line| add(line, reader, line.plain_text()));
@@ -270,7 +270,13 @@ fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -
 }
 
 /// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
-fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
+fn render_messages(
+    lines: &[Line],
+    reader: &Reader,
+    site: &Site<'_>,
+    email: &Email,
+    facts: &EmailContext,
+) -> (String, String) {
     let texts = reader.texts;
     let files = |line: &Line| render_files(line, site, email.session, facts.now_ms);
     let mut chars_left = CHARS_MAX;
@@ -289,7 +295,7 @@ fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Ema
         html.push_str(&paragraph(texts.cut));
     }
     for line in &lines[lines.len() - kept..] {
-        let body = line.plain_text().unwrap_or_else(|| texts.taken_back.to_owned());
+        let body = line.plain_text().unwrap_or_else(|| texts.recalled.to_owned());
         let (time, (files_text, files_html)) = (reader.time(line, site.clock), files(line));
         text.push_str(&format!("{}, {time}\n{body}\n{files_text}\n", line.name));
         html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.name), escaped(&time)));
@@ -300,10 +306,10 @@ fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Ema
 }
 
 /// The messages of one side among the events of an email, without recalled ones.
-fn messages(site: &Site<'_>, email: &Email, facts: &Facts, reader: &Reader, of_agents: bool) -> Vec<Line> {
+fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Reader, from_agents: bool) -> Vec<Line> {
     let is_theirs = |line: &Line| match line.party {
-        Party::Agent(_) | Party::Bot(_) => of_agents,
-        Party::Visitor => !of_agents,
+        Party::Agent(_) | Party::Bot(_) => from_agents,
+        Party::Visitor => !from_agents,
         Party::System => false,
     };
     let mut lines = site.lines(&facts.events, reader, facts.name());
@@ -314,24 +320,24 @@ fn messages(site: &Site<'_>, email: &Email, facts: &Facts, reader: &Reader, of_a
 /// Composes an email that asks the recipient to confirm the address. This is needed when only the visitor's page
 /// reported the address, because anyone can be a visitor. It contains none of the messages.
 /// Returns `None` if the address is already verified or there is nothing to send.
-pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
+pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<Result<Message, String>> {
     let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
     let texts = facts.reader(site).texts;
     let address = missed.to.email.to_string();
     let key = facts.key.as_ref()?;
-    let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(facts.now_ms).saturating_add(CONFIRM_DAYS));
+    let last_day = matches!(key, EmailKey::Signing(_)).then(|| epoch_day(facts.now_ms).saturating_add(CONFIRM_DAYS));
     let proof = hex::encode(key.sign(&confirmation(&address, last_day)));
     let until = last_day.map(|day| format!("&until={day}")).unwrap_or_default();
     let base = site.rules.base_url.trim_end_matches('/');
     let at = url::form_urlencoded::byte_serialize(address.as_bytes()).collect::<String>();
     let url = format!("{base}/v1/confirm/{}?key={proof}{until}&address={at}", email.session);
-    let text = format!("{}\n\n{}: {url}\n", texts.confirm_about, texts.confirm);
-    let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_about), link(texts.confirm, &url)));
+    let text = format!("{}\n\n{}: {url}\n", texts.confirm_intro, texts.confirm);
+    let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_intro), link(texts.confirm, &url)));
     let id = format!("{}.{}.{}.{}.ask", site.id, email.session, email.first, email.number);
-    Some(message(from, &site.sender_name(), &id, Parts { text, html, reply_to: None, ..missed }))
+    Some(message(from, &site.sender_name(), &id, EmailParts { text, html, reply_to: None, ..missed }))
 }
 
-fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
     let to = Mailbox::new(None, facts.address()?);
     let (reader, sender) = (facts.reader(site), site.sender());
     let texts = reader.texts;
@@ -349,18 +355,18 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
         None => (String::new(), String::new()),
     };
     let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);
-    let text = format!("{}\n\n{messages_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
+    let text = format!("{}\n\n{messages_text}{answer_text}{} {unsubscribe}\n", texts.missed_intro, texts.unsubscribe);
     let unsubscribe_html = link(texts.unsubscribe, &unsubscribe);
-    let body = format!("{}{messages_html}{answer_html}{unsubscribe_html}", paragraph(texts.missed_about));
+    let body = format!("{}{messages_html}{answer_html}{unsubscribe_html}", paragraph(texts.missed_intro));
     let subject = format!("{} {sender}", texts.missed);
     let html = page(texts.lang, &body);
-    Some(Parts { to, reply_to, subject, text, html, unsubscribe: Some(unsubscribe) })
+    Some(EmailParts { to, reply_to, subject, text, html, unsubscribe: Some(unsubscribe) })
 }
 
-fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+fn form(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
     let to = Mailbox::new(None, address(&site.rules.forms_to)?);
     let reader = Reader::new(None, None, site.rules.language);
-    let (texts, [subject, about, details]) = (reader.texts, texts::of_form(site.rules.language));
+    let (texts, [subject, about, details]) = (reader.texts, texts::form_email_texts(site.rules.language));
     let name = one_line(facts.name().unwrap_or(texts.visitor));
     let messages = messages(site, email, facts, &reader, false);
     if messages.is_empty() {
@@ -375,10 +381,10 @@ fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let session = paragraph(&email.session.to_string());
     let body = [paragraph(about), messages_html, paragraph(details), paragraph(&known), session].concat();
     let subject = format!("{subject} {name}");
-    Some(Parts { to, reply_to: facts.address(), subject, text, html: page(texts.lang, &body), unsubscribe: None })
+    Some(EmailParts { to, reply_to: facts.address(), subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
 
-fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+fn transcript(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
     let given = address(&email.to);
     let to = Mailbox::new(None, given.or_else(|| facts.address().filter(|_| email.to.is_empty()))?);
     let (reader, sender) = (facts.reader(site), site.sender());
@@ -390,7 +396,7 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     // Anyone else who gets a transcript must not be able to write as the visitor.
     let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
     let reply_to = own.and_then(|own| facts.reply_to(site, email.session, &own));
-    Some(Parts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
+    Some(EmailParts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
 
 /// The default names of authors: agents appear under the site's name.
@@ -399,7 +405,7 @@ fn names<'a>(sender: &'a str, visitor: &'a str) -> impl Fn(Party) -> String + 'a
 }
 
 /// A transcript as the visitor may read it.
-pub fn of_visitor(
+pub fn visitor_transcript(
     site: &Site<'_>,
     (session, events): (SessionId, &[Event]),
     cut: bool,

@@ -65,9 +65,9 @@ fn message_event(seq: u64, from: Party, text: &str) -> Event {
     Event { seq, ts_ms: 1_795_420_800_000 + seq, body }
 }
 
-fn facts(events: Vec<Event>) -> Facts {
+fn facts(events: Vec<Event>) -> EmailContext {
     let attribute = |name: &str, value: &str| (Whose::Visitor, name.to_owned(), value.to_owned());
-    Facts {
+    EmailContext {
         events,
         cut: false,
         read: 0,
@@ -78,10 +78,10 @@ fn facts(events: Vec<Event>) -> Facts {
     }
 }
 
-fn composed(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &Facts) -> Vec<u8> {
+fn composed(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &EmailContext) -> Vec<u8> {
     let clock = SiteClock::in_zone("Asia/Shanghai");
     let replies_to: Option<Address> = "reply@shop.example".parse().ok();
-    let names = ShownNames { site: None, agents: [(AgentId(5), "Fern".to_owned())].into() };
+    let names = DisplayNames { site: None, agents: [(AgentId(5), "Fern".to_owned())].into() };
     let site =
         Site { id: SiteId(7), name: site_name, rules, clock: &clock, names: &names, replies_to: replies_to.as_ref() };
     write(&from(), &site, &email(kind), facts).expect("the email is needed").expect("it is valid").formatted()
@@ -103,10 +103,10 @@ fn hostile_names_and_texts_do_not_change_the_headers() {
         assert!(usual.iter().any(|name| name.eq_ignore_ascii_case("message-id")), "{usual:?}");
         for hostile in CORPUS {
             let events = vec![message_event(1, Party::Visitor, hostile), message_event(2, AGENT, hostile)];
-            let mut known = facts(events);
-            known.attributes[1].2 = hostile.to_owned();
-            known.attributes.push((Whose::Conversation, hostile.to_owned(), hostile.to_owned()));
-            let bytes = composed(kind, hostile, &EmailRules { sender: hostile.into(), ..rules() }, &known);
+            let mut context = facts(events);
+            context.attributes[1].2 = hostile.to_owned();
+            context.attributes.push((Whose::Conversation, hostile.to_owned(), hostile.to_owned()));
+            let bytes = composed(kind, hostile, &EmailRules { sender: hostile.into(), ..rules() }, &context);
             assert_eq!(headers(&bytes), usual, "{hostile:?}");
             let parsed = MessageParser::default().parse(&bytes).unwrap();
             let to: Vec<&str> = parsed.to().unwrap().iter().filter_map(|to| to.address()).collect();
@@ -126,9 +126,9 @@ fn hostile_names_and_texts_do_not_change_the_headers() {
 #[test]
 fn long_names_and_texts_stay_within_smtp_limits() {
     let long = "好".repeat(50_000);
-    let known = facts(vec![message_event(1, Party::Visitor, &long), message_event(2, AGENT, &"x".repeat(150_000))]);
+    let context = facts(vec![message_event(1, Party::Visitor, &long), message_event(2, AGENT, &"x".repeat(150_000))]);
     for kind in [EmailKind::Missed, EmailKind::Form, EmailKind::Transcript] {
-        let bytes = composed(kind, &"n".repeat(5_000), &rules(), &known);
+        let bytes = composed(kind, &"n".repeat(5_000), &rules(), &context);
         assert!(!bytes.split(|byte| *byte == b'\n').any(|line| line.len() > 998), "a line is too long");
         assert!(bytes.len() < 2 << 20, "{}", bytes.len());
         assert!(MessageParser::default().parse(&bytes).unwrap().subject().unwrap().chars().count() <= 120);
@@ -143,10 +143,10 @@ fn missed_email_has_unread_messages_and_an_unsubscribe_link() {
         message_event(3, AGENT, "a < b\n你好"),
         message_event(4, AGENT, ""),
     ];
-    let mut known = facts(events);
-    known.read = 1;
-    known.facts.push(("language".into(), "zh-CN".into()));
-    let bytes = composed(EmailKind::Missed, "shop", &rules(), &known);
+    let mut context = facts(events);
+    context.read = 1;
+    context.facts.push(("language".into(), "zh-CN".into()));
+    let bytes = composed(EmailKind::Missed, "shop", &rules(), &context);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let (text, html) = (parsed.body_text(0).unwrap(), parsed.body_html(0).unwrap());
     assert!(text.contains("a < b\r\n你好") || text.contains("a < b\n你好"), "{text}");
@@ -166,24 +166,24 @@ fn missed_email_has_unread_messages_and_an_unsubscribe_link() {
     assert!(text.contains("直接回复此邮件") && html.contains("直接回复此邮件"), "{text}");
     // One-click unsubscribing is not offered for an http URL.
     let plain = EmailRules { base_url: "http://chat.shop.example/".into(), ..rules() };
-    let bytes = composed(EmailKind::Missed, "shop", &plain, &known);
+    let bytes = composed(EmailKind::Missed, "shop", &plain, &context);
     let raw = String::from_utf8_lossy(&bytes);
     assert!(raw.contains("List-Unsubscribe: <http://") && !raw.contains("List-Unsubscribe-Post"), "{raw}");
     // The visitor has read everything, so no email is needed.
-    known.read = 4;
+    context.read = 4;
     let (rules, name) = (rules(), "shop");
     let clock = SiteClock::default();
     let site =
-        Site { id: SiteId(7), name, rules: &rules, clock: &clock, names: &ShownNames::default(), replies_to: None };
-    assert!(write(&from(), &site, &email(EmailKind::Missed), &known).is_none());
+        Site { id: SiteId(7), name, rules: &rules, clock: &clock, names: &DisplayNames::default(), replies_to: None };
+    assert!(write(&from(), &site, &email(EmailKind::Missed), &context).is_none());
 }
 
 #[test]
 fn form_email_has_visitor_details_and_replies_go_to_the_visitor() {
-    let mut known = facts(vec![message_event(1, Party::Visitor, "are you there?")]);
-    known.facts.push(("page".into(), "https://shop.example/鞋".into()));
+    let mut context = facts(vec![message_event(1, Party::Visitor, "are you there?")]);
+    context.facts.push(("page".into(), "https://shop.example/鞋".into()));
     let rules = EmailRules { language: EmailLanguage::Chinese, ..rules() };
-    let bytes = composed(EmailKind::Form, "shop", &rules, &known);
+    let bytes = composed(EmailKind::Form, "shop", &rules, &context);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let text = parsed.body_text(0).unwrap();
     assert!(text.contains("are you there?") && text.contains("page: https://shop.example/鞋"), "{text}");
@@ -205,21 +205,21 @@ fn visitor_transcript_omits_notes_and_shows_agents_as_the_site() {
         name: "shop",
         rules: &rules,
         clock: &clock,
-        names: &ShownNames::default(),
+        names: &DisplayNames::default(),
         replies_to: None,
     };
     let reader = Reader::new(None, None, rules.language);
-    let transcript = of_visitor(&site, (SESSION, &events), false, (&reader, None));
+    let transcript = visitor_transcript(&site, (SESSION, &events), false, (&reader, None));
     let from: Vec<&str> = transcript.lines.iter().map(|line| line.from.as_str()).collect();
     assert_eq!(from, ["Visitor", "The shop"]);
 }
 
 #[test]
-fn missed_email_uses_shown_names_markdown_and_the_visitors_language_and_zone() {
-    let mut known =
+fn missed_email_uses_display_names_markdown_and_visitor_locale() {
+    let mut context =
         facts(vec![message_event(1, Party::Agent(AgentId(5)), "**Tuesday**"), message_event(2, AGENT, "or later")]);
-    known.facts.extend([("language".into(), "ja-JP".into()), ("timezone".into(), "Asia/Tokyo".into())]);
-    let bytes = composed(EmailKind::Missed, "shop", &rules(), &known);
+    context.facts.extend([("language".into(), "ja-JP".into()), ("timezone".into(), "Asia/Tokyo".into())]);
+    let bytes = composed(EmailKind::Missed, "shop", &rules(), &context);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let (text, html) = (parsed.body_text(0).unwrap().replace('\r', ""), parsed.body_html(0).unwrap());
     assert_eq!(parsed.subject(), Some("新着メッセージ： shop"));

@@ -3,12 +3,12 @@
 //! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the
 //! server has accepted it.
 
-use super::compose::{self, Facts, MESSAGES_MAX, Site};
+use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::InFlight;
 use super::presence;
 use super::refusals::Fault;
 use super::sender::{Mailer, SendError};
-use crate::transcript::ShownNames;
+use crate::transcript::DisplayNames;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
@@ -19,7 +19,7 @@ use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
 use proto::model::email::{
-    AWAITING_CONFIRMATION_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailRules,
+    AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailRules,
     EmailStage, EmailStep,
 };
 use proto::peer::{ShardCall, ShardReply};
@@ -64,13 +64,13 @@ const STALE_MS: u64 = 2 * 86_400_000;
 /// Attempts to send an email stop after this time.
 const GIVE_UP_MS: u64 = 86_400_000;
 /// How long a permanently failed email is kept.
-const DEAD_KEPT_MS: u64 = 7 * 86_400_000;
+const FAILED_RETENTION_MS: u64 = 7 * 86_400_000;
 /// The maximum wait for a change to be logged.
-const LOGGED_WITHIN: Duration = Duration::from_secs(10);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum wait for the latest state of the meta group.
-const META_WITHIN: Duration = Duration::from_secs(3);
+const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum wait for a reply from a site's desk.
-const DESK_WITHIN: Duration = Duration::from_secs(3);
+const DESK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The sender of one shard's emails.
 struct EmailWorker {
@@ -175,7 +175,7 @@ impl EmailWorker {
 
     /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages
     /// that need an email.
-    async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
+    async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailCandidate>), chat::ApplyError> {
         let is_on = |site: SiteId| self.sites.contains_key(&site);
         let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
         let (missed, mut found) = (page.first.saturating_sub(after + 1), Vec::new());
@@ -215,7 +215,7 @@ impl EmailWorker {
                 _ => continue,
             };
             let (site, session, due_ms) = (item.site, item.session, event.ts_ms + u64::from(after_s) * 1_000);
-            found.push(EmailFound { site, session, kind, seq, due_ms });
+            found.push(EmailCandidate { site, session, kind, seq, due_ms });
         }
         Ok((page.next, missed, found))
     }
@@ -223,8 +223,8 @@ impl EmailWorker {
     /// Whether the site is outside its business hours. `None`: its desk did not answer.
     async fn is_closed(&self, site: SiteId) -> Option<bool> {
         let router = &self.node.router;
-        let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Hours { site });
-        match tokio::time::timeout(DESK_WITHIN, asked).await {
+        let request = router.call(router.shard_of(Target::Desk(site)), ShardCall::Hours { site });
+        match tokio::time::timeout(DESK_TIMEOUT, request).await {
             Ok(ShardReply::Hours { closed }) => Some(closed.is_some()),
             _ => None,
         }
@@ -260,10 +260,10 @@ impl EmailWorker {
             match next {
                 None => {}
                 Some(Next::Record(outcome)) => results.push(result_of(&email, outcome)),
-                Some(Next::Send(message)) => self.send(in_flight, email, *message, (is_trial, EmailOutcome::Over)),
+                Some(Next::Send(message)) => self.send(in_flight, email, *message, (is_trial, EmailOutcome::Finished)),
                 Some(Next::Ask(message)) => {
-                    let asked = EmailOutcome::Asked { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
-                    self.send(in_flight, email, *message, (is_trial, asked));
+                    let request = EmailOutcome::ConfirmationRequested { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
+                    self.send(in_flight, email, *message, (is_trial, request));
                 }
             }
         }
@@ -293,8 +293,9 @@ impl EmailWorker {
     }
 
     async fn log_results(&self, results: &[EmailResult]) -> bool {
-        let given_up = results.iter().filter(|result| matches!(result.fate, EmailOutcome::Dead { .. })).count();
-        let is_logged = self.log(EmailChange::Told(results.to_vec())).await;
+        let given_up =
+            results.iter().filter(|result| matches!(result.delivery_outcome, EmailOutcome::Dead { .. })).count();
+        let is_logged = self.log(EmailChange::Results(results.to_vec())).await;
         if is_logged {
             metrics::counter!("chat_email_given_up_total").increment(given_up as u64);
         }
@@ -305,9 +306,9 @@ impl EmailWorker {
     async fn requeue(&self) {
         let router = &self.node.router;
         for (session, number) in self.mailer.take_requeued() {
-            let again = Command::Email { change: EmailChange::Again { session, number } };
+            let again = Command::Email { change: EmailChange::Retry { session, number } };
             let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
-            if !matches!(tokio::time::timeout(LOGGED_WITHIN, call).await, Ok(ShardReply::Done)) {
+            if !matches!(tokio::time::timeout(COMMIT_TIMEOUT, call).await, Ok(ShardReply::Done)) {
                 tracing::warn!(%session, number, "failed to requeue an email after an SMTP account error: retry it with `POST /v1/mail/queue`");
             }
         }
@@ -318,7 +319,7 @@ impl EmailWorker {
         let now = now_ms();
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
         let is_old = |email: &&Email| email.stage != EmailStage::Dead && email.due_ms + POSTPONE_MS < now;
-        let later = |email: &Email| result_of(email, EmailOutcome::Later { due_ms: now });
+        let later = |email: &Email| result_of(email, EmailOutcome::Postponed { due_ms: now });
         let results: Vec<EmailResult> = due.iter().filter(is_old).map(later).collect();
         Ok(!results.is_empty() && self.log_results(&results).await)
     }
@@ -331,7 +332,7 @@ impl EmailWorker {
             return Some(Some(Cow::Borrowed(known)));
         }
         let read = |state: &MetaState| site_settings(state, site).map(Cow::Owned);
-        self.node.meta_catch_up(META_WITHIN).await.then(|| self.node.with_meta(read).flatten())
+        self.node.meta_catch_up(META_TIMEOUT).await.then(|| self.node.with_meta(read).flatten())
     }
 
     /// Decides the next step for an email that is due. `None`: it must wait.
@@ -341,57 +342,58 @@ impl EmailWorker {
         let session = email.session;
         let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
         let preferences = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
-        let Some(view) = view else { return record(EmailOutcome::Over) };
-        let Some(settings) = self.site_of(email.site).await? else { return record(EmailOutcome::Over) };
+        let Some(view) = view else { return record(EmailOutcome::Finished) };
+        let Some(settings) = self.site_of(email.site).await? else { return record(EmailOutcome::Finished) };
         let (name, rules) = settings.as_ref();
         let is_stale = email.tries == 0 && email.due_ms + STALE_MS < now_ms();
         if email.stage == EmailStage::Dead || is_stale {
-            return record(EmailOutcome::Over);
+            return record(EmailOutcome::Finished);
         }
         if email.kind != EmailKind::Transcript && view.merged_into.is_some() {
             // The visitor and the conversation have moved to another session.
-            return record(EmailOutcome::Over);
+            return record(EmailOutcome::Finished);
         }
         let is_missed = email.kind == EmailKind::Missed;
         if is_missed && (view.visitor_cursor.read >= email.upto || preferences.unsubscribed) {
-            return record(EmailOutcome::Over);
+            return record(EmailOutcome::Finished);
         }
         // The address was not confirmed in time.
         if email.why == AWAITING_CONFIRMATION_TEXT {
-            return record(EmailOutcome::Over);
+            return record(EmailOutcome::Finished);
         }
-        if email.stage == EmailStage::Gathers {
+        if email.stage == EmailStage::Collecting {
             if email.kind == EmailKind::Form && !has_no_recipient(&view) {
-                return record(EmailOutcome::Over);
+                return record(EmailOutcome::Finished);
             }
             if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
-                return record(EmailOutcome::Later { due_ms: now_ms() + PRESENT_RETRY_MS });
+                return record(EmailOutcome::Postponed { due_ms: now_ms() + PRESENT_RETRY_MS });
             }
         }
-        // Sealing also gives the session a key. A transcript is the first to need one, or the last one was revoked.
-        if email.stage == EmailStage::Gathers || preferences.key.is_none() {
+        // Sealing also gives the session a key. The key is missing if a transcript is the first email to need one, or
+        // if it was revoked.
+        if email.stage == EmailStage::Collecting || preferences.key.is_none() {
             let mut secret = vec![0; chat::limits::EMAIL_SECRET_BYTES];
             getrandom::fill(&mut secret).ok()?;
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
         if !mailer.has_room(email.site) {
-            return record(EmailOutcome::Later { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
+            return record(EmailOutcome::Postponed { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of a reply.
         let replies_to =
             mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
         let Ok(facts) = self.facts(email, &view, preferences.key) else {
-            return record(failed(email, "what was said cannot be read now".to_owned()));
+            return record(failed(email, "the conversation cannot be read now".to_owned()));
         };
-        let names = ShownNames::read(&self.node, email.site, ShownNames::authors(&facts.events)).await;
+        let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
-        // Builds of version 1 do not know the state `Asked`.
+        // Builds of version 1 do not know the outcome `ConfirmationRequested`.
         let may_confirm = is_missed && self.node.version() >= CONFIRMATION_SINCE;
         let confirmation = if may_confirm { compose::ask(mailer.from(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
-            None => return record(EmailOutcome::Over),
+            None => return record(EmailOutcome::Finished),
             Some(Err(why)) => return record(dead(why)),
             Some(Ok(message)) => message,
         };
@@ -403,7 +405,12 @@ impl EmailWorker {
     }
 
     /// Reads the shard's data about the conversation of an email.
-    fn facts(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Result<Facts, chat::ApplyError> {
+    fn facts(
+        &self,
+        email: &Email,
+        view: &SessionView,
+        key: Option<EmailKey>,
+    ) -> Result<EmailContext, chat::ApplyError> {
         // Read beyond the email's last event, because edits come after the message that they change. A transcript gets
         // its newest events.
         let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
@@ -420,35 +427,35 @@ impl EmailWorker {
             events.extend(page);
         }
         // A visitor who replies has read the earlier messages, even if their page closed before it reported that.
-        let answer = events.iter().rev().find(|event| is_of_visitor(event)).map_or(0, |event| event.seq);
+        let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
-        Ok(Facts { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
+        Ok(EmailContext { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
     }
 
     /// Logs a change. Returns false if it was refused or the result is unknown.
     async fn log(&self, change: EmailChange) -> bool {
         let reply = self.shard.propose_and_wait(&Command::Email { change });
-        matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
+        matches!(tokio::time::timeout(COMMIT_TIMEOUT, reply).await, Ok(ShardReply::Done))
     }
 }
 
-fn result_of(email: &Email, fate: EmailOutcome) -> EmailResult {
-    EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, fate }
+fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {
+    EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, delivery_outcome }
 }
 
 /// The result of an attempt to send an email.
 fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
     match sent {
-        Ok(()) => EmailOutcome::Over,
+        Ok(()) => EmailOutcome::Finished,
         Err(SendError { why, fault: Fault::Email }) => dead(why),
         // This does not count as a failure of the email.
-        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Later { due_ms: now_ms() + ACCOUNT_RETRY_MS },
+        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Postponed { due_ms: now_ms() + ACCOUNT_RETRY_MS },
         Err(SendError { why, fault: Fault::Transient }) => failed(email, why),
     }
 }
 
-fn is_of_visitor(event: &Event) -> bool {
+fn is_from_visitor(event: &Event) -> bool {
     event.body.message_author() == Some(Party::Visitor)
 }
 
@@ -458,7 +465,7 @@ fn has_no_recipient(view: &SessionView) -> bool {
 }
 
 fn dead(why: String) -> EmailOutcome {
-    EmailOutcome::Dead { why, due_ms: now_ms() + DEAD_KEPT_MS }
+    EmailOutcome::Dead { why, due_ms: now_ms() + FAILED_RETENTION_MS }
 }
 
 fn failed(email: &Email, why: String) -> EmailOutcome {

@@ -18,9 +18,9 @@ const MINUTE_S: u64 = 60;
 pub struct Downloads(Mutex<Option<(Instant, HashMap<SessionId, u32>)>>);
 
 impl Downloads {
-    pub fn may(&self, session: SessionId, now: Instant) -> bool {
-        let mut held = self.0.lock();
-        let (_, seen) = match &mut *held {
+    pub fn allow_download(&self, session: SessionId, now: Instant) -> bool {
+        let mut current = self.0.lock();
+        let (_, seen) = match &mut *current {
             Some(minute) if (now - minute.0).as_secs() < MINUTE_S => minute,
             stale => stale.insert((now, HashMap::new())),
         };

@@ -1,6 +1,6 @@
 //! Composes the emails that carry an agent's password link. They are in the console's languages, English and Chinese.
 
-use super::compose::{Parts, link, message, page, paragraph, sender_name};
+use super::compose::{EmailParts, link, message, page, paragraph, sender_name};
 use super::texts;
 use channels::email::one_line;
 use lettre::message::Mailbox;
@@ -44,7 +44,7 @@ impl LinkEmail<'_> {
         let mut id = [0; 16];
         getrandom::fill(&mut id).map_err(|error| error.to_string())?;
         let to = Mailbox::new(None, self.to);
-        let parts = Parts { to, reply_to: None, subject, text, html: page(lang, &body), unsubscribe: None };
+        let parts = EmailParts { to, reply_to: None, subject, text, html: page(lang, &body), unsubscribe: None };
         message(from, &sender_name(self.site, &rules.sender), &format!("{}.link", hex::encode(id)), parts)
     }
 }

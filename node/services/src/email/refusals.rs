@@ -1,4 +1,4 @@
-//! Decides whether a refusal of the SMTP server concerns one email, or the account with which all are sent.
+//! Decides whether a refusal of the SMTP server concerns one email, or the SMTP account as a whole.
 //! Invariant: while the account is refused, no email fails permanently for that reason.
 //!
 //! Servers report a refused account at different commands, some only after they have received the recipient or the
@@ -53,7 +53,7 @@ struct Pause {
 impl Refusals {
     /// Finds the cause of a failure. `email` is set if the email is queued in a shard.
     pub fn classify(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
-        let is_permanent = failure.is_unfit || failure.code.is_some_and(|code| code >= 500);
+        let is_permanent = failure.is_unsupported || failure.code.is_some_and(|code| code >= 500);
         if !is_permanent {
             return Fault::Transient;
         }
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     fn failure(stage: Stage, code: u16, text: &str) -> Failure {
-        Failure { stage, code: Some(code), is_unfit: false, why: format!("{code} {text}") }
+        Failure { stage, code: Some(code), is_unsupported: false, why: format!("{code} {text}") }
     }
 
     #[test]
@@ -151,17 +151,17 @@ mod tests {
     #[test]
     fn refusals_for_several_recipients_pause_and_requeue_emails() {
         let (now, mut refusals) = (Instant::now(), Refusals::default());
-        let owned = failure(Stage::Recipient, 553, "5.7.1 <chat@a>: not owned by user");
+        let not_owned = failure(Stage::Recipient, 553, "5.7.1 <chat@a>: not owned by user");
         let email = |number| Some((SessionId(7), number));
-        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(1)), Fault::Email);
-        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(2)), Fault::Email, "the same recipient");
-        assert_eq!(refusals.classify(now, &owned, "b@b.c", email(3)), Fault::Email);
+        assert_eq!(refusals.classify(now, &not_owned, "a@b.c", email(1)), Fault::Email);
+        assert_eq!(refusals.classify(now, &not_owned, "a@b.c", email(2)), Fault::Email, "the same recipient");
+        assert_eq!(refusals.classify(now, &not_owned, "b@b.c", email(3)), Fault::Email);
         assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty());
-        assert_eq!(refusals.classify(now, &owned, "c@b.c", None), Fault::Account);
+        assert_eq!(refusals.classify(now, &not_owned, "c@b.c", None), Fault::Account);
         assert!(refusals.take_requeued(now).is_empty(), "their failure may not be logged yet");
         let requeued = refusals.take_requeued(now + REQUEUE_AFTER);
         assert_eq!(requeued, [(SessionId(7), 1), (SessionId(7), 2), (SessionId(7), 3)]);
-        assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty(), "once");
+        assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty(), "each email is returned only once");
         assert_eq!(refusals.pause(now), Some(PAUSE_MIN));
         assert!(!refusals.try_once(now, PAUSE_MAX) && refusals.try_once(now + PAUSE_MIN, PAUSE_MAX));
         assert!(refusals.record_success() && refusals.pause(now).is_none() && !refusals.record_success());

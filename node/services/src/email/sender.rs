@@ -4,12 +4,12 @@
 
 use super::refusals::{Fault, Refusals, Refused};
 use super::smtp::{Failure, Server};
-use channels::email::reply_address::{self, RepliesTo};
+use channels::email::reply_address::{self, ReplyAddressConfig};
 use cluster::shard::now_ms;
 use lettre::{Address, Message};
 use node_base::telemetry::warnings::{self, Warning};
 use node_base::util::circuit_breaker::{Breaker, State};
-use node_base::util::saved_text::{password_hint, secret_of_file};
+use node_base::util::saved_text::{password_hint, read_secret_file};
 use node_base::util::secrets::Secret;
 use parking_lot::Mutex;
 use proto::ids::SiteId;
@@ -21,7 +21,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// The time limit for a trial of a failing server. No other caller tries it during that time.
-const TRY_WITHIN: Duration = Duration::from_secs(60);
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum concurrent connections to the server.
 const CONNECTIONS_MAX: usize = 4;
 /// The maximum size of an encoded email, in bytes.
@@ -59,7 +59,7 @@ pub struct SmtpSettings {
         value_delimiter = ',',
         requires = "smtp_url"
     )]
-    pub mail_replies_to: Vec<RepliesTo>,
+    pub mail_replies_to: Vec<ReplyAddressConfig>,
 }
 
 /// Sends emails.
@@ -67,7 +67,7 @@ pub struct Mailer {
     server: Server,
     runtime: Handle,
     from: Address,
-    replies_to: Vec<RepliesTo>,
+    replies_to: Vec<ReplyAddressConfig>,
     breaker: Mutex<Breaker>,
     refusals: Mutex<Refusals>,
     connections: Semaphore,
@@ -92,7 +92,7 @@ impl Mailer {
         let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
         let from = super::address(from).ok_or("--mail-from must be a valid email address")?;
         let password = match &settings.smtp_password_file {
-            Some(file) => match secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))? {
+            Some(file) => match read_secret_file(file).map_err(|error| format!("--smtp-password-file: {error}"))? {
                 empty if empty.trim().is_empty() => {
                     return Err(format!("--smtp-password-file: {} is empty: put the password in it", file.display()));
                 }
@@ -127,7 +127,7 @@ impl Mailer {
 
     /// The site's reply address, without a signature. Returns `None` if visitors cannot reply.
     pub fn replies_to(&self, site: &str) -> Option<&Address> {
-        reply_address::of_site(&self.replies_to, site)
+        reply_address::address_for_site(&self.replies_to, site)
     }
 
     /// Whether the server may be used. `Trial`: only by the caller who reserves the attempt with [`Mailer::try_once`].
@@ -144,8 +144,8 @@ impl Mailer {
     pub fn try_once(&self) -> bool {
         let (now, mut refusals) = (Instant::now(), self.refusals.lock());
         match refusals.pause(now) {
-            Some(_) => refusals.try_once(now, TRY_WITHIN),
-            None => self.breaker.lock().try_once(now, TRY_WITHIN),
+            Some(_) => refusals.try_once(now, TRIAL_TIMEOUT),
+            None => self.breaker.lock().try_once(now, TRIAL_TIMEOUT),
         }
     }
 
@@ -163,7 +163,7 @@ impl Mailer {
     pub fn has_room(&self, site: SiteId) -> bool {
         let hour = now_ms() / HOUR_MS;
         let mut sent = self.sent.lock();
-        sent.retain(|_, (of, _)| *of == hour);
+        sent.retain(|_, (counted_hour, _)| *counted_hour == hour);
         let (_, count) = sent.entry(site).or_insert((hour, 0));
         let has_room = *count < self.per_hour;
         *count += u32::from(has_room);
@@ -201,7 +201,7 @@ impl Mailer {
     ) -> Result<(), SendError> {
         let mailer = self.clone();
         let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
-        let ended = || Err(SendError { why: "this node ends".to_owned(), fault: Fault::Transient });
+        let ended = || Err(SendError { why: "this node is shutting down".to_owned(), fault: Fault::Transient });
         sending.await.unwrap_or_else(|_| ended())
     }
 

@@ -9,19 +9,19 @@ use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, MailBodyParameter, MailParameter};
 use lettre::{Address, Message};
-use node_base::util::egress::Checked;
+use node_base::util::egress::CheckedAddresses;
 use node_base::util::secrets::Secret;
 use std::time::Duration;
 use url::Url;
 
 /// The timeout for connecting, including TLS and the greeting, and for each response before the text. Giving up here is
 /// safe, because the server has not received the email yet.
-const ANSWER_WITHIN: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for the response to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section
 /// 4.5.3.2.6.
 const DATA_TIMEOUT: Duration = Duration::from_secs(600);
 /// The timeout for the response to `QUIT`.
-const QUIT_WITHIN: Duration = Duration::from_secs(2);
+const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The step of the SMTP dialogue at which a response arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub struct Failure {
     /// The response's status code. `None`: there was no readable response.
     pub code: Option<u16>,
     /// The server does not support something that is needed, e.g. TLS.
-    pub is_unfit: bool,
+    pub is_unsupported: bool,
     /// The reason, as human-readable text.
     pub why: String,
 }
@@ -62,7 +62,7 @@ pub struct Server {
     host: String,
     port: u16,
     /// Set if a user chose the server. Its name is then not resolved again.
-    checked: Option<Checked>,
+    checked: Option<CheckedAddresses>,
     encryption: Encryption,
     credentials: Option<Credentials>,
     hello: ClientId,
@@ -78,7 +78,7 @@ impl Server {
             return Err(invalid("must not contain the password: use --smtp-password-file"));
         }
         let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| invalid("must include a host"))?;
-        // An error means that another part has installed it already.
+        // An error means that the crypto provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let tls = || TlsParameters::new(host.to_owned()).map_err(|error| invalid(&error.to_string()));
         let (encryption, port) = match url.scheme() {
@@ -104,9 +104,9 @@ impl Server {
     /// The server of an email channel.
     /// # Errors
     /// TLS cannot be set up.
-    pub fn of_mailbox(
+    pub fn for_mailbox(
         server: &MailServer,
-        checked: Checked,
+        checked: CheckedAddresses,
         login: Option<(&str, &str)>,
         from: &Address,
     ) -> Result<Server, String> {
@@ -126,9 +126,9 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn check(&self) -> Result<(), Failure> {
-        let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
+        let mut connection = within(Stage::Connect, RESPONSE_TIMEOUT, self.connect()).await?;
         let signed_in = self.sign_in(&mut connection).await;
-        let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
+        let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         signed_in
     }
 
@@ -136,10 +136,10 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
-        let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
+        let mut connection = within(Stage::Connect, RESPONSE_TIMEOUT, self.connect()).await?;
         let sent = self.send_message(&mut connection, message).await;
         // The email's result is already known, so the response to `QUIT` does not matter.
-        let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
+        let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         sent
     }
 
@@ -149,7 +149,7 @@ impl Server {
             Encryption::ImplicitTls(tls) => Some(tls.clone()),
             Encryption::StartTls(_) | Encryption::Never => None,
         };
-        let within = Some(ANSWER_WITHIN / 2);
+        let within = Some(RESPONSE_TIMEOUT / 2);
         let mut connection = match &self.checked {
             Some(to) => {
                 Box::pin(AsyncSmtpConnection::connect_tokio1(&to.addresses[..], within, &self.hello, tls, None)).await?
@@ -165,7 +165,7 @@ impl Server {
 
     async fn sign_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), Failure> {
         if let Some(credentials) = &self.credentials {
-            within(Stage::Login, ANSWER_WITHIN, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
+            within(Stage::Login, RESPONSE_TIMEOUT, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
         }
         Ok(())
     }
@@ -179,12 +179,12 @@ impl Server {
             false => vec![MailParameter::Body(MailBodyParameter::EightBitMime)],
         };
         let sender = Mail::new(envelope.from().cloned(), parameters);
-        within(Stage::Sender, ANSWER_WITHIN, connection.command(sender)).await?;
+        within(Stage::Sender, RESPONSE_TIMEOUT, connection.command(sender)).await?;
         for to in envelope.to() {
             let recipient = Rcpt::new(to.clone(), Vec::new());
-            within(Stage::Recipient, ANSWER_WITHIN, connection.command(recipient)).await?;
+            within(Stage::Recipient, RESPONSE_TIMEOUT, connection.command(recipient)).await?;
         }
-        within(Stage::Text, ANSWER_WITHIN, connection.command(Data)).await?;
+        within(Stage::Text, RESPONSE_TIMEOUT, connection.command(Data)).await?;
         within(Stage::Text, DATA_TIMEOUT, connection.message(&text)).await?;
         Ok(())
     }
@@ -195,11 +195,11 @@ async fn within<T>(stage: Stage, time: Duration, answer: impl Future<Output = Re
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(error)) => {
             let code = error.status().map(u16::from);
-            Err(Failure { stage, code, is_unfit: error.is_client(), why: reason(&error) })
+            Err(Failure { stage, code, is_unsupported: error.is_client(), why: reason(&error) })
         }
         Err(_) => {
             let why = "the server did not answer in time".to_owned();
-            Err(Failure { stage, code: None, is_unfit: false, why })
+            Err(Failure { stage, code: None, is_unsupported: false, why })
         }
     }
 }

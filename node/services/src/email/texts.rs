@@ -10,23 +10,23 @@ pub struct Texts {
     pub lang: &'static str,
     /// Subject of an email with missed messages. The site's name follows.
     pub missed: &'static str,
-    pub missed_about: &'static str,
+    pub missed_intro: &'static str,
     /// Shown below missed messages if the visitor can reply by email.
     pub answer: &'static str,
     /// Text of the email that asks a recipient to confirm the address.
-    pub confirm_about: &'static str,
+    pub confirm_intro: &'static str,
     pub confirm: &'static str,
     pub confirmed: &'static str,
     pub unsubscribe: &'static str,
     pub unsubscribed: &'static str,
-    pub unsubscribe_ask: &'static str,
+    pub unsubscribe_prompt: &'static str,
     /// Subject of a transcript. The site's name follows.
     pub transcript: &'static str,
     pub visitor: &'static str,
     /// The `strftime` format for times.
-    pub time_form: &'static str,
+    pub time_format: &'static str,
     pub cut: &'static str,
-    pub taken_back: &'static str,
+    pub recalled: &'static str,
 }
 
 /// Sentences in the emails of earlier releases. Replies can still quote them.
@@ -39,37 +39,37 @@ pub const EARLIER: [&str; 3] = [
 const ENGLISH: Texts = Texts {
     lang: "en",
     missed: "New messages from",
-    missed_about: "You received new messages while you were away:",
+    missed_intro: "You received new messages while you were away:",
     answer: "Reply to this email to continue the conversation.",
-    confirm_about: "You have new messages. Someone asked us to send them to this email address. If that was you, please confirm below. Otherwise, you can ignore this email.",
+    confirm_intro: "You have new messages. Someone asked us to send them to this email address. If that was you, please confirm below. Otherwise, you can ignore this email.",
     confirm: "Send messages to this address",
     confirmed: "Thank you. We will send any messages you miss to this address.",
     unsubscribe: "Unsubscribe from emails about missed messages:",
     unsubscribed: "You have been unsubscribed from emails about missed messages.",
-    unsubscribe_ask: "Unsubscribe from emails about missed messages",
+    unsubscribe_prompt: "Unsubscribe from emails about missed messages",
     transcript: "Transcript:",
     visitor: "Visitor",
-    time_form: "%-d %B %Y, %H:%M",
+    time_format: "%-d %B %Y, %H:%M",
     cut: "Some messages are not shown.",
-    taken_back: "(unsent)",
+    recalled: "(unsent)",
 };
 
 const CHINESE: Texts = Texts {
     lang: "zh",
     missed: "您有新消息：",
-    missed_about: "您离开期间收到以下消息：",
+    missed_intro: "您离开期间收到以下消息：",
     answer: "直接回复此邮件即可继续对话。",
-    confirm_about: "您有新消息。有人留下了此邮箱地址以接收消息。如果是您本人，请确认；否则请忽略本邮件。",
+    confirm_intro: "您有新消息。有人留下了此邮箱地址以接收消息。如果是您本人，请确认；否则请忽略本邮件。",
     confirm: "向此邮箱发送消息",
     confirmed: "谢谢。您错过的消息将发送到此邮箱。",
     unsubscribe: "不再接收未读消息邮件：",
     unsubscribed: "您将不再收到未读消息邮件。",
-    unsubscribe_ask: "不再接收未读消息邮件",
+    unsubscribe_prompt: "不再接收未读消息邮件",
     transcript: "聊天记录：",
     visitor: "访客",
-    time_form: "%Y年%-m月%-d日 %H:%M",
+    time_format: "%Y年%-m月%-d日 %H:%M",
     cut: "还有更多内容未显示。",
-    taken_back: "（已撤回）",
+    recalled: "（已撤回）",
 };
 
 pub const ALL: [&Texts; 11] = [
@@ -94,7 +94,7 @@ pub fn of(language: EmailLanguage) -> &'static Texts {
 }
 
 /// Subject and text of a test email.
-pub fn of_test(language: EmailLanguage) -> (&'static str, &'static str) {
+pub fn test_email_texts(language: EmailLanguage) -> (&'static str, &'static str) {
     match language {
         EmailLanguage::English => ("Test email", "Email delivery is working for this site."),
         EmailLanguage::Chinese => ("测试邮件", "本站点的邮件可以正常送达。"),
@@ -103,7 +103,7 @@ pub fn of_test(language: EmailLanguage) -> (&'static str, &'static str) {
 
 /// For an email with messages left outside business hours: the start of its subject, its first line, and the heading of
 /// the visitor's details.
-pub fn of_form(language: EmailLanguage) -> [&'static str; 3] {
+pub fn form_email_texts(language: EmailLanguage) -> [&'static str; 3] {
     match language {
         EmailLanguage::English => {
             ["Message from", "A visitor left a message outside business hours:", "Visitor details:"]

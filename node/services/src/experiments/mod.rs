@@ -9,7 +9,7 @@ pub use settings::{Experiment, ExperimentSettings};
 use crate::bots::settings::bot_id;
 use cluster::node::ClusterNode;
 use proto::ids::{BotId, SessionId, SiteId};
-use proto::model::bot::Candidate;
+use proto::model::bot::BotCandidate;
 use proto::model::connector::ConnectorKind;
 use proto::model::experiment::{Assignment, Opening};
 use settings::Variant;
@@ -23,7 +23,7 @@ pub fn of_site(node: &ClusterNode, site: SiteId) -> Vec<Experiment> {
 }
 
 /// The bots and variants for a conversation that this session opens. `bots`: the site's bots that are on duty.
-pub(crate) fn opening(experiments: &[Experiment], session: SessionId, mut bots: Vec<Candidate>) -> Opening {
+pub(crate) fn opening(experiments: &[Experiment], session: SessionId, mut bots: Vec<BotCandidate>) -> Opening {
     let assign = |experiment: &Experiment| {
         let (variant, assignment) = experiment.assign(session)?;
         let own = bots.iter().filter(|bot| bot_of(variant) == Some(bot.terms.bot)).cloned();

@@ -135,7 +135,8 @@ impl Experiment {
     fn check(&self, ExperimentSettings { when, goal, variants, .. }: &ExperimentSettings) -> Result<(), String> {
         conditions(when)?;
         let is_line = |text: &str| !text.trim().is_empty() && !text.contains(char::is_control);
-        let is_unique = |of: &Variant| variants.iter().filter(|other| is_same(&other.name, &of.name)).count() == 1;
+        let is_unique =
+            |variant: &Variant| variants.iter().filter(|other| is_same(&other.name, &variant.name)).count() == 1;
         let error = if !(2..=VARIANTS_MAX).contains(&variants.len()) {
             "an experiment must have 2 to 5 variants"
         } else if variants.iter().map(|variant| usize::from(variant.percent)).sum::<usize>() != BUCKETS {

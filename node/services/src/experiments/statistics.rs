@@ -2,7 +2,7 @@
 //! Invariant: without a real difference, at most 5% of reports show one, however many variants and metrics they have.
 
 use super::settings::VARIANTS_MAX;
-use proto::peer::report::{Figures, Times};
+use proto::peer::report::{DurationStats, Metrics};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -53,12 +53,12 @@ enum Difference {
     Lower,
 }
 
-type Metric = fn(&Figures, f64) -> Option<Estimate>;
+type Metric = fn(&Metrics, f64) -> Option<Estimate>;
 
 /// The metrics of each variant. The first is the control. `ReportKind::Variant` explains the fields.
-pub fn compare(variants: &[Figures]) -> Vec<VariantMetrics> {
+pub fn compare(variants: &[Metrics]) -> Vec<VariantMetrics> {
     let z = Z_CORRECTED[variants.len().clamp(2, VARIANTS_MAX) - 2];
-    let metrics = |figures: &Figures| {
+    let metrics = |figures: &Metrics| {
         let mut has_difference = false;
         let mut estimate = |metric: Metric| {
             let is_above = |high, low| exceeds(metric, high, low, z) == Some(true);
@@ -82,7 +82,7 @@ pub fn compare(variants: &[Figures]) -> Vec<VariantMetrics> {
 }
 
 /// The 95% intervals must not overlap, and Newcombe's interval for the difference, at the quantile `z`, must exclude 0.
-fn exceeds(metric: Metric, high: &Figures, low: &Figures, z: f64) -> Option<bool> {
+fn exceeds(metric: Metric, high: &Metrics, low: &Metrics, z: f64) -> Option<bool> {
     let are_apart = metric(high, Z_95)?.low > metric(low, Z_95)?.high;
     let (high, low) = (metric(high, z)?, metric(low, z)?);
     let margin = (high.value - high.low).hypot(low.high - low.value);
@@ -119,7 +119,7 @@ fn mean_rating(counts: &[i64], z: f64) -> Option<Estimate> {
 }
 
 /// The interval between two order statistics, widened to the bounds of their buckets.
-fn median(times: &Times, z: f64) -> Option<Estimate> {
+fn median(times: &DurationStats, z: f64) -> Option<Estimate> {
     let (value, count) = (times.percentile_ms(50)? as f64, times.count);
     let rank = (((count as f64 - z * (count as f64).sqrt()) / 2.0) as u64).max(1);
     let (low, high) = (times.bucket_ms(rank)?.0 as f64, times.bucket_ms(count + 1 - rank)?.1 as f64);
@@ -131,8 +131,8 @@ mod tests {
     use super::*;
 
     /// Visitors with skewed ratings and long-tailed durations.
-    fn simulate(random: &mut fastrand::Rng, visitors: u64, conversion: f64) -> Figures {
-        let mut figures = Figures { opened: visitors, ..Figures::default() };
+    fn simulate(random: &mut fastrand::Rng, visitors: u64, conversion: f64) -> Metrics {
+        let mut figures = Metrics { opened: visitors, ..Metrics::default() };
         for _ in 0..visitors {
             figures.labelled += u64::from(random.f64() < conversion);
             if random.f64() < 0.4 {

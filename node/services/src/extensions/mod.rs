@@ -5,7 +5,7 @@ mod outbound;
 pub use outbound::{Attempt, Outbound};
 
 use crate::app::App;
-use crate::attachments::{check_visitor, of_channel};
+use crate::attachments::{check_visitor, from_channel};
 use actix_web::web::Data;
 use host::{Error, FetchError, File, Host, Request, Response};
 use node_base::util::background;
@@ -45,7 +45,7 @@ impl Host for NodeHost {
     }
 
     async fn store_file(&self, site: SiteId, session: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
-        Ok(Box::pin(of_channel(&self.0, site, session, key, &file.name, file.bytes)).await?)
+        Ok(Box::pin(from_channel(&self.0, site, session, key, &file.name, file.bytes)).await?)
     }
 
     async fn parse<T: Send + 'static>(&self, parser: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {

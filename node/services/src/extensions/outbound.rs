@@ -3,7 +3,7 @@
 use host::{FetchError, Request, Response, ViaProxy};
 use lru::LruCache;
 use node_base::util::circuit_breaker::{Breaker, State};
-use node_base::util::egress::{self, ANSWER_WITHIN, Allowed, Egress, Senders};
+use node_base::util::egress::{self, Allowed, EGRESS_TIMEOUT, Egress, EgressClients};
 use parking_lot::Mutex;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
 /// The addresses that this node may call, and its clients for them.
 pub struct Outbound {
     allowed: Arc<Allowed>,
-    senders: Mutex<Senders>,
+    senders: Mutex<EgressClients>,
     proxy: Option<Arc<Egress>>,
     response_bytes_max: usize,
     /// By site name and origin.
@@ -54,7 +54,7 @@ impl Outbound {
 
     /// Plug-ins get smaller responses, and follow no redirect to a host that they do not list.
     pub fn for_plugins(allowed: Arc<Allowed>) -> Outbound {
-        let senders = Mutex::new(Senders::without_redirects());
+        let senders = Mutex::new(EgressClients::without_redirects());
         Outbound { senders, response_bytes_max: plugins::RESPONSE_BYTES_MAX, ..Outbound::new(allowed) }
     }
 
@@ -77,7 +77,7 @@ impl Outbound {
     pub async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
         let attempt = self.admit(site, request)?;
         let response =
-            async { egress::read_whole(attempt.send(ANSWER_WITHIN).await?, self.response_bytes_max).await }.await;
+            async { egress::read_body(attempt.send(EGRESS_TIMEOUT).await?, self.response_bytes_max).await }.await;
         let is_healthy = match &response {
             Ok(response) => !response.status().is_server_error(),
             Err(error) => matches!(error, FetchError::Refused(_)),
@@ -98,7 +98,7 @@ impl Outbound {
         let key = (site.to_owned(), request.url().origin().ascii_serialization());
         let is_trial = self.with_breaker(&key, |breaker, now| match breaker.state(now) {
             State::Open(pause) => Err(FetchError::Paused(pause)),
-            State::Trial => Ok(breaker.try_once(now, ANSWER_WITHIN)),
+            State::Trial => Ok(breaker.try_once(now, EGRESS_TIMEOUT)),
             State::Closed => Ok(false),
         })?;
         Ok(Attempt { egress, request, key, is_trial })
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_site_that_may_call_an_address_gets_its_response() {
+    async fn only_allowed_sites_can_call_an_address() {
         let request = receiver(404, 3).await;
         let response = outbound().fetch("shop", request()).await.unwrap();
         assert_eq!((response.status().as_u16(), response.body().as_slice()), (404, b"aaa".as_slice()));

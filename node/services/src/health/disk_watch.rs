@@ -18,7 +18,7 @@ const SYNC_MAX: Duration = Duration::from_millis(150);
 
 /// Watches the disk until the node stops.
 pub async fn watch(weak: Weak<ClusterNode>) {
-    let mut syncs = Debounce::after_two();
+    let mut syncs = Debounce::after_two_failures();
     // The first tick comes at once, so that the limits are set before a snapshot begins.
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

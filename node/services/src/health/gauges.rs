@@ -44,7 +44,9 @@ pub async fn refresh(app: &App) {
 async fn read(app: &App) {
     let node = app.cluster.clone();
     // The state of a shard may be on disk, so an HTTP thread must not read it.
-    let Some((status, desks)) = app.on_raft(async move { (node.status(), desks(&node)) }).await else { return };
+    let Some((status, desks)) = app.on_cluster_runtime(async move { (node.status(), desks(&node)) }).await else {
+        return;
+    };
     set_cluster_gauges(&status);
     metrics::gauge!("chat_desk_waiting").set(desks.waiting as f64);
     metrics::gauge!("chat_desk_assigned").set(desks.assigned as f64);

@@ -38,8 +38,8 @@ impl AllocatorStats {
 pub fn used_percent() -> u64 {
     let read = |path| read_to_string(path).unwrap_or_default();
     let used = proc_bytes(&read("/proc/self/status"), "RssAnon:").unwrap_or(0);
-    let of_cgroup = cgroup_limit(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup"));
-    let limit = of_cgroup.into_iter().chain(proc_bytes(&read("/proc/meminfo"), "MemTotal:")).min();
+    let cgroup_bytes = cgroup_limit(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup"));
+    let limit = cgroup_bytes.into_iter().chain(proc_bytes(&read("/proc/meminfo"), "MemTotal:")).min();
     limit.and_then(|limit| (used * 100).checked_div(limit)).unwrap_or(0).min(100)
 }
 

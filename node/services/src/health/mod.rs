@@ -32,7 +32,7 @@ fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
     if app.draining.load(Ordering::Acquire) {
         reasons.push("this node is draining or shutting down");
     }
-    if !(if all { app.cluster.is_ready() } else { app.cluster.reaches_any_shard() }) {
+    if !(if all { app.cluster.is_ready() } else { app.cluster.can_reach_any_shard() }) {
         reasons.push(match all {
             true => "at least one shard has no reachable leader with a quorum",
             false => "no shard has a reachable leader with a quorum",
@@ -66,13 +66,13 @@ pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let address = client_address::of(&request, &app.trusted_proxies);
     // Behind a proxy that is not configured as trusted, the caller's real address is unknown.
     let is_hidden = address == peer && client_address::is_forwarded(&request);
-    if !may_read(&app.metrics_allow, address.filter(|_| !is_hidden)) {
+    if !can_read_metrics(&app.metrics_allow, address.filter(|_| !is_hidden)) {
         return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
     }
     figures(app).await
 }
 
-fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
+fn can_read_metrics(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
     allowed.is_empty() || address.is_some_and(|address| allowed.iter().any(|network| network.contains(&address)))
 }
 
@@ -92,9 +92,9 @@ mod tests {
     #[test]
     fn metrics_are_open_to_all_or_only_to_listed_networks() {
         let address = |text: &str| text.parse().ok();
-        assert!(may_read(&[], address("198.51.100.7")) && may_read(&[], None));
+        assert!(can_read_metrics(&[], address("198.51.100.7")) && can_read_metrics(&[], None));
         let allowed = ["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
-        assert!(may_read(&allowed, address("10.1.2.3")) && may_read(&allowed, address("fd00::7")));
-        assert!(!may_read(&allowed, address("198.51.100.7")) && !may_read(&allowed, None));
+        assert!(can_read_metrics(&allowed, address("10.1.2.3")) && can_read_metrics(&allowed, address("fd00::7")));
+        assert!(!can_read_metrics(&allowed, address("198.51.100.7")) && !can_read_metrics(&allowed, None));
     }
 }

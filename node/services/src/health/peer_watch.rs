@@ -8,7 +8,7 @@ use cluster::shard::now_ms;
 use futures_util::future::join_all;
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::{self, Debounce, Warning};
-use node_sockets::calls::ask::ask_node;
+use node_sockets::calls::ask::request_from_node;
 use parking_lot::Mutex;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ use tokio::time::MissedTickBehavior;
 
 /// Time between two probes.
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
-/// A slower response is ignored, because it is too imprecise a reading of the other clock.
+/// A slower response is ignored, because its reading of the other clock is too imprecise.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Slower responses are reported, because every message waits for at least one other node. Round trips between regions
 /// are shorter than this.
@@ -27,7 +27,7 @@ const SLOW: Duration = Duration::from_millis(150);
 /// Larger differences, in milliseconds, are reported, because users would see messages out of order.
 const CLOCK_SKEW_MAX_MS: i64 = 2_000;
 
-/// The probes of about a minute.
+/// Enough probes for about a minute.
 const ROUND_TRIPS_MAX: usize = 150;
 
 /// The slowest response of each recent probe, newest first.
@@ -49,7 +49,7 @@ struct ProbeResult {
 
 /// Compares this node with the others until it stops.
 pub async fn watch(node: Weak<ClusterNode>) {
-    let (mut clock, mut links) = (Debounce::after_one(), Debounce::after_two());
+    let (mut clock, mut links) = (Debounce::after_one_failure(), Debounce::after_two_failures());
     let mut ticks = tokio::time::interval(PROBE_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
@@ -77,7 +77,8 @@ pub async fn watch(node: Weak<ClusterNode>) {
 
 async fn probe(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
     let (sent, sent_ms) = (Instant::now(), now_ms());
-    let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, ask_node(node, peer, &ClockRequest)).await.ok().flatten();
+    let theirs_ms =
+        tokio::time::timeout(PROBE_TIMEOUT, request_from_node(node, peer, &ClockRequest)).await.ok().flatten();
     let took = sent.elapsed();
     let midpoint_ms = sent_ms + took.as_millis() as u64 / 2;
     ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(midpoint_ms, theirs_ms)) }

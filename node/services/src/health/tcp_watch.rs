@@ -3,7 +3,7 @@
 
 use cluster::node::ClusterNode;
 use node_base::telemetry::warnings::{self, Debounce, Warning};
-use node_base::util::tcp_connection::{Connection, Ends, Kernel};
+use node_base::util::tcp_connection::{Connection, Kernel, SocketAddrPair};
 use node_sockets::connection::Socket;
 use parking_lot::Mutex;
 use proto::ids::NodeId;
@@ -47,9 +47,9 @@ struct Sample {
 }
 
 struct Client {
-    ends: Ends,
+    ends: SocketAddrPair,
     socket: Weak<Socket>,
-    /// The number of packets that will have been received from it once it has answered the last ping.
+    /// The expected count of packets from the client, including its answer to the last ping.
     answered: u32,
 }
 
@@ -80,15 +80,15 @@ impl Sample {
     /// cut off only when it has something to send. `found` has the connections of all sampled clients, in the same
     /// order.
     fn choose_to_ping(&mut self, found: &[Connection]) -> Vec<Weak<Socket>> {
-        let recent = |connection: &Connection| connection.spoke_ms < RECENTLY_ACTIVE_MS;
-        let is_quiet = found.iter().all(|connection| connection.heard_ms >= QUIET_MS);
+        let recent = |connection: &Connection| connection.since_last_data_ms < RECENTLY_ACTIVE_MS;
+        let is_quiet = found.iter().all(|connection| connection.since_last_ack_ms >= QUIET_MS);
         if !is_quiet || found.iter().filter(|connection| recent(connection)).count() < SILENT_MIN {
             return Vec::new();
         }
         let both = self.clients.iter_mut().zip(found);
         // A client that has only answered the last ping is not pinged again, so that phones can go to sleep.
         let mut to_ping: Vec<_> = both.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
-        to_ping.sort_unstable_by_key(|(_, now)| now.spoke_ms);
+        to_ping.sort_unstable_by_key(|(_, now)| now.since_last_data_ms);
         to_ping.truncate(PINGS_MAX);
         let mark_pinged = |(client, now): (&mut Client, &Connection)| {
             client.answered = now.received + 1;
@@ -99,7 +99,7 @@ impl Sample {
 }
 
 /// Records that a client has opened a WebSocket.
-pub fn opened(ends: Ends, socket: &Arc<Socket>) {
+pub fn opened(ends: SocketAddrPair, socket: &Arc<Socket>) {
     CLIENTS.lock().add(Client { ends, socket: Arc::downgrade(socket), answered: 0 });
 }
 
@@ -113,7 +113,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         }
     };
     let mut links = Links::default();
-    let (mut loss, mut silence) = (Debounce::after_one(), Debounce::after_one());
+    let (mut loss, mut silence) = (Debounce::after_one_failure(), Debounce::after_one_failure());
     let mut is_cut = false;
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -170,9 +170,10 @@ fn lost_percent(then: Connection, now: Connection) -> Option<u32> {
 /// The network counts as cut when most clients that should respond have stopped at once. With `is_cut`, it was already
 /// cut, so they may have been silent for longer.
 fn client_warning(clients: &[Connection], is_cut: bool) -> Option<Warning> {
-    let responsive = clients.iter().filter(|client| client.heard_ms < RESPONSIVE_MS).count();
+    let responsive = clients.iter().filter(|client| client.since_last_ack_ms < RESPONSIVE_MS).count();
     let before_ms = if is_cut { u32::MAX } else { RECENTLY_ACTIVE_MS };
-    let is_silent = |client: &&Connection| client.is_stuck && (RESPONSIVE_MS..before_ms).contains(&client.heard_ms);
+    let is_silent =
+        |client: &&Connection| client.is_stuck && (RESPONSIVE_MS..before_ms).contains(&client.since_last_ack_ms);
     let silent = clients.iter().filter(is_silent).count();
     (silent >= SILENT_MIN && silent > responsive).then_some(Warning::SilentClients { clients: silent as u64 })
 }
@@ -203,15 +204,24 @@ mod tests {
     #[test]
     fn recently_active_clients_are_pinged_once_when_all_are_quiet() {
         let mut sample = Sample { clients: (0..9).map(client).collect(), new: 0 };
-        let active = |ms, received| Connection { heard_ms: ms, spoke_ms: ms, received, ..Connection::default() };
+        let active = |ms, received| Connection {
+            since_last_ack_ms: ms,
+            since_last_data_ms: ms,
+            received,
+            ..Connection::default()
+        };
         let mut pinged = |found: &[Connection]| sample.choose_to_ping(found).len();
         let idle = [active(60_000, 9); 6];
         let recent = [active(500, 3), active(2_000, 4), active(900, 1)];
         assert_eq!(pinged(&[&idle[..], &[active(100, 3)], &recent[1..]].concat()), 0, "one was just active");
-        assert_eq!(pinged(&[&idle[..], &recent[1..], &idle[..1]].concat()), 0, "two would prove nothing");
+        assert_eq!(
+            pinged(&[&idle[..], &recent[1..], &idle[..1]].concat()),
+            0,
+            "two recently active clients are too few"
+        );
         assert_eq!(pinged(&[&idle[..], &recent].concat()), 3);
         let answered = [active(450, 4), active(450, 5), active(450, 2)];
-        assert_eq!(pinged(&[&idle[..], &answered].concat()), 0, "they have only answered");
+        assert_eq!(pinged(&[&idle[..], &answered].concat()), 0, "they only answered the last ping");
         assert_eq!(pinged(&[&idle[..], &[active(450, 5)], &answered[1..]].concat()), 1, "one has sent more");
         assert_eq!(pinged(&[active(500, 20); 9]), PINGS_MAX);
     }
@@ -229,7 +239,7 @@ mod tests {
 
     #[test]
     fn clients_that_go_silent_together_are_reported() {
-        let client = |is_stuck, heard_ms| Connection { is_stuck, heard_ms, ..Connection::default() };
+        let client = |is_stuck, since_last_ack_ms| Connection { is_stuck, since_last_ack_ms, ..Connection::default() };
         let (idle, busy, silent, asleep) =
             (client(false, 60_000), client(false, 100), client(true, 1_200), client(true, 30_000));
         let warning = |clients: &[(usize, Connection)], is_cut| {
@@ -238,7 +248,7 @@ mod tests {
         };
         let five = Some(Warning::SilentClients { clients: 5 });
         assert_eq!(warning(&[(9, idle), (5, silent), (1, busy)], false), five);
-        assert_eq!(warning(&[(9, busy), (5, silent)], false), None, "most answer");
+        assert_eq!(warning(&[(9, busy), (5, silent)], false), None, "most clients respond");
         assert_eq!(warning(&[(9, idle), (5, asleep)], false), None, "they are sleeping phones");
         assert_eq!(warning(&[(9, idle), (5, asleep)], true), five, "they have been cut off for a while");
     }

@@ -47,12 +47,12 @@ impl Sender {
     }
 
     /// Time limit for a whole body.
-    fn time_max(self) -> Duration {
+    fn body_timeout(self) -> Duration {
         Duration::from_secs(if self == Sender::Anonymous { 30 } else { 120 })
     }
 
     /// The error for a late body. Mail servers drop an email after a 4xx, and deliver it again after a 503.
-    fn late_code(self) -> ErrorCode {
+    fn timeout_code(self) -> ErrorCode {
         if self == Sender::Member { ErrorCode::Unavailable } else { ErrorCode::BadRequest }
     }
 }
@@ -94,7 +94,7 @@ pub async fn limit_body<B: MessageBody + 'static>(
     if request.match_info().as_str() == "/v1/ws" {
         return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
     }
-    let charge = Rc::new(Charge {
+    let charge = Rc::new(BudgetReservation {
         network: client_address::of(request.request(), &app.trusted_proxies).and_then(client_address::public_network),
         app,
         sender: Cell::new(Sender::Anonymous),
@@ -118,13 +118,13 @@ pub async fn limit_body<B: MessageBody + 'static>(
 
 /// Moves the request to the budget of an authenticated sender. Call it before the body is read.
 pub fn set_sender(request: &HttpRequest, sender: Sender) {
-    if let Some(charge) = request.extensions().get::<Rc<Charge>>().filter(|charge| charge.bytes.get() == 0) {
+    if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>().filter(|charge| charge.bytes.get() == 0) {
         charge.sender.set(sender);
     }
 }
 
 /// The part of the budget that one request holds until it has ended.
-struct Charge {
+struct BudgetReservation {
     app: Data<App>,
     network: Option<IpAddr>,
     sender: Cell<Sender>,
@@ -132,7 +132,7 @@ struct Charge {
     refusal: Cell<Option<ErrorInfo<'static>>>,
 }
 
-impl Charge {
+impl BudgetReservation {
     fn add(&self, part: Bytes) -> Result<Bytes, PayloadError> {
         self.bytes.set(self.bytes.get() + part.len());
         if self.app.bodies.add(self.sender.get(), self.network, part.len()) || self.bytes.get() <= SMALL_BYTES_MAX {
@@ -148,7 +148,7 @@ impl Charge {
     }
 }
 
-impl Drop for Charge {
+impl Drop for BudgetReservation {
     fn drop(&mut self) {
         if self.bytes.get() > 0 {
             self.app.bodies.release(self.sender.get(), self.network, self.bytes.get());
@@ -156,7 +156,7 @@ impl Drop for Charge {
     }
 }
 
-fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<Bytes, PayloadError>> {
+fn metered(payload: Payload, charge: Rc<BudgetReservation>) -> impl Stream<Item = Result<Bytes, PayloadError>> {
     let started = Instant::now();
     let parts = futures_util::stream::unfold((payload, charge), move |(mut payload, charge)| async move {
         if charge.bytes.get() > SMALL_BYTES_MAX {
@@ -165,13 +165,13 @@ fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<By
             tokio::task::yield_now().await;
         }
         let sender = charge.sender.get();
-        let left = sender.time_max().saturating_sub(started.elapsed());
-        let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
-            Ok(part) => part?.and_then(|part| charge.add(part)),
-            Err(_) => {
-                Err(charge.refuse(sender.late_code(), "timed out waiting for the request body: send the request again"))
-            }
-        };
+        let left = sender.body_timeout().saturating_sub(started.elapsed());
+        let part =
+            match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
+                Ok(part) => part?.and_then(|part| charge.add(part)),
+                Err(_) => Err(charge
+                    .refuse(sender.timeout_code(), "timed out waiting for the request body: send the request again")),
+            };
         Some((part, (payload, charge)))
     });
     parts.fuse()

@@ -16,7 +16,7 @@ use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use futures_util::future::BoxFuture;
 use node_base::http::problem::Problem;
 use node_base::util::secrets::{self, Bearer};
-use node_sockets::calls::meta::site_named;
+use node_sockets::calls::meta::find_site_by_name;
 use node_sockets::calls::sessions::of;
 use node_sockets::connection::OriginCheck;
 use proto::ids::{SessionId, SiteId};
@@ -177,14 +177,14 @@ async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<Sit
     if request.match_info().get("site").is_some() {
         // Decoded in the same way as by the route itself.
         let Ok(name) = Path::<String>::extract(request.request()).await else { return Ok(None) };
-        return Ok(site_named(app, name.into_inner()).await.ok());
+        return Ok(find_site_by_name(app, name.into_inner()).await.ok());
     }
     let named = request.match_info().get("session").and_then(|session| session.parse::<SessionId>().ok());
-    let of_token = || match secrets::parse_token(bearer(request.headers())?)? {
+    let resolve_token = || match secrets::parse_token(bearer(request.headers())?)? {
         (Bearer::Visitor { session, .. }, _) => Some(session),
         _ => None,
     };
-    let Some(session) = named.or_else(of_token) else { return Ok(None) };
+    let Some(session) = named.or_else(resolve_token) else { return Ok(None) };
     match of(app, session).await {
         Ok(view) => Ok(Some(view.site)),
         Err(problem) if problem.status == 404 => Ok(None),

@@ -40,7 +40,7 @@ pub async fn read_body(
     if declared > bytes_max as u64 {
         return Ok(None);
     }
-    // Pages are only resident once they are written, and the buffer is never copied.
+    // Allocating up front avoids copies, and memory pages become resident only when they are written.
     let mut bytes = Vec::with_capacity(declared as usize);
     while let Some(part) = body.next().await {
         let part = part.map_err(|_| Problem::bad_request("the request body is incomplete"))?;

@@ -13,27 +13,27 @@ use actix_web::http::header::HeaderMap;
 use actix_web::middleware::Next;
 use actix_web::web::{Bytes, Data};
 use actix_web::{HttpMessage, HttpResponse, ResponseError};
-use cluster::meta::{MetaState, ONCE_BODY_BYTES_MAX};
+use cluster::meta::{IDEMPOTENCY_BODY_BYTES_MAX, MetaState};
 use node_base::http::problem::{Problem, too_large};
 use node_sockets::calls::meta::{propose, unexpected};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{MetaCommand, OnceAnswer, OnceState, TokenHash};
+use proto::log::command::{IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
 use proto::peer::MetaReply;
 use sha2::{Digest, Sha256};
 
 /// Responses that describe a conversation and its visitor. Only their session ID is stored.
 #[derive(Debug, Clone, Copy)]
 enum View {
-    OfSite,
-    OfOperators,
+    Site,
+    Operator,
 }
 
 impl View {
     fn of(answer: &Content) -> Option<View> {
         let Content::Json(shape) = answer else { return None };
         match shape.name.as_str() {
-            "Conversation" => Some(View::OfSite),
-            "SessionView" => Some(View::OfOperators),
+            "Conversation" => Some(View::Site),
+            "SessionView" => Some(View::Operator),
             _ => None,
         }
     }
@@ -48,14 +48,14 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// Passes a request to its route. A write with a key runs only once. `bearer` is the hash of the caller's credential.
 /// # Errors
 /// Any error from the route.
-pub async fn pass_on<A, B: MessageBody + 'static>(
+pub async fn run_middleware<A, B: MessageBody + 'static>(
     app: &Data<App>,
     route: &Route<A>,
     bearer: &TokenHash,
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-    if route.method.is_write() && !route.is_once && request.headers().contains_key(HEADER) {
+    if route.method.is_write() && !route.is_idempotent && request.headers().contains_key(HEADER) {
         let view = View::of(&route.success.1);
         return execute_once(app, (route.is_secret, view), bearer, request, next).await;
     }
@@ -84,13 +84,13 @@ async fn execute_once<B: MessageBody + 'static>(
                 Some(view) => refresh_view(app, view, answer.body).await,
                 None => answer.body,
             };
-            return Ok(request.into_response(replay_response(OnceAnswer { body, ..answer })));
+            return Ok(request.into_response(replay_response(IdempotentResponse { body, ..answer })));
         }
     };
     let (request, response) = match next.call(request).await {
         Ok(response) => response.map_into_boxed_body().into_parts(),
         Err(error) => {
-            let end = MetaCommand::EndOnce { key, holder, answer: None };
+            let end = MetaCommand::EndIdempotent { key, holder, answer: None };
             // If this cannot be logged, the key becomes free again after a minute.
             let _ = propose(app, end).await;
             return Err(error);
@@ -108,15 +108,16 @@ async fn execute_once<B: MessageBody + 'static>(
         }
     };
     // A response that is too long to store is replayed as an empty body.
-    let text = std::str::from_utf8(&bytes).ok().map(|text| if text.len() <= ONCE_BODY_BYTES_MAX { text } else { "" });
+    let text =
+        std::str::from_utf8(&bytes).ok().map(|text| if text.len() <= IDEMPOTENCY_BODY_BYTES_MAX { text } else { "" });
     let has_secret = is_secret && status.is_success();
     let id = text.filter(|_| view.is_some() && status.is_success()).map(id_of_view);
     let text = id.as_deref().or(text);
     // A server error is not stored, so that a retry runs the write again.
     let answer = (!status.is_server_error())
-        .then(|| OnceAnswer { status: status.as_u16(), body: text.filter(|_| !has_secret).map(str::to_owned) });
+        .then(|| IdempotentResponse { status: status.as_u16(), body: text.filter(|_| !has_secret).map(str::to_owned) });
     // The write itself is done, so failing to store its response must not turn it into a failure.
-    if let Err(error) = propose(app, MetaCommand::EndOnce { key, holder, answer }).await {
+    if let Err(error) = propose(app, MetaCommand::EndIdempotent { key, holder, answer }).await {
         tracing::warn!(%error, "failed to store the response to an idempotent request");
     }
     Ok(ServiceResponse::new(request, head.set_body(BoxBody::new(bytes))))
@@ -139,8 +140,8 @@ async fn refresh_view(app: &Data<App>, view: View, stored: Option<String>) -> Op
     let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
     let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
     let text = match view {
-        View::OfSite => serde_json::to_string(&now.shown),
-        View::OfOperators => serde_json::to_string(&now),
+        View::Site => serde_json::to_string(&now.shown),
+        View::Operator => serde_json::to_string(&now),
     };
     Some(text.unwrap_or(stored))
 }
@@ -158,7 +159,7 @@ pub fn key_of(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
 
 enum BeginOutcome {
     Go { key: TokenHash, holder: u128 },
-    Answered(OnceAnswer),
+    Answered(IdempotentResponse),
 }
 
 async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest) -> Result<BeginOutcome, Problem> {
@@ -167,7 +168,7 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let key = hash(&[bearer, text.as_bytes()]);
     // A write that began before version 2 is stored under the plain hash of its key.
     let has_share = |state: &MetaState| state.version() >= 2 && !state.has_idempotency_key(&key);
-    let key = if app.cluster.with_meta(has_share) == Some(true) { of_site(site, key) } else { key };
+    let key = if app.cluster.with_meta(has_share) == Some(true) { with_site_prefix(site, key) } else { key };
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
     let target = request.uri().path_and_query().map_or("", |path| path.as_str());
     let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", target.as_bytes(), b"\n", &body]);
@@ -175,21 +176,21 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let mut holder = [0; 16];
     getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let holder = u128::from_le_bytes(holder);
-    match propose(app, MetaCommand::BeginOnce { key, request: fingerprint, holder }).await? {
-        MetaReply::Once(OnceState::Go) => Ok(BeginOutcome::Go { key, holder }),
-        MetaReply::Once(OnceState::Held) => {
+    match propose(app, MetaCommand::BeginIdempotent { key, request: fingerprint, holder }).await? {
+        MetaReply::Idempotency(IdempotencyState::New) => Ok(BeginOutcome::Go { key, holder }),
+        MetaReply::Idempotency(IdempotencyState::InProgress) => {
             Err(Problem::conflict("a request with this Idempotency-Key is already in progress").of_kind("in-progress"))
         }
-        MetaReply::Once(OnceState::Other) => {
+        MetaReply::Idempotency(IdempotencyState::RequestMismatch) => {
             Err(Problem::refused("this Idempotency-Key was already used for a different request").of_kind("key-reused"))
         }
-        MetaReply::Once(OnceState::Answered(answer)) => Ok(BeginOutcome::Answered(answer)),
+        MetaReply::Idempotency(IdempotencyState::Completed(answer)) => Ok(BeginOutcome::Answered(answer)),
         _ => Err(unexpected()),
     }
 }
 
 /// Replays the original response for a retry.
-fn replay_response(answer: OnceAnswer) -> HttpResponse {
+fn replay_response(answer: IdempotentResponse) -> HttpResponse {
     let Some(body) = answer.body else {
         let detail = "this request already succeeded, and its secret is returned only once: revoke \
             what it created and create a new one";
@@ -209,7 +210,7 @@ fn replay_response(answer: OnceAnswer) -> HttpResponse {
 
 /// Puts the site's ID, or 0 for operators, into the first bytes, so that each site has its own share of the stored
 /// responses.
-fn of_site(site: SiteId, mut key: TokenHash) -> TokenHash {
+fn with_site_prefix(site: SiteId, mut key: TokenHash) -> TokenHash {
     key[..4].copy_from_slice(&site.0.to_be_bytes());
     key
 }
@@ -238,9 +239,9 @@ mod tests {
 
     #[test]
     fn secret_is_not_replayed() {
-        let response = replay_response(OnceAnswer { status: 200, body: None });
+        let response = replay_response(IdempotentResponse { status: 200, body: None });
         assert_eq!(response.status().as_u16(), 409);
-        let response = replay_response(OnceAnswer { status: 422, body: Some("{}".into()) });
+        let response = replay_response(IdempotentResponse { status: 422, body: Some("{}".into()) });
         assert_eq!(response.headers().get("content-type").unwrap(), node_base::http::problem::PROBLEM_JSON);
     }
 }

@@ -1,5 +1,5 @@
 //! Sets up a node's two HTTP listeners: how many connections they accept, and the security headers of each response.
-//! Invariant: when the node is full, a client gets a response that reports it, and the admin listener still responds.
+//! Invariant: when the node is full, new clients get an "overloaded" error, and the admin listener still responds.
 
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -10,27 +10,26 @@ use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 /// How long an idle connection stays open. It exceeds the 60 s of nginx and of cloud load balancers, because the proxy
-/// must close first. Otherwise a request that is just being sent gets a 502.
+/// must close first. Otherwise a request that the proxy sends as the connection closes gets a 502.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(75);
 /// The maximum connections besides sockets: requests, and connections that proxies keep open.
 const REQUESTS_MAX: usize = 16_384;
 /// Open files that are reserved for databases, search indexes, peers and administration.
-const FILES_KEPT_MAX: u64 = 8_192;
+const RESERVED_FILES_MAX: u64 = 8_192;
 
 /// How many clients a node accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Capacity {
     /// The maximum connections on the client listener. Further ones wait in the kernel without a response.
     pub connections: usize,
-    /// The maximum WebSockets among them. It is lower, so that the node can still report to the next client that it is
-    /// full.
+    /// The maximum WebSockets among them. It is lower, so that a full node still has connections left to send an error.
     pub sockets: usize,
 }
 
 impl Capacity {
     /// Computes the capacity. `files`: how many files this process may open.
     pub fn of(files: u64) -> Capacity {
-        let free = usize::try_from(files - FILES_KEPT_MAX.min(files / 4)).unwrap_or(usize::MAX);
+        let free = usize::try_from(files - RESERVED_FILES_MAX.min(files / 4)).unwrap_or(usize::MAX);
         let connections = free.min(SOCKETS_MAX + REQUESTS_MAX);
         Capacity { connections, sockets: SOCKETS_MAX.min(connections - connections / 16) }
     }
@@ -46,18 +45,18 @@ const POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
 
 /// Pages below this path are embedded in frames on customers' sites. Their own policy lists the sites that may frame
 /// them.
-const FRAMED: &str = "/widget";
+const EMBEDDABLE_PATH: &str = "/widget";
 
 /// Adds the security headers that a response does not set itself. It wraps all routes of both listeners.
 /// # Errors
 /// Any error from the route.
-pub async fn protect<B: MessageBody>(
+pub async fn security_headers<B: MessageBody>(
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<B>, actix_web::Error> {
     let is_below =
         |path: &str| request.path().strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    let may_be_framed = is_below(FRAMED);
+    let may_be_framed = is_below(EMBEDDABLE_PATH);
     let mut response = next.call(request).await?;
     add_security_headers(response.headers_mut(), may_be_framed);
     Ok(response)
@@ -122,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn full_node_has_spare_connections_to_report_it() {
+    fn full_node_has_spare_connections_for_error_responses() {
         for files in [256, 1_024, 65_536, 1 << 20, u64::MAX] {
             let Capacity { connections, sockets } = Capacity::of(files);
             assert!(sockets < connections && (connections as u64) < files, "{files}: {sockets} of {connections}");

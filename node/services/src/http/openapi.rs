@@ -17,7 +17,7 @@ use utoipa::openapi::{
 };
 
 /// Builds the OpenAPI document of a route table. `needs` returns a sentence that describes who may use a route.
-pub fn of_table<A>(title: &str, about: &str, table: &[Route<A>], needs: impl Fn(&Route<A>) -> String) -> OpenApi {
+pub fn build_document<A>(title: &str, about: &str, table: &[Route<A>], needs: impl Fn(&Route<A>) -> String) -> OpenApi {
     let info = InfoBuilder::new().title(title).version(env!("CARGO_PKG_VERSION")).description(Some(about)).build();
     let mut components = ComponentsBuilder::new().schema(Problem::name(), <Problem as utoipa::PartialSchema>::schema());
     let mut paths = PathsBuilder::new();
@@ -63,8 +63,8 @@ fn relax_all_of_parts(components: &mut Components) {
             let RefOr::Ref(reference) = &*part else { continue };
             let name = reference.ref_location.rsplit('/').next().unwrap_or_default();
             let Some(RefOr::T(Schema::Object(object))) = known.get(name) else { continue };
-            let lock = object.additional_properties.as_deref();
-            if matches!(lock, Some(AdditionalProperties::FreeForm(false))) {
+            let additional = object.additional_properties.as_deref();
+            if matches!(additional, Some(AdditionalProperties::FreeForm(false))) {
                 let mut open = object.clone();
                 open.additional_properties = None;
                 *part = RefOr::T(Schema::Object(open));

@@ -25,13 +25,13 @@ impl QueryTime {
     pub fn ms(self, zone: &TimeZone) -> u64 {
         match self {
             QueryTime::At(ms) => ms,
-            QueryTime::Local(time) => time.to_zoned(zone.clone()).map_or(0, |at| since_1970(at.timestamp())),
+            QueryTime::Local(time) => time.to_zoned(zone.clone()).map_or(0, |at| unix_ms(at.timestamp())),
         }
     }
 }
 
 /// Times before 1970 count as 1970.
-fn since_1970(at: Timestamp) -> u64 {
+fn unix_ms(at: Timestamp) -> u64 {
     u64::try_from(at.as_millisecond()).unwrap_or(0)
 }
 
@@ -42,7 +42,7 @@ impl FromStr for QueryTime {
         // An unescaped plus sign arrives as a space.
         let with_offset = || text.parse::<Timestamp>().or_else(|_| text.replace(' ', "+").parse());
         let time = text.parse().map(QueryTime::At).ok();
-        let time = time.or_else(|| with_offset().ok().map(|at| QueryTime::At(since_1970(at))));
+        let time = time.or_else(|| with_offset().ok().map(|at| QueryTime::At(unix_ms(at))));
         time.or_else(|| text.parse().ok().map(QueryTime::Local)).ok_or_else(|| {
             format!(
                 "`{text}` is not a valid time: use a date like 2026-12-17, a time like \
@@ -114,7 +114,7 @@ mod tests {
             ("1969-12-31", "1970-01-01T00:00:00Z"),
         ] {
             let ms = written.parse::<QueryTime>().unwrap().ms(&berlin);
-            assert_eq!(ms, since_1970(meant.parse().unwrap()), "{written}");
+            assert_eq!(ms, unix_ms(meant.parse().unwrap()), "{written}");
         }
         for wrong in ["", "yesterday", "17.12.2026", "-1", "2026-13-01"] {
             assert!(wrong.parse::<QueryTime>().unwrap_err().contains("2026-12-17"), "{wrong}");

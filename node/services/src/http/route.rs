@@ -57,7 +57,7 @@ pub enum Content {
 /// Who may use a route that needs neither an agent's login nor an API key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Open {
-    Everybody,
+    Anyone,
     /// Visitors, with the token that they were given.
     Visitors,
     /// Anyone with a signed URL, or with a token that may read the session.
@@ -70,7 +70,7 @@ impl Open {
     /// Who may use the route, as human-readable text.
     pub fn who(self) -> &'static str {
         match self {
-            Open::Everybody => "anyone",
+            Open::Anyone => "anyone",
             Open::Visitors => "a visitor with their token",
             Open::Readers => "anyone with a signed URL, or with a token that can read the session",
             Open::Platforms => "a messaging platform with its signature",
@@ -95,9 +95,9 @@ pub struct Route<A = Role> {
     /// The response contains a secret, so it is not stored for retries.
     pub is_secret: bool,
     /// The route itself detects retries with the same key, so its responses need not be stored.
-    pub is_once: bool,
+    pub is_idempotent: bool,
     /// The route helps to diagnose an outage, so it runs even while the audit log has no majority.
-    pub works_alone: bool,
+    pub works_without_quorum: bool,
     /// The route does not use the site's desk, so it runs even while the desk's shard has no majority.
     pub works_without_desk: bool,
     /// Whether the audit log records it. If `None`, only writes are recorded.
@@ -133,8 +133,8 @@ impl<A> Route<A> {
             success,
             also,
             is_secret: false,
-            is_once: false,
-            works_alone: false,
+            is_idempotent: false,
+            works_without_quorum: false,
             works_without_desk: false,
             audit: None,
             has_password: false,
@@ -234,16 +234,16 @@ impl<A> Route<A> {
 
     /// Whether a retry with the same `Idempotency-Key` gets the original response.
     pub fn supports_idempotency_key(&self) -> bool {
-        self.method.is_write() && (self.refuses.is_none() || self.is_once)
+        self.method.is_write() && (self.refuses.is_none() || self.is_idempotent)
     }
 
     pub fn once(mut self) -> Route<A> {
-        self.is_once = true;
+        self.is_idempotent = true;
         self
     }
 
-    pub fn works_alone(mut self) -> Route<A> {
-        self.works_alone = true;
+    pub fn works_without_quorum(mut self) -> Route<A> {
+        self.works_without_quorum = true;
         self
     }
 

@@ -38,8 +38,8 @@ pub struct StreamPermit {
 }
 
 impl StreamLimiter {
-    /// Allows a stream as long as the site has fewer than are free. A single site gets up to 1,000, two equally busy
-    /// ones 666 each.
+    /// Allows a stream if the site has fewer open streams than the node has free slots. A single site gets up to 1,000,
+    /// two equally busy ones 666 each.
     pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPermit> {
         let mut open = self.open.lock();
         let free = STREAMS_MAX - open.values().sum::<usize>();

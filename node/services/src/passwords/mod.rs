@@ -14,7 +14,7 @@ const BYTES_MAX: usize = 1024;
 /// Common passwords in lowercase, one per line. See `common.LICENSE` for their source.
 const COMMON: &str = include_str!("common.txt");
 /// Common words that the list lacks or has only with digits in the middle.
-const MORE_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
+const EXTRA_COMMON_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 /// A common word with up to this many digits and symbols around it is still easy to guess.
 const AFFIX_CHARS_MAX: usize = 6;
 /// The same limit for symbols in and around the name of the site or the account.
@@ -66,7 +66,7 @@ fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
     let word = without_affixes(&lowercase);
     let is_decorated_word = !word.is_empty()
         && chars.len() - word.chars().count() <= AFFIX_CHARS_MAX
-        && COMMON.lines().chain(MORE_WORDS).any(|known| without_affixes(known) == word);
+        && COMMON.lines().chain(EXTRA_COMMON_WORDS).any(|known| without_affixes(known) == word);
     // A name counts with any number of digits, and however its words are separated.
     let letters = |text: &str| text.to_lowercase().chars().filter(|c| c.is_alphabetic()).collect::<String>();
     let symbols = chars.iter().filter(|c| !c.is_alphanumeric()).count();

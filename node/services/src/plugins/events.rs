@@ -92,7 +92,7 @@ impl Writer<'_> {
                     .await;
             }
             Action::Close(reason) => {
-                return self.propose(Command::CloseSeen { session, by: from, seen: self.seq, reason }).await;
+                return self.propose(Command::CloseIfUnchanged { session, by: from, seen: self.seq, reason }).await;
             }
             Action::Snooze(seconds) => {
                 let until_ms = cluster::shard::now_ms() + u64::from(seconds) * 1_000;
@@ -108,7 +108,7 @@ impl Writer<'_> {
         {
             // A retry gets the same seq for the note, and is refused if the conversation has moved since then.
             (ShardReply::Sent { seq, .. }, Some(to)) => {
-                let actor = Actor { site, agent: None, may_all: true, may_overfill: false };
+                let actor = Actor { site, agent: None, can_manage_all: true, can_exceed_capacity: false };
                 let moved = conversation_actions::transfer((&self.node, self.hub), actor, session, to, seq).await;
                 moved.err().unwrap_or(ShardReply::Done)
             }

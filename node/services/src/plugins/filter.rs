@@ -1,6 +1,6 @@
 //! Runs a site's message filters at the shard's leader, before a send is proposed.
-//! Invariant: only the filtered text is logged. A rejection is logged too, so the shard gives a retried send its first
-//! result.
+//! Invariant: only the filtered text reaches the shard's log. So does a rejection, so a retried send gets the same
+//! result as the first attempt.
 
 use super::{Plugin, Plugins};
 use cluster::node::ClusterNode;
@@ -142,9 +142,11 @@ fn with_text(mut command: Command, new: String) -> Command {
 fn rejected(command: Command) -> Command {
     match command {
         Command::Send { session, from, device, n, cid, .. } | Command::Act { session, from, device, n, cid, .. } => {
-            Command::Bar { session, from, device, n, cid }
+            Command::RejectSend { session, from, device, n, cid }
         }
-        Command::NoteWithFiles { session, from, device, cid, .. } => Command::Bar { session, from, device, n: 0, cid },
+        Command::NoteWithFiles { session, from, device, cid, .. } => {
+            Command::RejectSend { session, from, device, n: 0, cid }
+        }
         other => other,
     }
 }

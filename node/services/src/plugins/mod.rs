@@ -70,7 +70,7 @@ impl Plugins {
         let code = loaded.values().find(|other| other.row.module == row.module).map(|other| other.code.clone());
         let mut plugin = Plugin::new(state, key, code, self.outbound.clone())?;
         if let Some(old) = old {
-            // The change may be the fix, so it is tried at once.
+            // The change may have fixed the failures, so the plug-in is no longer paused.
             old.health.close_breakers();
             plugin.health = old.health.clone();
         }

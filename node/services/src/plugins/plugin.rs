@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 /// The time limit of a run, including its requests.
-const RUN_WITHIN: Duration = Duration::from_secs(20);
+const RUN_TIMEOUT: Duration = Duration::from_secs(20);
 const ERROR_BYTES_MAX: usize = 200;
 
 /// The threads of all sites, for other hooks and for filters. Each can hold 16 MiB of a module's memory.
@@ -46,7 +46,7 @@ pub(super) struct Code {
 }
 
 /// A permit to use a thread.
-pub(super) type Turn = (OwnedSemaphorePermit, SemaphorePermit<'static>);
+pub(super) type ThreadPermit = (OwnedSemaphorePermit, SemaphorePermit<'static>);
 
 impl Plugin {
     /// `code`: the module, if it is loaded already.
@@ -98,7 +98,7 @@ impl Plugin {
     pub async fn ask(&self, input: &Input) -> Vec<Action> {
         let (breaker, now) = (&self.health.questions, Instant::now());
         let is_trial = breaker.lock().state(now) != State::Closed;
-        if is_trial && !breaker.lock().try_once(now, RUN_WITHIN) {
+        if is_trial && !breaker.lock().try_once(now, RUN_TIMEOUT) {
             return Vec::new();
         }
         let result = self.run(input).await;
@@ -106,14 +106,14 @@ impl Plugin {
         result.unwrap_or_default()
     }
 
-    /// Runs a hook, and records the result. The caller of a filter must hold a [`Turn`].
+    /// Runs a hook, and records the result. The caller of a filter must hold a [`ThreadPermit`].
     pub(super) async fn run(&self, input: &Input) -> Result<Vec<Action>, String> {
         let started = Instant::now();
         let nonce = crate::audit::new_action_id().map_err(|error| error.to_string())?;
         let secrets = Secrets { values: &self.secrets, nonce };
-        let runtime = OnNode { plugin: self, has_turn: matches!(input.hook, Hook::Filter { .. }) };
+        let runtime = PluginHost { plugin: self, has_permit: matches!(input.hook, Hook::Filter { .. }) };
         let run = Box::pin(plugins::run(&runtime, &self.settings, &secrets, input));
-        let result = tokio::time::timeout(RUN_WITHIN, run).await;
+        let result = tokio::time::timeout(RUN_TIMEOUT, run).await;
         let result = result.unwrap_or_else(|_| Err("the run took more than 20 seconds".into()));
         metrics::histogram!("chat_plugin_seconds").record(started.elapsed());
         self.health.count_run();
@@ -123,23 +123,23 @@ impl Plugin {
     }
 
     /// Waits for the site's turn first, so that a site has only one slot in the node's queue.
-    pub(super) async fn turn(&self, is_filter: bool) -> Option<Turn> {
-        let of_site = self.turns[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
-        Some((of_site, THREADS[usize::from(is_filter)].acquire().await.ok()?))
+    pub(super) async fn turn(&self, is_filter: bool) -> Option<ThreadPermit> {
+        let site_permit = self.turns[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
+        Some((site_permit, THREADS[usize::from(is_filter)].acquire().await.ok()?))
     }
 }
 
-struct OnNode<'a> {
+struct PluginHost<'a> {
     plugin: &'a Plugin,
-    has_turn: bool,
+    has_permit: bool,
 }
 
-impl Runtime for OnNode<'_> {
+impl Runtime for PluginHost<'_> {
     async fn call(&self, input: Vec<u8>, budget: Budget) -> Result<Vec<u8>, String> {
-        let turn = if self.has_turn { None } else { self.plugin.turn(false).await };
+        let turn = if self.has_permit { None } else { self.plugin.turn(false).await };
         let code = self.plugin.code.clone();
         let call = move || {
-            // The thread keeps the turn, even if the run is cancelled.
+            // The thread holds the permit, even if the run is cancelled.
             let _turn = turn;
             let module = code.compiled.get_or_init(|| Module::new(&code.bytes)).as_ref()?;
             module.call(&input, budget).map(|(output, _)| output)

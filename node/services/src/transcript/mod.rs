@@ -5,7 +5,7 @@ mod page;
 pub mod reader;
 
 pub use page::{document, escaped};
-pub use reader::{Reader, ShownNames, clock_and_names, fact, visitor_name};
+pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};
 
 use crate::app::App;
 use actix_web::HttpResponse;

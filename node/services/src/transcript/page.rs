@@ -61,7 +61,7 @@ fn render(transcript: &Transcript, reader: &Reader, clock: &SiteClock, pictures:
         let class = if line.note { " class=\"note\"" } else { "" };
         let text = line.markdown_html().unwrap_or_else(|| match &line.text {
             Some(text) => format!("<p dir=\"auto\">{}</p>", escaped(text)),
-            None => format!("<p><i>{}</i></p>", escaped(texts.taken_back)),
+            None => format!("<p><i>{}</i></p>", escaped(texts.recalled)),
         });
         let mut files = String::new();
         for file in &line.attachments {

@@ -2,7 +2,7 @@
 
 use super::Line;
 use crate::app::App;
-use crate::appearance::shown_name;
+use crate::appearance::widget_name;
 use crate::email::texts::{self, Texts};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
@@ -36,20 +36,20 @@ impl Reader {
     /// The time of a line, in the reader's format and time zone.
     pub fn time(&self, line: &Line, clock: &SiteClock) -> String {
         match (&self.zone, line.at.parse::<Timestamp>()) {
-            (Some(zone), Ok(at)) => at.to_zoned(zone.clone()).strftime(self.texts.time_form).to_string(),
-            _ => clock.written(&line.at, self.texts.time_form),
+            (Some(zone), Ok(at)) => at.to_zoned(zone.clone()).strftime(self.texts.time_format).to_string(),
+            _ => clock.written(&line.at, self.texts.time_format),
         }
     }
 }
 
 /// The names that the widget shows for a site and its agents.
 #[derive(Debug, Default)]
-pub struct ShownNames {
+pub struct DisplayNames {
     pub site: Option<String>,
     pub agents: BTreeMap<AgentId, String>,
 }
 
-impl ShownNames {
+impl DisplayNames {
     /// The agents who wrote these events.
     pub fn authors(events: &[Event]) -> BTreeSet<AgentId> {
         let agent = |event: &Event| match event.body.sent_by()? {
@@ -60,15 +60,15 @@ impl ShownNames {
     }
 
     /// Reads the names, leaving out those that cannot be read now. Call it on the cluster's runtime.
-    pub async fn read(node: &ClusterNode, site: SiteId, agents: BTreeSet<AgentId>) -> ShownNames {
+    pub async fn read(node: &ClusterNode, site: SiteId, agents: BTreeSet<AgentId>) -> DisplayNames {
         let names = |state: &MetaState| {
             agents.iter().filter_map(|agent| Some((*agent, state.display_name(*agent)?.to_owned()))).collect()
         };
         let agents = node.with_meta(names).unwrap_or_default();
-        ShownNames { site: shown_name(node, site).await, agents }
+        DisplayNames { site: widget_name(node, site).await, agents }
     }
 
-    /// Sets the authors' names. Authors without a shown name keep the one that they have.
+    /// Sets the authors' names. Authors without a display name keep their current name.
     pub fn apply(&self, lines: &mut [Line], visitor: &str) {
         for line in lines {
             match line.party {
@@ -81,10 +81,10 @@ impl ShownNames {
 }
 
 /// Reads a site's clock and the names for these events, for callers on the HTTP threads.
-pub async fn clock_and_names(app: &App, site: SiteId, events: &[Event]) -> (SiteClock, ShownNames) {
-    let (node, authors) = (app.cluster.clone(), ShownNames::authors(events));
-    let read = async move { (SiteClock::of(&node, site).await, ShownNames::read(&node, site, authors).await) };
-    app.on_raft(read).await.unwrap_or_default()
+pub async fn clock_and_names(app: &App, site: SiteId, events: &[Event]) -> (SiteClock, DisplayNames) {
+    let (node, authors) = (app.cluster.clone(), DisplayNames::authors(events));
+    let read = async move { (SiteClock::of(&node, site).await, DisplayNames::read(&node, site, authors).await) };
+    app.on_cluster_runtime(read).await.unwrap_or_default()
 }
 
 /// A value that the visitor's page reported.

@@ -17,7 +17,7 @@ use node_base::http::refusal::{refuse, refuse_with};
 use node_base::peer_request::PeerRequest;
 use node_sockets::calls::ask::ask;
 use node_sockets::connection::http_connection::{HttpConnection, ReceiveOutcome, Transport, new_name, node_of};
-use proto::client::limits::{FRAME_BYTES_MAX, PING_EVERY};
+use proto::client::limits::{FRAME_BYTES_MAX, PING_INTERVAL};
 use proto::client::{ErrorCode, ErrorInfo, Format};
 use serde::{Deserialize, Serialize};
 use std::convert::Infallible;
@@ -30,7 +30,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 /// The maximum bytes of frames in one request.
 const BODY_BYTES_MAX: usize = 4 * FRAME_BYTES_MAX;
 /// The maximum time that a poll waits for frames. It is shorter than the timeouts of common proxies.
-const POLL_WITHIN: Duration = Duration::from_secs(25);
+const POLL_TIMEOUT: Duration = Duration::from_secs(25);
 /// The same limit for a forwarded poll, because the forwarding node waits only this long for a response.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(4);
 /// Some proxies hold back the first bytes of a response until there are this many.
@@ -44,7 +44,7 @@ pub fn configure(config: &mut ServiceConfig) {
     let sse = web::resource("/v1/sse").route(web::get().to(open_stream)).default_service(only("GET"));
     let sse_send = web::resource("/v1/sse/{connection}").app_data(limit()).app_data(query.clone());
     let sse_send = sse_send.route(web::post().to(send));
-    let poll = web::resource("/v1/poll").app_data(limit()).route(web::post().to(open_polls));
+    let poll = web::resource("/v1/poll").app_data(limit()).route(web::post().to(open_long_poll));
     let polls =
         web::resource("/v1/poll/{connection}").app_data(limit()).app_data(query).route(web::get().to(continue_poll));
     let polls = polls.route(web::post().to(send)).default_service(only("GET, POST"));
@@ -85,7 +85,7 @@ async fn open_stream(app: Data<App>, request: HttpRequest) -> HttpResponse {
     };
     let padding = " ".repeat(PADDING_BYTES);
     let first = format!(":{padding}\n\nevent: connection\ndata: {{\"connection\":\"{name}\"}}\n\n");
-    let mut keepalive = interval_at(Instant::now() + PING_EVERY, PING_EVERY);
+    let mut keepalive = interval_at(Instant::now() + PING_INTERVAL, PING_INTERVAL);
     keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let events = Events { connection, name, first: Some(first.into()), keepalive, is_over: false };
     HttpResponse::Ok()
@@ -139,7 +139,7 @@ impl Drop for Events {
 }
 
 /// `POST /v1/poll`: opens a connection and returns its name. The body may contain its first frames.
-async fn open_polls(app: Data<App>, request: HttpRequest, body: Body) -> HttpResponse {
+async fn open_long_poll(app: Data<App>, request: HttpRequest, body: Body) -> HttpResponse {
     let Ok(body) = body else { return too_large() };
     let (name, _) = match open_connection(&app, &request, Transport::Polls) {
         Ok(opened) => opened,
@@ -164,7 +164,7 @@ struct PollQuery {
 async fn continue_poll(app: Data<App>, name: Path<String>, query: Query<PollQuery>) -> HttpResponse {
     let (name, after) = (name.into_inner(), query.after);
     let answer = match node_of(&name) {
-        Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_WITHIN).await,
+        Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_TIMEOUT).await,
         Some(node) => ask(&app, node, &PollRequest { connection: name, after }).await.ok().flatten(),
         None => None,
     };

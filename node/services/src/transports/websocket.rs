@@ -13,11 +13,11 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use actix_web_actors::ws::{self, CloseReason, Message, ProtocolError, WebsocketContext};
 use futures_util::Stream;
 use node_base::http::refusal::{refuse, refuse_with};
-use node_base::util::tcp_connection::Ends;
-use node_sockets::connection::frame_limit::Checked;
+use node_base::util::tcp_connection::SocketAddrPair;
+use node_sockets::connection::frame_limit::FrameLimitStream;
 use node_sockets::connection::requests;
 use node_sockets::connection::socket::Socket;
-use proto::client::limits::{FRAME_BYTES_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX};
+use proto::client::limits::{FRAME_BYTES_MAX, HELLO_TIMEOUT, MISSED_PINGS_MAX, PING_INTERVAL};
 use proto::client::{CloseCode, Encoded, ErrorCode, ErrorInfo, Format};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -58,14 +58,14 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
     };
     let compression = negotiation::compression(&request);
     socket.with(|state| state.compression = compression);
-    if let Some(ends) = request.extensions().get::<Ends>() {
+    if let Some(ends) = request.extensions().get::<SocketAddrPair>() {
         tcp_watch::opened(*ends, &socket);
     }
     let credit = Arc::new(AtomicUsize::new(0));
     let actor =
         Connection { socket: socket.clone(), credit: credit.clone(), fragments: None, last_received: Instant::now() };
     let codec = Codec::new().max_size(FRAME_BYTES_MAX);
-    let inner = WebsocketContext::with_codec(actor, Checked::new(payload, socket.clone()), codec);
+    let inner = WebsocketContext::with_codec(actor, FrameLimitStream::new(payload, socket.clone()), codec);
     Ok(response.streaming(Counted { inner: Box::pin(inner), socket, credit }))
 }
 
@@ -108,17 +108,17 @@ impl Actor for Connection {
     type Context = WebsocketContext<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        ctx.run_later(HELLO_WITHIN, |actor, _| {
-            if !actor.socket.with(|state| state.hello_said) {
+        ctx.run_later(HELLO_TIMEOUT, |actor, _| {
+            if !actor.socket.with(|state| state.hello_received) {
                 actor.socket.error(
                     None,
                     ErrorInfo::new(ErrorCode::HelloTimeout, "no hello frame was received within 5 seconds"),
                 );
             }
         });
-        ctx.run_interval(PING_EVERY, |actor, ctx| {
+        ctx.run_interval(PING_INTERVAL, |actor, ctx| {
             let silence = actor.last_received.elapsed();
-            if silence > PING_EVERY * SILENT_PINGS_MAX {
+            if silence > PING_INTERVAL * MISSED_PINGS_MAX {
                 // The client is not reading, so it would never receive the queued frames.
                 actor.socket.with(|state| state.frames.clear());
                 actor.socket.close(CloseCode::Policy);

@@ -25,15 +25,15 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// After this time a round starts no more deliveries, so that its progress is logged.
 const ROUND: Duration = Duration::from_secs(10);
 /// Time limit for one delivery.
-const DELIVERY_WITHIN: Duration = Duration::from_secs(20);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause after rows could not be read or the log refused a change.
 const ERROR_BACKOFF: Duration = Duration::from_secs(1);
 /// The maximum wait for a change to be logged.
-const LOGGED_WITHIN: Duration = Duration::from_secs(10);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes of events that are read at a time, approximately.
 const BYTES_MAX: usize = 1 << 20;
-/// Events of one delayed session, and dead letters, that are read at a time.
-const LATE_MAX: usize = 32;
+/// The maximum number of dead letters, and of delayed events per session, that are read at a time.
+const DELAYED_EVENTS_MAX: usize = 32;
 
 /// Runs until it is dropped, or until this node no longer leads the shard.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
@@ -71,7 +71,7 @@ async fn round(
         State::Trial => true,
         State::Closed => false,
     };
-    if is_trial && !target.breaker.lock().try_once(Instant::now(), DELIVERY_WITHIN) {
+    if is_trial && !target.breaker.lock().try_once(Instant::now(), DELIVERY_TIMEOUT) {
         return Ok(false);
     }
     let mut active = match queue.take() {
@@ -129,14 +129,15 @@ fn read_batches(
         if is_full(&batches) {
             break;
         }
-        let Some((mut batch, _)) = read_delayed(shard, BatchSource::Late, session, (next, upto), capped(LATE_MAX))?
+        let Some((mut batch, _)) =
+            read_delayed(shard, BatchSource::Late, session, (next, upto), capped(DELAYED_EVENTS_MAX))?
         else {
             continue;
         };
         batch.events.retain(wants);
         batches.push(batch);
     }
-    for (number, session, seq) in queue.replays().into_iter().take(LATE_MAX) {
+    for (number, session, seq) in queue.replays().into_iter().take(DELAYED_EVENTS_MAX) {
         if is_full(&batches) {
             break;
         }
@@ -204,7 +205,7 @@ async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: b
 /// Logs a change. Returns false if it was refused or the result is unknown.
 async fn log(shard: &Arc<Shard>, target: &Target, change: WebhookChange) -> bool {
     let reply = shard.propose_and_wait(&Command::Webhook { webhook: target.id, change });
-    matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
+    matches!(tokio::time::timeout(COMMIT_TIMEOUT, reply).await, Ok(ShardReply::Done))
 }
 
 /// The body of a delivery.
@@ -254,9 +255,9 @@ impl Target {
             return result.map_err(|why| node_base::util::egress::Failed { why, ..Default::default() });
         }
         let id = proto::peer::feed::event_id(session, event.seq);
-        let seen = client_event(session, visitor, event, true);
-        let kind = seen.kind.name();
-        let body = Body { id: &id, kind, timestamp: event.ts_ms, site: &self.site, visitor, event: seen };
+        let client_view = client_event(session, visitor, event, true);
+        let kind = client_view.kind.name();
+        let body = Body { id: &id, kind, timestamp: event.ts_ms, site: &self.site, visitor, event: client_view };
         let body = serde_json::to_string(&body).expect("events are plain data");
         let at_ms = now_ms();
         let started = Instant::now();
@@ -273,7 +274,7 @@ impl Target {
         let url = self.row.rules.url.parse();
         let sent = match url {
             Ok(url) => self.egress.post(url, headers, body).await,
-            Err(_) => Err(failed("the address is no URL")),
+            Err(_) => Err(failed("the address is not a valid URL")),
         };
         self.breaker.lock().record_result(Instant::now(), sent.is_ok(), is_trial);
         let result = if sent.is_ok() { "delivered" } else { "failed" };
@@ -293,7 +294,7 @@ impl Target {
     async fn turn_off(&self) {
         let Some(node) = self.node.upgrade() else { return };
         // The webhook's URL may have changed in the meantime.
-        if !node.meta_catch_up(LOGGED_WITHIN).await
+        if !node.meta_catch_up(COMMIT_TIMEOUT).await
             || node.with_meta(|state| state.webhooks.get(&self.id) == Some(&self.row)) != Some(true)
         {
             return;
@@ -302,7 +303,7 @@ impl Target {
         tracing::warn!(webhook = %self.id, name, "disabled a webhook because its endpoint returned 410 Gone");
         // Without a secret, this command can change a webhook but not create one.
         let (rules, secret) = (WebhookRules { on: false, ..rules }, SecretBytes(Vec::new()));
-        node.meta_propose(MetaCommand::PutWebhook { site, name, rules, secret }, LOGGED_WITHIN).await;
+        node.meta_propose(MetaCommand::PutWebhook { site, name, rules, secret }, COMMIT_TIMEOUT).await;
     }
 }
 
@@ -342,9 +343,9 @@ mod tests {
         let body = EventBody::Message { from, device, n, cid, text, reply_to, attachments };
         let event = Event { seq: 15, ts_ms: 1_795_420_799_512, body };
         let id = proto::peer::feed::event_id(session, event.seq);
-        let seen = client_event(session, visitor, &event, true);
-        let kind = seen.kind.name();
-        let sent = Body { id: &id, kind, timestamp: event.ts_ms, site: "demo", visitor, event: seen };
+        let client_view = client_event(session, visitor, &event, true);
+        let kind = client_view.kind.name();
+        let sent = Body { id: &id, kind, timestamp: event.ts_ms, site: "demo", visitor, event: client_view };
         assert_eq!(serde_json::to_value(&sent).unwrap(), shown);
     }
 }

@@ -36,9 +36,9 @@ pub struct DeliveryLog(Mutex<BTreeMap<WebhookId, VecDeque<Delivery>>>);
 impl DeliveryLog {
     pub(super) fn note(&self, webhook: WebhookId, delivery: Delivery) {
         let mut log = self.0.lock();
-        let of_webhook = log.entry(webhook).or_default();
-        of_webhook.truncate(DELIVERIES_MAX - 1);
-        of_webhook.push_front(delivery);
+        let deliveries = log.entry(webhook).or_default();
+        deliveries.truncate(DELIVERIES_MAX - 1);
+        deliveries.push_front(delivery);
     }
 
     /// Forgets the deliveries of removed webhooks.
@@ -73,8 +73,8 @@ mod tests {
         log.note(WebhookId(2), delivery(99));
         let times = |found: Vec<Delivery>| found.into_iter().map(|one| one.at_ms).collect::<Vec<_>>();
         assert_eq!(times(log.of(webhook)), (11..=60).rev().collect::<Vec<_>>());
-        let of_other_node = (41..=80).map(delivery);
-        let all = newest(log.of(webhook).into_iter().chain(of_other_node).collect());
+        let from_other_node = (41..=80).map(delivery);
+        let all = newest(log.of(webhook).into_iter().chain(from_other_node).collect());
         assert_eq!((all.len(), all[0].at_ms), (50, 80));
         log.keep(|id| *id == webhook);
         assert_eq!((log.of(webhook).len(), log.of(WebhookId(2)).len()), (50, 0));

@@ -17,7 +17,7 @@ use cluster::router::ReplyTo;
 use cluster::shard::Shard;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::util::circuit_breaker::Breaker;
-use node_base::util::egress::{Allowed, Egress, Senders};
+use node_base::util::egress::{Allowed, Egress, EgressClients};
 use node_sockets::push::Hub;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, ShardId, WebhookId};
@@ -34,7 +34,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum concurrent deliveries from this node to one webhook.
 const IN_FLIGHT_MAX: usize = 8;
 /// How long to wait for the newest state of the meta group before a webhook counts as removed.
-const META_WITHIN: Duration = Duration::from_secs(3);
+const META_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A webhook or a plug-in, shared by the delivery tasks of all shards on this node.
 struct Target {
@@ -83,7 +83,7 @@ fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<Webhook
 /// Starts and ends the delivery tasks of all webhooks, until the node stops.
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>, deliveries: Arc<DeliveryLog>) {
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
-    let mut senders = Senders::default();
+    let mut senders = EgressClients::default();
     let mut cleaned_up = None;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
@@ -95,13 +95,13 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
         let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
         let now: CleanupKey = (known.keys().copied().collect(), epochs);
         if cleaned_up.as_ref() != Some(&now) {
-            cleaned_up = forget_removed(&node, &plugins, &now.0).await.then_some(now);
+            cleaned_up = clean_up_deleted(&node, &plugins, &now.0).await.then_some(now);
         }
         targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
         for (id, Subscriber { row, site, is_active, plugin }) in known {
             if is_active && !targets.contains_key(&id) {
-                let of_webhook = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
-                let breaker = plugin.as_ref().map_or_else(of_webhook, |plugin| plugin.health.events.clone());
+                let new_breaker = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
+                let breaker = plugin.as_ref().map_or_else(new_breaker, |plugin| plugin.health.events.clone());
                 let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
                 let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
@@ -127,16 +127,18 @@ pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
 type CleanupKey = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
 
 /// Removes the state of deleted webhooks from the shards. Returns true if there was nothing to remove.
-async fn forget_removed(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {
+async fn clean_up_deleted(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {
     let (mut removed, mut is_clear) = (Vec::new(), true);
     for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
-            Ok(held) => removed.extend(held.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id))),
+            Ok(stored) => {
+                removed.extend(stored.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id)))
+            }
             Err(_) => is_clear = false,
         }
     }
     // A webhook that is not known here may be new.
-    if removed.is_empty() || !node.meta_catch_up(META_WITHIN).await {
+    if removed.is_empty() || !node.meta_catch_up(META_TIMEOUT).await {
         return is_clear && removed.is_empty();
     }
     let Some(known) = subscribers(node, plugins) else { return false };

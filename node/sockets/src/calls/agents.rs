@@ -67,7 +67,7 @@ pub async fn local_logins(node: &ClusterNode, agent: AgentId) -> Result<Logins, 
         LoginView {
             login: name_of(token),
             device: known.map(|login| login.device.clone()).unwrap_or_default(),
-            created_ms: known.map(|login| login.made_ms),
+            created_ms: known.map(|login| login.created_at_ms),
             used_ms: known.map(|login| login.seen_ms),
             current: false,
         }

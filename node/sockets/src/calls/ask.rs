@@ -35,7 +35,8 @@ pub async fn ask_within<R: PeerRequest>(
 
 async fn send(client: &ClusterClient, to: NodeId, request: Vec<u8>, timeout: Duration) -> Result<Bytes, Problem> {
     let cluster = client.cluster.clone();
-    let response = client.on_raft(async move { cluster.ask_node(to, request, timeout).await }).await;
+    let response =
+        client.on_cluster_runtime(async move { cluster.request_from_node(to, request, timeout).await }).await;
     response
         .and_then(Result::ok)
         .ok_or_else(|| Problem::unavailable(format!("{to} is not responding: check that it is running, or try again")))
@@ -76,29 +77,29 @@ async fn ask_nodes<R: PeerRequest>(
 }
 
 /// Sends a request to one node. Returns `None` if the node does not respond or does not support the request.
-pub async fn ask_node<R: PeerRequest>(cluster: &ClusterNode, to: NodeId, request: &R) -> Option<R::Response> {
+pub async fn request_from_node<R: PeerRequest>(cluster: &ClusterNode, to: NodeId, request: &R) -> Option<R::Response> {
     ask_node_within(cluster, to, request, RESPONSE_TIMEOUT).await
 }
 
-/// Like `ask_node`, with another timeout.
+/// Like `request_from_node`, with another timeout.
 pub async fn ask_node_within<R: PeerRequest>(
     cluster: &ClusterNode,
     to: NodeId,
     request: &R,
     timeout: Duration,
 ) -> Option<R::Response> {
-    let bytes = cluster.ask_node(to, request.encode().ok()?, timeout).await.ok()?;
+    let bytes = cluster.request_from_node(to, request.encode().ok()?, timeout).await.ok()?;
     decode_response(to, &bytes).ok()
 }
 
-/// Like `ask_node`, for the leader of a shard. Also returns `None` if the shard has no leader.
+/// Like `request_from_node`, for the leader of a shard. Also returns `None` if the shard has no leader.
 pub async fn ask_leader<R: PeerRequest>(cluster: &ClusterNode, shard: ShardId, request: &R) -> Option<R::Response> {
-    ask_node(cluster, cluster.leader_of(shard)?, request).await
+    request_from_node(cluster, cluster.leader_of(shard)?, request).await
 }
 
-/// Like `ask_node`, for all nodes at the same time.
+/// Like `request_from_node`, for all nodes at the same time.
 pub async fn ask_every_node<R: PeerRequest>(cluster: &ClusterNode, request: &R) -> Vec<R::Response> {
-    let responses = members(cluster).into_iter().map(|node| ask_node(cluster, node, request));
+    let responses = members(cluster).into_iter().map(|node| request_from_node(cluster, node, request));
     join_all(responses).await.into_iter().flatten().collect()
 }
 

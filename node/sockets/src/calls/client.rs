@@ -13,7 +13,10 @@ pub struct ClusterClient {
 impl ClusterClient {
     /// Runs work on the cluster's runtime, and waits for it without blocking the HTTP thread.
     /// Returns `None` if the work panicked or the node is stopping.
-    pub async fn on_raft<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
+    pub async fn on_cluster_runtime<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Option<T> {
         self.runtime.spawn(work).await.ok()
     }
 }

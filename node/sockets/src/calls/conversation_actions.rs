@@ -28,9 +28,9 @@ pub struct Actor {
     /// `None` for a system or an operator.
     pub agent: Option<AgentId>,
     /// Whether the caller may change other agents' conversations. True for supervisors, API keys and operators.
-    pub may_all: bool,
+    pub can_manage_all: bool,
     /// Whether the caller may exceed an agent's capacity. True for operators, and for supervisors who request it.
-    pub may_overfill: bool,
+    pub can_exceed_capacity: bool,
 }
 
 /// The target of a transfer.
@@ -44,10 +44,10 @@ pub enum Recipient {
 }
 
 /// Transfers the open conversation. Refused if it was closed, assigned, snoozed or queued after event `seen`.
-/// Agents can transfer their own conversations, and with `may_all` also those of others. An agent can take over a
+/// Agents can transfer their own conversations, and with `can_manage_all` also those of others. An agent can take over a
 /// conversation even when at capacity. The call is idempotent.
 /// # Errors
-/// Returns the refusal, or the reply that means that no leader responded.
+/// The shard refused the request, or no leader responded.
 pub async fn transfer(
     (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
     actor: Actor,
@@ -66,10 +66,10 @@ pub async fn transfer(
         return Ok(());
     }
     let is_own = actor.agent.is_some() && state.agent == actor.agent;
-    if !is_own && !actor.may_all {
+    if !is_own && !actor.can_manage_all {
         let me = actor.agent.map(Party::Agent);
-        let gave_it_back = |event: &Event| matches!(event.body, EventBody::Queued { by, .. } if Some(by) == me);
-        return if !matches!(to, Recipient::Agent(_)) && state.events.iter().any(gave_it_back) {
+        let was_released_by_me = |event: &Event| matches!(event.body, EventBody::Queued { by, .. } if Some(by) == me);
+        return if !matches!(to, Recipient::Agent(_)) && state.events.iter().any(was_released_by_me) {
             // This is also a retry: the first response was lost in a leader change.
             Ok(())
         } else {
@@ -77,33 +77,33 @@ pub async fn transfer(
         };
     }
     let to = match to {
-        Recipient::Agent(to) if is_of_site(node, to, state.site).await? => to,
-        Recipient::Agent(_) => return Err(ShardReply::Refused(Refused::NotThere)),
+        Recipient::Agent(to) if belongs_to_site(node, to, state.site).await? => to,
+        Recipient::Agent(_) => return Err(ShardReply::Refused(Refused::AgentNotOnline)),
         Recipient::Team(_) | Recipient::Queue => {
             let team = if let Recipient::Team(team) = to { Some(team) } else { None };
             let by = if is_own { state.agent.map_or(Party::System, Party::Agent) } else { Party::System };
-            return to_session(node, session, Command::Release { session, by, seen, team }).await;
+            return propose_to_session(node, session, Command::Release { session, by, seen, team }).await;
         }
     };
-    if state.events.iter().any(|event| !stays_in_part(&event.body)) {
+    if state.events.iter().any(|event| !keeps_assignment(&event.body)) {
         // The conversation left the agent and came back in the meantime, so the request refers to an earlier state.
         return Err(ShardReply::Refused(Refused::Changed));
     }
     let seen = seen.min(state.head);
     if actor.agent == Some(to) {
-        return to_session(node, session, Command::ReassignSeen { session, agent: to, seen }).await;
+        return propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await;
     }
     let (site, conversation, part) = (state.site, state.conversation, state.part);
     match state.agent {
         // The desk knows who is online and has capacity.
-        Some(agent) if !actor.may_overfill => {
-            let hand = Command::Hand { site, agent, session, conversation, part, to };
+        Some(agent) if !actor.can_exceed_capacity => {
+            let command = Command::Transfer { site, agent, session, conversation, part, to };
             let desk = node.router.shard_of(Target::Desk(site));
-            propose(node, desk, hand).await
+            propose(node, desk, command).await
         }
         _ => {
             check_available(node, to).await?;
-            to_session(node, session, Command::ReassignSeen { session, agent: to, seen }).await
+            propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await
         }
     }
 }
@@ -112,7 +112,7 @@ pub async fn transfer(
 /// The desk and the session see each other's changes with a delay, so the desk may not know a conversation that was
 /// just reopened. The request is therefore retried while the conversation is unassigned.
 /// # Errors
-/// Returns the refusal, or the reply that means that no leader responded.
+/// The shard refused the request, or no leader responded.
 pub async fn take(
     node: &Arc<ClusterNode>,
     (site, agent): (SiteId, AgentId),
@@ -146,21 +146,21 @@ pub async fn take(
 }
 
 /// Whether the agent works for the site. A node that does not know the agent first catches up with the meta group.
-async fn is_of_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Result<bool, ShardReply> {
-    let read_state = || node.with_meta(|state| state.active_agent(agent).map(|row| row.site)).flatten() == Some(site);
-    if read_state() {
+async fn belongs_to_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Result<bool, ShardReply> {
+    let is_member = || node.with_meta(|state| state.active_agent(agent).map(|row| row.site)).flatten() == Some(site);
+    if is_member() {
         return Ok(true);
     }
     if !node.meta_catch_up(LOOKUP_TIMEOUT).await {
         return Err(ShardReply::Unknown);
     }
-    Ok(read_state())
+    Ok(is_member())
 }
 
 /// Closes the conversation that was open at event `seen`, never a later one. Agents can close their own conversations.
-/// With `may_all`, those of others are closed on behalf of the site.
+/// With `can_manage_all`, other agents' conversations are closed on behalf of the site.
 /// # Errors
-/// Returns the refusal, or the reply that means that no leader responded.
+/// The shard refused the request, or no leader responded.
 pub async fn close(
     (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
     actor: Actor,
@@ -172,15 +172,15 @@ pub async fn close(
     if state.site != actor.site {
         return Err(ShardReply::Refused(Refused::NotYours));
     }
-    let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.may_all);
-    to_session(node, session, Command::CloseSeen { session, by, seen, reason }).await
+    let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.can_manage_all);
+    propose_to_session(node, session, Command::CloseIfUnchanged { session, by, seen, reason }).await
 }
 
-/// Returns the party that is recorded as closing a conversation. With `may_all`, those of others are closed on behalf
-/// of the site.
-pub fn closed_by(me: Party, holder: Option<AgentId>, may_all: bool) -> Party {
+/// Returns the party that is recorded as closing a conversation. With `can_manage_all`, other agents' conversations are
+/// closed on behalf of the site.
+pub fn closed_by(me: Party, holder: Option<AgentId>, can_manage_all: bool) -> Party {
     let is_own = holder.map(Party::Agent) == Some(me);
-    if may_all && !is_own { Party::System } else { me }
+    if can_manage_all && !is_own { Party::System } else { me }
 }
 
 /// Reads the state of a session, with the events after `seen`.
@@ -203,7 +203,7 @@ async fn read_state(
     Ok(state)
 }
 
-async fn to_session(node: &Arc<ClusterNode>, session: SessionId, command: Command) -> Result<(), ShardReply> {
+async fn propose_to_session(node: &Arc<ClusterNode>, session: SessionId, command: Command) -> Result<(), ShardReply> {
     let shard = node.router.shard_of(Target::Session(session));
     propose(node, shard, command).await
 }
@@ -218,7 +218,7 @@ async fn check_available(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), 
     let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &SeatRequest { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
     match () {
-        () if !seat.online => Err(ShardReply::Refused(Refused::NotThere)),
+        () if !seat.online => Err(ShardReply::Refused(Refused::AgentNotOnline)),
         () if seat.open >= chat::limits::OPEN_MAX_PER_AGENT as usize => Err(ShardReply::Refused(Refused::SeatFull)),
         () => Ok(()),
     }
@@ -233,7 +233,7 @@ fn is_refusal(reply: &ShardReply) -> bool {
 
 /// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed,
 /// reopened or closed.
-fn stays_in_part(body: &EventBody) -> bool {
+fn keeps_assignment(body: &EventBody) -> bool {
     match body {
         EventBody::Message { .. }
         | EventBody::BotRecord { .. }

@@ -13,7 +13,7 @@ use proto::peer::MetaReply;
 use std::time::Duration;
 
 /// The timeout for calls to the meta group.
-pub const META_WITHIN: Duration = Duration::from_secs(10);
+pub const META_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for catching up with the meta group when this node does not know a site.
 const UNKNOWN_SITE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -23,7 +23,7 @@ pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<Met
         return Err(Problem::unavailable(why));
     }
     let node = client.cluster.clone();
-    match client.on_raft(async move { node.meta_propose(command, META_WITHIN).await }).await {
+    match client.on_cluster_runtime(async move { node.meta_propose(command, META_TIMEOUT).await }).await {
         Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
         Some(MetaReply::Unknown | MetaReply::NotLeader { .. }) | None => {
             Err(Problem::unavailable("the meta group has no leader right now: try again in a moment"))
@@ -37,7 +37,7 @@ pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<Met
 pub async fn catch_up(client: &ClusterClient) {
     let node = client.cluster.clone();
     // If this fails, the meta group has no leader, and the decision will fail, too.
-    let _ = client.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await;
+    let _ = client.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await;
 }
 
 /// Reads this node's replica of the meta group.
@@ -53,9 +53,9 @@ pub fn unexpected() -> Problem {
 }
 
 /// Like [`find_site`], for callers on the HTTP threads.
-pub async fn site_named(client: &ClusterClient, name: String) -> Result<SiteId, ErrorInfo<'static>> {
+pub async fn find_site_by_name(client: &ClusterClient, name: String) -> Result<SiteId, ErrorInfo<'static>> {
     let cluster = client.cluster.clone();
-    let found = client.on_raft(async move { find_site(&cluster, &name).await }).await;
+    let found = client.on_cluster_runtime(async move { find_site(&cluster, &name).await }).await;
     found.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Unavailable, "the node is stopping")))
 }
 

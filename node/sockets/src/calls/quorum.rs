@@ -13,10 +13,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Returns `None` if it has a quorum, as far as this node knows.
 pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
     let until = Instant::now() + QUORUM_TIMEOUT;
-    let mut missing = node.missing_for(shard);
+    let mut missing = node.nodes_missing_for_quorum(shard);
     while !missing.is_empty() && Instant::now() < until {
         tokio::time::sleep(POLL_INTERVAL).await;
-        missing = node.missing_for(shard);
+        missing = node.nodes_missing_for_quorum(shard);
     }
     let (names, are) = (listed(&missing), is_or_are(missing.len()));
     (!missing.is_empty())

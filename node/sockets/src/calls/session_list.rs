@@ -4,7 +4,7 @@
 use super::client::ClusterClient;
 use super::sessions::SessionState;
 use crate::calls::ask::ask_all;
-use chat::SessionBrief;
+use chat::SessionSummary;
 use cluster::node::ClusterNode;
 use node_base::http::paging::LIMIT_MAX;
 use node_base::http::problem::Problem;
@@ -100,18 +100,18 @@ pub async fn find_sessions(client: &ClusterClient, request: SessionsRequest) -> 
 pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsResponse, Problem> {
     let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
     for shard in node.router.led() {
-        let wanted = |brief: &SessionBrief| {
-            request.site.is_none_or(|site| brief.site == site)
-                && request.state.is_none_or(|state| SessionState::from(brief.standing) == state)
-                && request.agent.is_none_or(|agent| brief.agent == Some(agent))
-                && request.visitor.is_none_or(|visitor| brief.visitor == visitor)
+        let wanted = |summary: &SessionSummary| {
+            request.site.is_none_or(|site| summary.site == site)
+                && request.state.is_none_or(|state| SessionState::from(summary.standing) == state)
+                && request.agent.is_none_or(|agent| summary.agent == Some(agent))
+                && request.visitor.is_none_or(|visitor| summary.visitor == visitor)
         };
         let limit = request.limit.min(LIMIT_MAX);
         let (mut lines, mut next) = (Vec::<SessionLine>::new(), request.after);
         for _ in 0..SCAN_MAX / SLICE {
             let page = shard.peek(|state, rows| state.find_sessions(rows, next, SLICE, wanted));
             let page = page.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?;
-            lines.extend(page.sessions.iter().map(|brief| line(shard.id, brief)));
+            lines.extend(page.sessions.iter().map(|summary| line(shard.id, summary)));
             next = page.next;
             if next.is_none() || lines.len() > limit {
                 break;
@@ -128,9 +128,9 @@ pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsRes
     Ok(found)
 }
 
-fn line(shard: ShardId, brief: &SessionBrief) -> SessionLine {
-    let SessionBrief { session, site, visitor, head, agent, .. } = *brief;
-    SessionLine { session, shard, site, visitor, state: SessionState::from(brief.standing), agent, head }
+fn line(shard: ShardId, summary: &SessionSummary) -> SessionLine {
+    let SessionSummary { session, site, visitor, head, agent, .. } = *summary;
+    SessionLine { session, shard, site, visitor, state: SessionState::from(summary.standing), agent, head }
 }
 
 impl PeerRequest for SessionsRequest {

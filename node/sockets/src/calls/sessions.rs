@@ -218,7 +218,7 @@ pub struct ChannelLinkView {
 impl ChannelLinkView {
     fn of(channel: proto::model::desk::Channel, link: proto::model::channel::ChannelLink) -> Option<ChannelLinkView> {
         let spec = channels::platforms::by_name(channel.name())?.spec();
-        let (reply_until_ms, messages_left) = channels::outbound::allowance(spec, &link);
+        let (reply_until_ms, messages_left) = channels::outbound::send_limits(spec, &link);
         Some(ChannelLinkView {
             account: link.account,
             address: link.to.address,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Sends a call to the leader of a shard, wherever that is.
 pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall) -> ShardReply {
     let router = client.cluster.router.clone();
-    client.on_raft(async move { router.call(shard, call).await }).await.unwrap_or(ShardReply::Unknown)
+    client.on_cluster_runtime(async move { router.call(shard, call).await }).await.unwrap_or(ShardReply::Unknown)
 }
 
 /// The shard of a session, agent or desk, if this node leads it. `kind` names it in the refusal.
@@ -59,6 +59,6 @@ pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
 
 /// Converts a shard's refusal to a problem for an HTTP client.
 pub fn refusal(refused: &Refused) -> Problem {
-    let (_, status, text) = refused.told();
+    let (_, status, text) = refused.error_parts();
     Problem::new(StatusCode::from_u16(status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY), text)
 }

@@ -83,7 +83,7 @@ impl Item {
 
 /// The result of writing the items that were next in order.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Pumped {
+pub struct FlushResult {
     /// An event is missing: read the history from the cursor.
     pub gap: bool,
     /// The last event of the subscription was written.
@@ -129,7 +129,7 @@ pub type QueuePosition = (u64, bool, Option<u64>);
 enum ConversationState {
     Closed,
     /// The conversation waits for an agent. `last_sent` is the last queue position that was sent to the visitor.
-    Waits {
+    Waiting {
         last_sent: Option<QueuePosition>,
     },
     Assigned,
@@ -160,7 +160,7 @@ impl Subscription {
         let state = match agent {
             _ if open_from > head => ConversationState::Closed,
             Some(_) => ConversationState::Assigned,
-            None => ConversationState::Waits { last_sent: None },
+            None => ConversationState::Waiting { last_sent: None },
         };
         if head >= self.state_seq {
             self.agent = agent;
@@ -181,7 +181,7 @@ impl Subscription {
             EventBody::Message { .. } => self.on_own_message(seq),
             EventBody::Encrypted(sent) if !sent.envelope.note => self.on_own_message(seq),
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
-                self.set_state(seq, ConversationState::Waits { last_sent: None })
+                self.set_state(seq, ConversationState::Waiting { last_sent: None })
             }
             EventBody::Act { .. }
             | EventBody::Private(_)
@@ -192,14 +192,14 @@ impl Subscription {
             | EventBody::BotRecord { .. } => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
-            EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { last_sent: None }),
+            EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waiting { last_sent: None }),
         }
     }
 
     /// Updates the state from a message of the session. It opened a conversation if none was open.
     pub fn on_own_message(&mut self, seq: u64) {
         let state = if self.state == ConversationState::Closed {
-            ConversationState::Waits { last_sent: None }
+            ConversationState::Waiting { last_sent: None }
         } else {
             self.state
         };
@@ -213,12 +213,12 @@ impl Subscription {
     }
 
     pub fn waits(&self) -> bool {
-        matches!(self.state, ConversationState::Waits { .. })
+        matches!(self.state, ConversationState::Waiting { .. })
     }
 
     /// Stores the queue position. Returns true if it changed and the visitor is still waiting.
     pub fn set_position(&mut self, position: QueuePosition) -> bool {
-        let ConversationState::Waits { last_sent } = &mut self.state else { return false };
+        let ConversationState::Waiting { last_sent } = &mut self.state else { return false };
         last_sent.replace(position) != Some(position)
     }
 
@@ -227,13 +227,13 @@ impl Subscription {
         self.waiting.values().any(|item| matches!(item, Item::Ack { .. }))
     }
 
-    /// Sets the seq after which this socket resumes. Nothing is written before [`Subscription::settle`].
+    /// Sets the seq after which this socket resumes. Nothing is written before [`Subscription::start_delivery`].
     pub fn start_after(&mut self, seq: u64) {
         self.start = Some(seq);
     }
 
     /// Allows events to be written. Call it after the welcome has been written.
-    pub fn settle(&mut self) {
+    pub fn start_delivery(&mut self) {
         if self.cursor.is_none() {
             self.cursor = self.start;
         }
@@ -293,8 +293,8 @@ impl Subscription {
     }
 
     /// Writes everything that is next in order. `is_pending`: whether the send with that key still waits for its ack.
-    pub fn pump(&mut self, frames: &mut Frames, is_pending: impl Fn(u64) -> bool) -> Pumped {
-        let mut done = Pumped::default();
+    pub fn pump(&mut self, frames: &mut Frames, is_pending: impl Fn(u64) -> bool) -> FlushResult {
+        let mut done = FlushResult::default();
         let Some(mut cursor) = self.cursor else { return done };
         while let Some(entry) = self.waiting.first_entry() {
             let seq = *entry.key();
@@ -391,14 +391,14 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_is_told_and_closed_by_the_history() {
+    fn gap_is_reported_and_filled_from_history() {
         let (mut session, mut frames) = attached(0);
         session.put(3, event("3"), &mut frames);
         assert!(session.pump(&mut frames, |_| false).gap);
         for (seq, text) in [(1, "1"), (2, "2"), (3, "3 again")] {
             session.put(seq, event(text), &mut frames);
         }
-        assert_eq!(session.pump(&mut frames, |_| false), Pumped::default());
+        assert_eq!(session.pump(&mut frames, |_| false), FlushResult::default());
         assert_eq!(written(&mut frames), ["1", "2", "3"]);
     }
 
@@ -441,10 +441,10 @@ mod tests {
     }
 
     #[test]
-    fn an_own_event_waits_for_its_ack_while_one_can_come() {
+    fn own_event_waits_for_its_pending_ack() {
         let (mut session, mut frames) = attached(0);
         session.put(1, Item::Event { frame: Encoded::Text("1".into()), own: Some(7), ends: false }, &mut frames);
-        assert_eq!(session.pump(&mut frames, |key| key == 7), Pumped::default());
+        assert_eq!(session.pump(&mut frames, |key| key == 7), FlushResult::default());
         assert!(frames.is_empty());
         session.pump(&mut frames, |_| false);
         assert_eq!(written(&mut frames), ["1"], "the send failed, so the event is written instead");

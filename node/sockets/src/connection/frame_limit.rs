@@ -16,20 +16,20 @@ const MASK_BYTES: u64 = 4;
 
 /// The bytes of a socket up to the first frame above the limit. Everything after that is read and dropped until the
 /// socket is closed.
-pub struct Checked {
+pub struct FrameLimitStream {
     inner: Payload,
     heads: HeaderScanner,
     over: bool,
     socket: Arc<Socket>,
 }
 
-impl Checked {
+impl FrameLimitStream {
     pub fn new(inner: Payload, socket: Arc<Socket>) -> Self {
-        Checked { inner, heads: HeaderScanner::default(), over: false, socket }
+        FrameLimitStream { inner, heads: HeaderScanner::default(), over: false, socket }
     }
 }
 
-impl Stream for Checked {
+impl Stream for FrameLimitStream {
     type Item = Result<Bytes, PayloadError>;
 
     fn poll_next(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<Self::Item>> {

@@ -7,7 +7,7 @@ use crate::identity::keys::{LoginStatus, login_status};
 use crate::push::Hub;
 use futures_util::future::BoxFuture;
 use node_base::util::secrets::{Bearer, IdentityKey};
-use proto::client::limits::PING_EVERY;
+use proto::client::limits::PING_INTERVAL;
 use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, SessionHead, Welcome};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AgentRole, Target, TokenHash};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a hello may wait for this node to catch up on account changes.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The contents of a hello.
 pub struct HelloRequest {
@@ -42,7 +42,7 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
             if let Bearer::Agent { agent, .. } = request.bearer {
                 hub.send_seat(&socket, agent);
                 hub.follow_open(&socket, agent);
-                hub.attach_agent_missed(agent);
+                hub.reattach_agent_if_missed(agent);
             }
             // The account, the site or the login may have changed during the hello.
             match (hub.node(), request.bearer) {
@@ -54,7 +54,7 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
         Err(error) => {
             // The client may send another hello, after waiting or with a new token.
             hub.forget(&socket);
-            socket.with(|state| (state.hello_said, state.who) = (false, None));
+            socket.with(|state| (state.hello_received, state.who) = (false, None));
             socket.error(Some(id), error);
         }
     }
@@ -62,7 +62,7 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
         // The client disconnected during the hello.
         hub.forget(&socket);
         if let Bearer::Agent { agent, .. } = request.bearer {
-            hub.leave_agent_if_gone(agent);
+            hub.detach_agent_if_unused(agent);
         }
     }
 }
@@ -135,7 +135,7 @@ async fn agent(
     let current_role = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
     if current_role().is_none() {
         // This node may have just started or be behind, so it catches up before it refuses an agent.
-        if !node.meta_catch_up(CATCH_UP_WITHIN).await {
+        if !node.meta_catch_up(CATCH_UP_TIMEOUT).await {
             return Err(error_of(&ShardReply::Unknown));
         }
     }
@@ -161,10 +161,11 @@ async fn agent(
     let own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
     let sessions: BTreeSet<SessionId> = own.iter().chain(request.resume.keys()).copied().collect();
     hub.agent_changed(agent, state);
-    let may_watch = watch::may(hub, agent);
+    let may_watch = watch::can_watch(hub, agent);
     let watches = |session: SessionId| may_watch && request.resume.get(&session).is_some_and(|(_, watch)| *watch);
     // A shard without a quorum must not keep the agent from the conversations in other shards.
-    let is_stopped = |session: &SessionId| !node.missing_for(router.shard_of(Target::Session(*session))).is_empty();
+    let is_stopped =
+        |session: &SessionId| !node.nodes_missing_for_quorum(router.shard_of(Target::Session(*session))).is_empty();
     let (stopped, sessions): (Vec<SessionId>, Vec<SessionId>) = sessions.into_iter().partition(is_stopped);
     let attaches = sessions.into_iter().map(|session| async move {
         let after = request.resume.get(&session).map(|(seq, _)| *seq);
@@ -189,7 +190,7 @@ async fn agent(
             && hub.reserve(socket, session, watches(session))
         {
             if own.contains(&session) {
-                // The subscription then outlasts the end of a watch.
+                // Record the assignee, so that the subscription continues when the agent stops watching.
                 socket.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.agent = Some(agent)));
             }
             found.deferred.push(SessionHead { session, head });
@@ -205,7 +206,7 @@ fn authorize_and_trim(socket: &Socket, session: SessionId, found: &SessionState,
         let (Some(Who::Agent { agent, site }), Some(sub)) = (state.who, state.subscription(session)) else {
             return false;
         };
-        // A supervisor who watches gets everything, whoever has the conversation.
+        // The assigned agent and a watching supervisor get all events.
         if found.agent == Some(agent) || found.site == site && sub.watching {
             return true;
         }
@@ -221,12 +222,12 @@ fn authorize_and_trim(socket: &Socket, session: SessionId, found: &SessionState,
 fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
     let node = hub.node().map(|node| node.me.to_string()).unwrap_or_default();
     let sessions = [found.attached.as_slice(), &found.deferred].concat();
-    let welcome = Welcome { node: node.into(), ping_s: PING_EVERY.as_secs(), sessions };
+    let welcome = Welcome { node: node.into(), ping_s: PING_INTERVAL.as_secs(), sessions };
     socket.write(&ServerFrame { id: Some(id), body: Reply::Welcome(welcome) });
     metrics::counter!("chat_connections_opened_total").increment(1);
     socket.with(|state| state.welcomed = true);
     for SessionHead { session, .. } in found.attached {
-        hub.settle(socket, session);
+        hub.start_delivery(socket, session);
     }
     for SessionHead { session, head } in found.deferred {
         hub.attach_later(socket, session, head, move |socket, found| authorize_and_trim(socket, session, found, true));

@@ -7,7 +7,7 @@ use super::socket::Socket;
 use crate::connection::requests;
 use cluster::node::ClusterNode;
 use parking_lot::Mutex;
-use proto::client::limits::{FRAME_BYTES_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX};
+use proto::client::limits::{FRAME_BYTES_MAX, HELLO_TIMEOUT, MISSED_PINGS_MAX, PING_INTERVAL};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo};
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 const PART_BYTES: usize = 32 << 10;
 
 /// How long a client that sent no hello has to fetch the timeout error.
-const LAST_POLL_WITHIN: Duration = Duration::from_millis(500);
+const LAST_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How frames reach the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -208,22 +208,22 @@ impl HttpConnection {
 
 /// Closes a connection whose client sends no hello or has gone silent.
 async fn supervise(name: String, connection: Weak<HttpConnection>) {
-    tokio::time::sleep(HELLO_WITHIN).await;
+    tokio::time::sleep(HELLO_TIMEOUT).await;
     if let Some(connection) = connection.upgrade()
-        && !connection.socket.with(|state| state.hello_said)
+        && !connection.socket.with(|state| state.hello_received)
     {
         connection
             .socket
             .error(None, ErrorInfo::new(ErrorCode::HelloTimeout, "no hello frame was received within 5 seconds"));
-        tokio::time::sleep(LAST_POLL_WITHIN).await;
+        tokio::time::sleep(LAST_POLL_TIMEOUT).await;
         return connection.socket.hub.http_connections.close(&name);
     }
     loop {
-        tokio::time::sleep(PING_EVERY).await;
+        tokio::time::sleep(PING_INTERVAL).await;
         let Some(connection) = connection.upgrade() else { return };
         // A client that reads its stream is connected. One that does not read loses its TCP connection, and the stream
         // ends with it.
-        let is_silent = connection.last_seen.lock().elapsed() > PING_EVERY * SILENT_PINGS_MAX;
+        let is_silent = connection.last_seen.lock().elapsed() > PING_INTERVAL * MISSED_PINGS_MAX;
         // A client that is still polling has received the close code by this point.
         let is_over = connection.socket.with(|state| state.close.is_some());
         if connection.transport == Transport::Polls && (is_silent || is_over) {

@@ -18,11 +18,11 @@ pub mod socket;
 mod socket_tests;
 
 pub use client_view::{client_event, client_party, with_names};
-pub use delivery::{Pumped, Subscription, WAITING_BYTES_MAX};
+pub use delivery::{FlushResult, Subscription, WAITING_BYTES_MAX};
 pub use hello::OriginCheck;
 pub use http_connection::{HttpConnections, ReceiveOutcome};
 pub use moderation::passes_moderation;
-pub use page_visit::{SeenPage, Visited};
+pub use page_visit::{ViewedPage, VisitHistory};
 pub use requests::take;
 pub use socket::{Socket, Who, error_of};
 pub(crate) use watch::stop_watching;

@@ -14,7 +14,7 @@ pub fn passes_moderation(hub: &Hub, site: SiteId, is_identified: bool, address: 
 /// Whether the visitor's network or a word of the text is on the site's blocklist.
 fn is_blocked(hub: &Hub, site: SiteId, address: Option<IpAddr>, text: &str) -> bool {
     let Some(list) = hub.blocklists.get(site) else { return false };
-    address.is_some_and(|address| list.has_address(address)) || list.has_word_of(text)
+    address.is_some_and(|address| list.has_address(address)) || list.has_blocked_word(text)
 }
 
 fn requires_verification(hub: &Hub, site: SiteId) -> bool {

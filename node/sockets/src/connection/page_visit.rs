@@ -7,9 +7,10 @@ use utoipa::ToSchema;
 
 /// The pages viewed during one visit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Visited {
+#[schema(as = Visited)]
+pub struct VisitHistory {
     /// The pages viewed, oldest first. The last one is the visitor's current page.
-    pub trail: Vec<SeenPage>,
+    pub trail: Vec<ViewedPage>,
     /// The URL of the referring page.
     pub referrer: Option<String>,
     /// The number of visits from this browser, including this one.
@@ -18,21 +19,22 @@ pub struct Visited {
 
 /// A page that a visitor viewed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct SeenPage {
+#[schema(as = SeenPage)]
+pub struct ViewedPage {
     pub url: String,
     pub title: String,
     /// A Unix timestamp in milliseconds, from the visitor's clock.
     pub at_ms: u64,
 }
 
-impl Visited {
-    pub fn of(visit: Visit<'_>) -> Visited {
-        let page = |page: proto::client::PageSeen<'_>| SeenPage {
+impl VisitHistory {
+    pub fn of(visit: Visit<'_>) -> VisitHistory {
+        let page = |page: proto::client::PageSeen<'_>| ViewedPage {
             url: page.url.into_owned(),
             title: page.title.into_owned(),
             at_ms: page.at,
         };
-        Visited {
+        VisitHistory {
             trail: visit.trail.into_iter().map(page).collect(),
             referrer: visit.referrer.map(|referrer| referrer.into_owned()),
             visits: visit.visits,
@@ -53,9 +55,12 @@ mod tests {
 
     #[test]
     fn a_campaign_is_read_from_the_page_that_began_the_visit() {
-        let page = |url: &str| SeenPage { url: url.to_owned(), title: String::new(), at_ms: 1 };
-        let visited =
-            |urls: &[&str]| Visited { trail: urls.iter().map(|url| page(url)).collect(), referrer: None, visits: None };
+        let page = |url: &str| ViewedPage { url: url.to_owned(), title: String::new(), at_ms: 1 };
+        let visited = |urls: &[&str]| VisitHistory {
+            trail: urls.iter().map(|url| page(url)).collect(),
+            referrer: None,
+            visits: None,
+        };
         let found = visited(&["https://a.example/?utm_source=mail&x=1&utm_campaign=%E9%9E%8B", "https://a.example/b"]);
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         assert_eq!(found.campaign(), [pair("utm_source", "mail"), pair("utm_campaign", "鞋")]);

@@ -8,7 +8,7 @@ mod visitor;
 use super::hello::{HelloRequest, hello};
 use super::sent::Sent;
 use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
-use crate::calls::ask::ask_node;
+use crate::calls::ask::request_from_node;
 use crate::calls::sessions::{SessionRequest, SessionView};
 use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{moderation, watch};
@@ -18,7 +18,7 @@ use cluster::router::{ReplyTo, Router};
 use node_base::shedding::message_size;
 use node_base::telemetry::cpu_time::FrameSample;
 use node_base::util::secrets;
-use proto::client::limits::{FAULTS_IN_A_ROW_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
+use proto::client::limits::{CONSECUTIVE_ERRORS_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
 use proto::client::{
     ClientFrame, Close, CloseCode, Content, Cursor, CursorState, ErrorCode, ErrorInfo, FrameError, Hello, History,
     HistoryFrom, HistoryPage, Ping, Pong, Reply, Send, ServerFrame, SessionHead, Verb,
@@ -55,25 +55,25 @@ pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
 
 fn send_frame_error(socket: &Socket, error: FrameError) {
     let faults = socket.with(|state| {
-        state.faults_in_a_row += 1;
-        state.faults_in_a_row
+        state.consecutive_errors += 1;
+        state.consecutive_errors
     });
     socket.write(&error.into_reply());
-    if faults >= FAULTS_IN_A_ROW_MAX {
+    if faults >= CONSECUTIVE_ERRORS_MAX {
         socket.close(CloseCode::Policy);
     }
 }
 
 fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     let id = frame.id;
-    let (who, hello_said) = socket.with(|state| {
-        state.faults_in_a_row = 0;
-        (state.who, state.hello_said)
+    let (who, hello_received) = socket.with(|state| {
+        state.consecutive_errors = 0;
+        (state.who, state.hello_received)
     });
     if let Verb::Hello(request) = frame.verb {
-        return handle_hello(socket, id, request, hello_said);
+        return handle_hello(socket, id, request, hello_received);
     }
-    if !hello_said {
+    if !hello_received {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::HelloExpected, "the first frame must be hello"));
     }
     let Some(who) = who else {
@@ -101,7 +101,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         Verb::Typing(request) => {
             let draft = draft_of(socket, who, request.draft);
             let call = ShardCall::Typing { session: request.session, party: who.party(), on: request.on, draft };
-            ask_shard(socket, who, id, request.session, call, |_| Reply::Ok);
+            forward_to_shard(socket, who, id, request.session, call, |_| Reply::Ok);
         }
         Verb::Close(request) => close(socket, who, id, request),
         Verb::Ping(request) => ping(socket, id, &request),
@@ -118,7 +118,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     }
 }
 
-/// Whether an agent sends this only while using the page. Pages send the other requests automatically.
+/// Whether this request results from something that the agent did. Pages send the other requests automatically.
 fn is_user_action(verb: &Verb<'_>) -> bool {
     match verb {
         Verb::Cursor(request) => request.read.is_some(),
@@ -146,8 +146,8 @@ fn close(socket: &Arc<Socket>, who: Who, id: u64, request: Close<'_>) {
         let reason = request.reason.unwrap_or_default().into_owned();
         return agent::close(socket, (agent, site), id, (session, seen, reason));
     }
-    let close = Command::CloseSeen { session, by: who.party(), seen, reason: String::new() };
-    ask_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
+    let close = Command::CloseIfUnchanged { session, by: who.party(), seen, reason: String::new() };
+    forward_to_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
 }
 
 fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
@@ -159,11 +159,13 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
         return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
     }
     let (seen, reason) = (socket.with(|state| state.known(session)), HandoffReason::Requested);
-    ask_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| Reply::Ok);
+    forward_to_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| {
+        Reply::Ok
+    });
 }
 
-fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_said: bool) {
-    if hello_said {
+fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_received: bool) {
+    if hello_received {
         return socket
             .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
     }
@@ -171,7 +173,7 @@ fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_said: b
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid"));
     };
     socket.with(|state| {
-        state.hello_said = true;
+        state.hello_received = true;
         state.device = request.device.into();
     });
     let resume = request.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
@@ -203,12 +205,14 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
     let (session, from, n, cid) = (request.session, who.party(), request.n.unwrap_or(0), request.cid.into());
     let is_message = request.content.is_message();
     let command = match request.content {
-        ref content if !passes_moderation(socket, who, content) => Command::Bar { session, from, device, n, cid },
+        ref content if !passes_moderation(socket, who, content) => {
+            Command::RejectSend { session, from, device, n, cid }
+        }
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
         }
         Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| node.version() < END_TO_END_SINCE) => {
-            Command::Bar { session, from, device, n, cid }
+            Command::RejectSend { session, from, device, n, cid }
         }
         Content::Encrypted { envelope, attachments } => {
             let (Who::Agent { site, .. } | Who::Visitor { site, .. }) = who;
@@ -262,12 +266,16 @@ where
     if !may_access(who, session) {
         return socket.error(Some(id), forbidden());
     }
-    ask_target(socket, id, Target::Session(session), work);
+    forward_to_target(socket, id, Target::Session(session), work);
 }
 
 /// Like `ask`, for any target. The caller must check that the socket may make this request.
-pub(super) fn ask_target<F>(socket: &Arc<Socket>, id: u64, target: Target, work: impl FnOnce(Arc<Router>, ShardId) -> F)
-where
+pub(super) fn forward_to_target<F>(
+    socket: &Arc<Socket>,
+    id: u64,
+    target: Target,
+    work: impl FnOnce(Arc<Router>, ShardId) -> F,
+) where
     F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
 {
     let Some(router) = socket.hub.router() else {
@@ -316,7 +324,7 @@ fn answer_admitted(
 }
 
 /// Calls the session's leader, and responds with the result of passing its reply to `ok`.
-fn ask_shard(
+fn forward_to_shard(
     socket: &Arc<Socket>,
     who: Who,
     id: u64,
@@ -354,7 +362,7 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, request: History) {
         return earlier_history(socket, id, is_identified.then_some(own), session, call);
     }
     if let Who::Visitor { visitor, .. } = who {
-        return ask_shard(socket, who, id, session, call, move |reply| {
+        return forward_to_shard(socket, who, id, session, call, move |reply| {
             history_page(&hub, session, visitor, reply, false)
         });
     }
@@ -362,7 +370,9 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, request: History) {
     let known = socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor));
     match known {
         Some(visitor) => {
-            ask_shard(socket, who, id, session, call, move |reply| history_page(&hub, session, visitor, reply, true));
+            forward_to_shard(socket, who, id, session, call, move |reply| {
+                history_page(&hub, session, visitor, reply, true)
+            });
         }
         None => unfollowed_history(socket, who, id, session, call),
     }
@@ -381,14 +391,15 @@ fn history_page(
     Reply::History(HistoryPage { session, events, head: *head })
 }
 
-/// Reads the history of a session that was merged into `own`. `own` is `None` for an unverified visitor, who may only
-/// have claimed to be that customer.
+/// Reads the history of a session that was merged into `own`. `own` is `None` for an unverified visitor, who might be
+/// impersonating that customer.
 fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
-    ask_target(socket, id, Target::Session(earlier), move |router, shard| async move {
+    forward_to_target(socket, id, Target::Session(earlier), move |router, shard| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
-        let response: Option<SessionView> = ask_node(&node, leader, &SessionRequest { session: earlier }).await;
+        let response: Option<SessionView> =
+            request_from_node(&node, leader, &SessionRequest { session: earlier }).await;
         let view = response.filter(|view| own.is_some() && view.merged_into == own);
         let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
         match router.call(shard, call).await {
@@ -425,7 +436,7 @@ fn cursor(socket: &Arc<Socket>, who: Who, id: u64, request: Cursor) {
         Who::Agent { agent, .. } => proto::client::Party::Agent(agent),
     };
     let call = ShardCall::Propose(Command::Cursor { session, party: who.party(), received, read });
-    ask_shard(socket, who, id, session, call, move |reply| {
+    forward_to_shard(socket, who, id, session, call, move |reply| {
         let ShardReply::Cursor { received, read } = *reply else { return Reply::Ok };
         Reply::Cursor(CursorState { session, from, received, read })
     });

@@ -17,11 +17,11 @@ pub struct Sent {
     /// The id of the client's frame.
     pub id: u64,
     pub session: SessionId,
-    /// Proposes a `Send`, a `SendEncrypted`, an `Act` or a `Bar`.
+    /// Proposes a `Send`, a `SendEncrypted`, an `Act` or a `RejectSend`.
     pub call: Arc<ShardCall>,
     /// False for an act.
     pub is_message: bool,
-    /// True if the `Bar` replaces a text that exceeds the `message_bytes_max` setting.
+    /// True if the `RejectSend` replaces a text that exceeds the `message_bytes_max` setting.
     pub is_too_large: bool,
     pub started: Instant,
 }
@@ -29,7 +29,9 @@ pub struct Sent {
 impl Sent {
     pub fn cid(&self) -> &str {
         match self.call.as_ref() {
-            ShardCall::Propose(Command::Send { cid, .. } | Command::Act { cid, .. } | Command::Bar { cid, .. }) => cid,
+            ShardCall::Propose(
+                Command::Send { cid, .. } | Command::Act { cid, .. } | Command::RejectSend { cid, .. },
+            ) => cid,
             ShardCall::Propose(Command::SendEncrypted { cid, .. }) => cid,
             _ => unreachable!("a send is one of these commands"),
         }

@@ -4,8 +4,8 @@
 use super::hello::OriginCheck;
 use crate::compression::{Compression, has_secrets};
 use crate::connection::client_view::{client_event, client_party, with_names};
-use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BYTES_MAX};
-use crate::connection::page_visit::Visited;
+use crate::connection::delivery::{FlushResult, Frames, Item, Subscription, WAITING_BYTES_MAX};
+use crate::connection::page_visit::VisitHistory;
 use crate::connection::sent::Sent;
 use crate::push::Hub;
 use crate::site::site_lists::Hold;
@@ -52,7 +52,7 @@ impl Who {
 #[derive(Default)]
 pub struct State {
     pub who: Option<Who>,
-    pub hello_said: bool,
+    pub hello_received: bool,
     /// The page that opened the socket, if its origin differs from the chat's.
     pub page: Option<Arc<dyn OriginCheck>>,
     /// The welcome is queued: events and new subscriptions may follow it.
@@ -76,15 +76,15 @@ pub struct State {
     pub ping: bool,
     /// The client has been sent the `too_slow` error.
     too_slow: bool,
-    pub faults_in_a_row: u32,
+    pub consecutive_errors: u32,
     sends: Pending<Sent>,
     /// The number of in-flight requests other than sends.
     pub asking: usize,
     /// The pages of the visitor's visit, as the page reports them.
-    pub visit: Option<Box<Visited>>,
+    pub visit: Option<Box<VisitHistory>>,
     pub triggers: PageTriggers,
     /// The hub sends this visitor updates of their queue position.
-    pub place_watched: bool,
+    pub is_position_watched: bool,
 }
 
 /// One client connection, shared by its actor, the hub and in-flight requests.
@@ -187,7 +187,7 @@ impl Socket {
 
     /// Stores a party's cursors in a session, and sends them if they have changed.
     pub fn update_cursor(&self, session: SessionId, party: Party, received: u64, read: u64) {
-        // Store them even before the session is settled, because the leader's response may be older than this push.
+        // Store them even before the attach has finished, because the leader's response may be older than this push.
         self.with(|state| {
             state.subscription(session).into_iter().for_each(|sub| sub.marks.update(party, (received, read)));
         });
@@ -230,7 +230,7 @@ impl Socket {
         });
     }
 
-    /// Writes a frame without a seq about a session that is attached, unless the party is the socket's own.
+    /// Sends a notice, such as a typing indicator, about an attached session. Does nothing if `party` is this client.
     pub fn send_from_other_party(
         &self,
         session: SessionId,
@@ -309,14 +309,14 @@ impl Socket {
     }
 
     /// Acts on the result of writing events: a slow client, an ended subscription or a gap. Then wakes the actor.
-    pub fn after(&self, session: SessionId, pumped: Pumped) {
+    pub fn after(&self, session: SessionId, pumped: FlushResult) {
         if pumped.overflow {
             return self.too_slow();
         }
         self.waker.wake();
         if pumped.ended {
             self.hub.ended(self, session);
-            // The list with this session's next conversation may have arrived before this one ended.
+            // The agent may have been assigned this session's next conversation before this subscription ended.
             if let (Some(me), Some(Who::Agent { agent, .. })) = (self.arc(), self.with(|state| state.who)) {
                 me.hub.follow_open(&me, agent);
             }
@@ -347,7 +347,7 @@ impl Socket {
                     state.put(index, seq, Item::Ack { frame, again: Vec::new() })
                 }
                 // The socket no longer follows the session, so the ack is only a response.
-                None => Pumped { overflow: !state.frames.push(frame), ..Pumped::default() },
+                None => FlushResult { overflow: !state.frames.push(frame), ..FlushResult::default() },
             };
             Some((sent, pumped))
         });
@@ -358,7 +358,7 @@ impl Socket {
         FailPoint::AfterAck.pass();
         let took = sent.started.elapsed();
         self.hub.metrics.process.record(took.as_secs_f64());
-        self.hub.trace.note_acked(session, seq, took);
+        self.hub.trace.record_acked(session, seq, took);
         let others = self.hub.other_sockets_of(session, self);
         if others.is_empty() {
             return;
@@ -366,8 +366,8 @@ impl Socket {
         match sent.body().filter(|_| is_stored_as_sent).map(|body| Event { seq, ts_ms: ts, body }) {
             // The leader does not push to this node, so its other sockets get the message from here.
             Some(event) => others.iter().for_each(|socket| socket.deliver(session, &event)),
-            // The other sockets must read the history. On a retry, they may have missed the event with the lost first
-            // response. Otherwise only the history has the full event or its filtered text.
+            // The other sockets must read the history. After a retry, they may have missed the event because the first
+            // response was lost. Otherwise only the history has the full event or its filtered text.
             None => self.hub.catch_up_others(self, session, seq),
         }
     }
@@ -413,7 +413,7 @@ impl State {
         self.sessions.iter().any(|sub| sub.session == session && sub.waits())
     }
 
-    fn put(&mut self, index: usize, seq: u64, item: Item) -> Pumped {
+    fn put(&mut self, index: usize, seq: u64, item: Item) -> FlushResult {
         let State { sessions, frames, sends, .. } = self;
         let sub = &mut sessions[index];
         let fits = sub.put(seq, item, frames);
@@ -422,12 +422,12 @@ impl State {
             // Remove it under this lock: a later event must find either no subscription or the next one.
             sessions.remove(index);
         }
-        Pumped { overflow: pumped.overflow || !fits, ..pumped }
+        FlushResult { overflow: pumped.overflow || !fits, ..pumped }
     }
 
-    pub fn pump(&mut self, session: SessionId) -> Pumped {
+    pub fn pump(&mut self, session: SessionId) -> FlushResult {
         let State { sessions, frames, sends, .. } = self;
-        let Some(index) = sessions.iter().position(|sub| sub.session == session) else { return Pumped::default() };
+        let Some(index) = sessions.iter().position(|sub| sub.session == session) else { return FlushResult::default() };
         let pumped = sessions[index].pump(frames, |key| sends.contains(key));
         if pumped.ended {
             sessions.remove(index);
@@ -468,7 +468,7 @@ pub fn error_of(reply: &ShardReply) -> ErrorInfo<'static> {
     match reply {
         ShardReply::Refused(Refused::CidGap { expected }) => ErrorInfo::cid_gap(*expected),
         ShardReply::Refused(refused) => {
-            let (code, _, text) = refused.told();
+            let (code, _, text) = refused.error_parts();
             match code {
                 C::Unavailable => ErrorInfo::retry(code, text, Duration::from_secs(5)),
                 _ => ErrorInfo::new(code, text),

@@ -45,7 +45,7 @@ async fn reattached_agent_does_not_get_a_stale_cursor() {
         sub.start_after(16);
     });
     socket.update_cursor(session, Party::Visitor, 16, 16);
-    socket.with(|state| state.subscription(session).expect("it is still here").settle());
+    socket.with(|state| state.subscription(session).expect("it is still here").start_delivery());
     socket.update_cursor(session, Party::Visitor, 15, 13);
     socket.send_other_cursor(session);
     let frames: Vec<String> = socket.with(|state| std::iter::from_fn(|| state.frames.pop()).collect());

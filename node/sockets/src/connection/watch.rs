@@ -2,7 +2,7 @@
 //! Invariant: an agent who may not do this is refused before anything is read.
 
 use super::socket::{Socket, Who};
-use crate::connection::requests::{ask_target, forbidden};
+use crate::connection::requests::{forbidden, forward_to_target};
 use crate::push::Hub;
 use proto::client::limits::RESUME_SESSIONS_MAX;
 use proto::client::{ErrorCode, ErrorInfo, Reply, Watch};
@@ -18,14 +18,14 @@ pub fn role(hub: &Hub, agent: AgentId) -> Option<AgentRole> {
 }
 
 /// Whether the agent is at least a supervisor.
-pub fn may(hub: &Hub, agent: AgentId) -> bool {
+pub fn can_watch(hub: &Hub, agent: AgentId) -> bool {
     role(hub, agent).is_some_and(|role| role >= AgentRole::Supervisor)
 }
 
 /// Starts or stops following a session of the supervisor's site.
 pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }: Watch) {
     let Who::Agent { agent, site } = who else { return socket.error(Some(id), forbidden()) };
-    if !may(&socket.hub, agent) {
+    if !can_watch(&socket.hub, agent) {
         return socket.error(Some(id), forbidden());
     }
     if on && socket.with(|state| state.sessions.iter().filter(|sub| sub.watching).count()) >= RESUME_SESSIONS_MAX {
@@ -35,7 +35,7 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
         );
     }
     let me = socket.clone();
-    ask_target(socket, id, Target::Session(session), move |_, _| async move {
+    forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         if !on {
             stop(&me, agent, session);
             return Ok(Reply::Ok);
@@ -49,8 +49,8 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
                 return Ok(Reply::Ok);
             }
             Err(other) => {
-                // The conversation may have been assigned to the supervisor, and skipped by `follow_open` because it
-                // looked followed.
+                // If the conversation was assigned to the supervisor during the failed attach, `follow_open` skipped it
+                // because the socket had a subscription. Run it again.
                 hub.follow_open(&me, agent);
                 return Err(other);
             }
@@ -59,12 +59,12 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
             hub.detach(&me, session);
             return Err(ShardReply::Refused(Refused::NotYours));
         }
-        hub.settle(&me, session);
+        hub.start_delivery(&me, session);
         Ok(Reply::Ok)
     });
 }
 
-/// Ends everything that the agent watches, because they are no longer a supervisor.
+/// Stops watching all sessions. Called when the agent is no longer a supervisor.
 pub fn stop_watching(socket: &Arc<Socket>, agent: AgentId) {
     let watched: Vec<SessionId> =
         socket.with(|state| state.sessions.iter().filter(|sub| sub.watching).map(|sub| sub.session).collect());
@@ -75,11 +75,11 @@ pub fn stop_watching(socket: &Arc<Socket>, agent: AgentId) {
 
 /// Stops watching a session. If the conversation is assigned to the supervisor, the socket keeps following it.
 fn stop(socket: &Arc<Socket>, agent: AgentId, session: SessionId) {
-    let is_over = socket.with(|state| {
+    let should_detach = socket.with(|state| {
         let sub = state.subscription(session)?;
         Some(std::mem::take(&mut sub.watching) && sub.agent != Some(agent))
     });
-    if is_over == Some(true) {
+    if should_detach == Some(true) {
         socket.hub.detach(socket, session);
     }
 }

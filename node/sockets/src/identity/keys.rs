@@ -7,7 +7,7 @@ use node_base::util::secrets::IdentityKey;
 use std::time::Duration;
 
 /// The timeout for catching up on the site's keys.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Whether a login is valid according to the site's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub async fn login_status(node: &ClusterNode, proven_by: Option<IdentityKey>) ->
     if is_verified() {
         return LoginStatus::Valid;
     }
-    match node.meta_catch_up(CATCH_UP_WITHIN).await {
+    match node.meta_catch_up(CATCH_UP_TIMEOUT).await {
         false => LoginStatus::Unknown,
         true if is_verified() => LoginStatus::Valid,
         true => LoginStatus::Ended,

@@ -93,12 +93,12 @@ pub fn verify(
 
 /// Accepts a signature made with the secret's bytes or with its text, because most libraries use the text as is.
 fn is_signed(secret: &SecretBytes, message: &[u8], signature: &[u8]) -> bool {
-    let is_by = |key: &[u8]| hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), message, signature).is_ok();
-    is_by(&secret.0) || is_by(shown(secret).as_bytes())
+    let is_signed_with = |key: &[u8]| hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), message, signature).is_ok();
+    is_signed_with(&secret.0) || is_signed_with(shown(secret).as_bytes())
 }
 
 /// Whether the text can be an attribute of the visitor.
-fn is_value(text: &str) -> bool {
+fn is_valid_value(text: &str) -> bool {
     text.len() <= ATTRIBUTE_BYTES_MAX && !text.trim().is_empty() && !text.chars().any(char::is_control)
 }
 
@@ -108,7 +108,7 @@ fn verify_hmac(
     hash: &str,
     now_ms: u64,
 ) -> Result<VerifiedIdentity, IdentityError> {
-    if !is_value(user) {
+    if !is_valid_value(user) {
         return Err(IdentityError::Unsigned("user must be 1 to 256 bytes long, with no control characters"));
     }
     let signature = hex::decode(hash).ok().filter(|_| hash.len() == HASH_CHARS);
@@ -137,37 +137,37 @@ fn verify_token(
     token: &str,
     now_ms: u64,
 ) -> Result<VerifiedIdentity, IdentityError> {
-    let no_token = || IdentityError::Unsigned("the token must be a JSON Web Token of at most 4096 bytes");
+    let malformed = || IdentityError::Unsigned("the token must be a JSON Web Token of at most 4096 bytes");
     if token.len() > TOKEN_BYTES_MAX {
-        return Err(no_token());
+        return Err(malformed());
     }
-    let (message, signature) = token.rsplit_once('.').ok_or_else(no_token)?;
-    let (header, claims) = message.split_once('.').filter(|(_, claims)| !claims.contains('.')).ok_or_else(no_token)?;
-    let decoded = |part: &str| Base64UrlUnpadded::decode_vec(part).map_err(|_| no_token());
+    let (message, signature) = token.rsplit_once('.').ok_or_else(malformed)?;
+    let (header, claims) = message.split_once('.').filter(|(_, claims)| !claims.contains('.')).ok_or_else(malformed)?;
+    let decoded = |part: &str| Base64UrlUnpadded::decode_vec(part).map_err(|_| malformed());
     let signature = decoded(signature)?;
-    let header: Header = serde_json::from_slice(&decoded(header)?).map_err(|_| no_token())?;
+    let header: Header = serde_json::from_slice(&decoded(header)?).map_err(|_| malformed())?;
     if header.alg != "HS256" {
         return Err(IdentityError::Unsigned("alg in the token header must be HS256"));
     }
     if header.crit.is_some() {
         return Err(IdentityError::Unsigned("crit in the token header is not supported"));
     }
-    let mut of_key = keys.iter().filter(|(name, _)| header.kid.as_ref().is_none_or(|kid| kid == name)).peekable();
-    if of_key.peek().is_none() {
+    let mut candidates = keys.iter().filter(|(name, _)| header.kid.as_ref().is_none_or(|kid| kid == name)).peekable();
+    if candidates.peek().is_none() {
         return Err(IdentityError::Unsigned("kid in the token header does not match any of this site's identity keys"));
     }
     // The claims are read only after the signature was checked.
-    let signed_by = of_key.find(|(_, secret)| is_signed(secret, message.as_bytes(), &signature));
+    let signed_by = candidates.find(|(_, secret)| is_signed(secret, message.as_bytes(), &signature));
     let no_signature = "the token is not signed with any of this site's identity keys";
     let signed_by = signed_by.ok_or(IdentityError::Unsigned(no_signature))?.1.clone();
-    let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| no_token())?;
+    let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| malformed())?;
     let until_s = valid_until_s(&claims, site, now_ms as f64 / 1_000.0)?;
     let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
     Ok(VerifiedIdentity {
         proof: hash_token(&format!("jti {jti}")),
         until_ms: (until_s * 1_000.0) as u64,
         user: value(user, "sub")?,
-        name: text(&claims, "name")?.and_then(name_of),
+        name: text(&claims, "name")?.and_then(name_attribute),
         email: text(&claims, "email")?.map(|email| value(email, "email")).transpose()?,
         signed_by,
     })
@@ -224,14 +224,14 @@ fn required_claim<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Re
 }
 
 fn value(text: &str, claim: &'static str) -> Result<String, IdentityError> {
-    if is_value(text) {
+    if is_valid_value(text) {
         return Ok(text.to_owned());
     }
     Err(wrong(claim, format!("must be at most {ATTRIBUTE_BYTES_MAX} bytes long, with no control characters")))
 }
 
 /// Converts the name to an attribute. A long name is truncated, because part of a name is better than none.
-fn name_of(name: &str) -> Option<String> {
+fn name_attribute(name: &str) -> Option<String> {
     let line: String = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
     let line = line.trim();
     let kept = line[..line.floor_char_boundary(ATTRIBUTE_BYTES_MAX)].trim_end();
@@ -284,7 +284,7 @@ mod tests {
         let many = claims(|claims| claims["aud"] = json!(["other", "shop"]));
         let first = check(token(&[1; 32], &json!({"alg": "HS256"}), &many)).unwrap();
         let again = check(token(&[2; 32], &json!({"alg": "HS256"}), &many)).unwrap();
-        assert_eq!(first.proof, again.proof, "the jti is the proof");
+        assert_eq!(first.proof, again.proof, "tokens with the same jti have the same proof");
     }
 
     #[test]
@@ -308,8 +308,8 @@ mod tests {
         }
         let long = claims(|claims| claims["name"] = json!(thai));
         assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &long)).unwrap().name.as_deref(), Some(thai));
-        let cut = proven(|claims| claims["name"] = json!("ก".repeat(100))).name.unwrap();
-        assert_eq!(cut, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "truncated at a character boundary");
+        let truncated = proven(|claims| claims["name"] = json!("ก".repeat(100))).name.unwrap();
+        assert_eq!(truncated, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "truncated at a character boundary");
         assert_eq!(proven(|claims| claims["name"] = json!("Zoë\nMay")).name.as_deref(), Some("Zoë May"));
         let until_ms = proven(|claims| claims["exp"] = json!(1_795_420_860.5)).until_ms;
         assert_eq!(until_ms, NOW_MS + 60_500 + 60_000);
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_that_no_key_signed_are_refused() {
+    fn tokens_without_a_valid_signature_are_refused() {
         let good = json!({"alg": "HS256"});
         let is_unsigned = |token: String| matches!(check(token), Err(IdentityError::Unsigned(_)));
         for header in [
@@ -375,8 +375,8 @@ mod tests {
             let refused = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap_err().to_string();
             assert!(refused.starts_with(&format!("{named} ")), "{claims}: {refused}");
         }
-        let over = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(|claims| claims["exp"] = json!(1))));
-        assert_eq!(over.unwrap_err().to_string(), "exp is in the past: sign a new token");
+        let expired = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(|claims| claims["exp"] = json!(1))));
+        assert_eq!(expired.unwrap_err().to_string(), "exp is in the past: sign a new token");
     }
 
     #[test]

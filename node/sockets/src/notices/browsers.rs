@@ -46,11 +46,11 @@ impl Browser {
     }
 
     /// Whether the account has ended this login, for example by a password change. A node that is behind may not know
-    /// the login yet, so an older account state never ends it. Only the agent's shard knows about logins that were
-    /// revoked individually.
-    fn is_ended_in(&self, state: &MetaState) -> bool {
-        let is_out = state.agents.contains_key(&self.agent) && state.active_agent(self.agent).is_none();
-        is_out || state.generation(self.agent) > self.generation
+    /// the login yet, so only a newer account generation counts as a revocation. Only the agent's shard knows about
+    /// logins that were revoked individually.
+    fn is_revoked_in(&self, state: &MetaState) -> bool {
+        let is_deactivated = state.agents.contains_key(&self.agent) && state.active_agent(self.agent).is_none();
+        is_deactivated || state.generation(self.agent) > self.generation
     }
 }
 
@@ -79,8 +79,8 @@ impl PushSettings {
         settings
     }
 
-    /// The browsers that a new one replaces: the same one with an earlier login, and the oldest of an agent who has too
-    /// many.
+    /// The subscriptions that a new one replaces: those of the same browser under an earlier login, and the agent's
+    /// oldest ones if they have too many.
     pub fn replaced_by(&self, new: &Browser) -> Vec<Browser> {
         let is_same = |known: &&Browser| known.endpoint == new.endpoint && known.name() != new.name();
         let mut replaced: Vec<Browser> = self.browsers.iter().filter(is_same).cloned().collect();
@@ -139,7 +139,7 @@ pub async fn site_key(node: &ClusterNode, site: SiteId) -> Option<SiteKey> {
     if let Some(key) = read(node, site).await?.key {
         return Some(key);
     }
-    put(node, site, KEY.to_owned(), Some(SiteKey::new_text()?)).await;
+    put(node, site, KEY.to_owned(), Some(SiteKey::generate_encoded()?)).await;
     // Another node may have created one concurrently, so use the one that was stored.
     read(node, site).await?.key
 }
@@ -155,7 +155,7 @@ pub async fn with_login(node: &ClusterNode, site: SiteId, agent: AgentId, browse
     let Some(Logins { logins }) = logins else { return Vec::new() };
     let (valid, ended): (Vec<Browser>, Vec<Browser>) = own.into_iter().partition(|browser| {
         let exists = logins.iter().any(|login| login.login == browser.login);
-        exists && node.with_meta(|state| browser.is_ended_in(state)) != Some(true)
+        exists && node.with_meta(|state| browser.is_revoked_in(state)) != Some(true)
     });
     for browser in ended {
         put(node, site, browser.name(), None).await;
@@ -165,7 +165,7 @@ pub async fn with_login(node: &ClusterNode, site: SiteId, agent: AgentId, browse
 
 /// The agents with a browser at the desks that this node leads. Removes the browsers of accounts that were suspended,
 /// removed or logged out.
-pub fn agents_here(node: &ClusterNode) -> Vec<AgentId> {
+pub fn local_recipients(node: &ClusterNode) -> Vec<AgentId> {
     let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
     let mut agents = Vec::new();
     for site in sites {
@@ -175,7 +175,7 @@ pub fn agents_here(node: &ClusterNode) -> Vec<AgentId> {
         }
         let Ok(items) = shard.peek(|state, rows| state.items(rows, site, ItemKind::PushSubscription)) else { continue };
         for browser in PushSettings::of(items).browsers {
-            if node.with_meta(|state| browser.is_ended_in(state)) == Some(true) {
+            if node.with_meta(|state| browser.is_revoked_in(state)) == Some(true) {
                 shard.propose(&change(site, browser.name(), None), ReplyTo::Nobody);
             } else {
                 agents.push(browser.agent);
@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn site_key_is_stored_with_the_browsers() {
-        let (one, text) = (browser(1, 1, "https://push.example.com/1"), SiteKey::new_text().unwrap());
+        let (one, text) = (browser(1, 1, "https://push.example.com/1"), SiteKey::generate_encoded().unwrap());
         let item = |name: String, text: String| Item { name, text };
         let items = vec![
             item(one.name(), serde_json::to_string(&one).unwrap()),

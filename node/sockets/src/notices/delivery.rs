@@ -13,7 +13,7 @@ use crate::reads::inbox::{Lines, LinesRequest};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
-use node_base::util::egress::{Allowed, Egress, Senders};
+use node_base::util::egress::{Allowed, Egress, EgressClients};
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Target;
@@ -54,7 +54,7 @@ struct Payload<'a> {
 /// Sends notifications. `contact` is the `mailto:` address that push service operators can write to.
 struct Sender {
     allowed: Arc<Allowed>,
-    clients: Mutex<Senders>,
+    clients: Mutex<EgressClients>,
     contact: String,
     tokens: Tokens,
     notified_at: Mutex<HashMap<(AgentId, SessionId), Instant>>,
@@ -79,8 +79,8 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
     while let Some(activity) = queue.recv().await {
         let Some(hub) = hub.upgrade() else { return };
         let notices = match activity {
-            Activity::Event { shard, session, event } => events::of_event(&shard, session, &event),
-            Activity::Seat { shard, agent } => events::of_seat(&shard, agent, &mut offers),
+            Activity::Event { shard, session, event } => events::notices_for_event(&shard, session, &event),
+            Activity::Seat { shard, agent } => events::notices_for_seat(&shard, agent, &mut offers),
             Activity::LoggedOut { shard, agent } => {
                 if let Ok(Some(view)) = shard.peek(|state, rows| state.agent(rows, agent)) {
                     clean_up(&hub, view.site, agent);

@@ -62,7 +62,7 @@ impl BrowserKeys {
     }
 }
 
-/// The key and the nonce of the only record. `public`: the keys of the browser and of the sender.
+/// Derives the key and nonce of the single record. `public` holds the browser's and the sender's public keys.
 fn record_key(
     secret: &[u8],
     shared: &[u8],
@@ -79,7 +79,7 @@ fn record_key(
     Ok((aead::LessSafeKey::new(key), nonce))
 }
 
-/// HMAC-SHA-256: the extraction of HKDF, and its expansion to at most 32 bytes. Source: RFC 5869.
+/// HMAC-SHA-256, which serves as HKDF-Extract, and as HKDF-Expand for up to 32 bytes. Source: RFC 5869.
 fn derive(key: &[u8], input: &[u8]) -> Vec<u8> {
     sign(&Key::new(HMAC_SHA256, key), input).as_ref().to_vec()
 }

@@ -82,7 +82,7 @@ pub struct Offers {
 }
 
 impl Offers {
-    /// The sessions that are newly offered. `open`: session and number of each offer to the agent.
+    /// Returns the newly offered sessions. `open` has the session and number of each of the agent's offers.
     fn new_offers(&mut self, agent: AgentId, open: &[(SessionId, u64)]) -> Vec<SessionId> {
         let numbers: Vec<u64> = open.iter().map(|(_, number)| *number).collect();
         let before =
@@ -93,14 +93,14 @@ impl Offers {
 }
 
 /// Returns the notifications for an event in a session.
-pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice> {
+pub fn notices_for_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice> {
     let Ok(Some(view)) = shard.peek(|state, rows| state.session(rows, session)) else { return Vec::new() };
     let site = view.site;
     let notice = |agent: AgentId, kind: Kind, text: Option<String>| Notice { site, agent, session, kind, text };
     match &event.body {
         body if body.message_author().is_some() => {
-            let holder = view.open.and_then(|open| open.agent);
-            holder.map(|agent| notice(agent, Kind::Message, None)).into_iter().collect()
+            let assignee = view.open.and_then(|open| open.agent);
+            assignee.map(|agent| notice(agent, Kind::Message, None)).into_iter().collect()
         }
         EventBody::Assigned { agent, .. } => vec![notice(*agent, Kind::Message, None)],
         other => {
@@ -112,7 +112,7 @@ pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice>
 }
 
 /// Returns the notifications for an agent's new offers.
-pub fn of_seat(shard: &Shard, agent: AgentId, offers: &mut Offers) -> Vec<Notice> {
+pub fn notices_for_seat(shard: &Shard, agent: AgentId, offers: &mut Offers) -> Vec<Notice> {
     let Ok(Some(view)) = shard.peek(|state, rows| state.agent(rows, agent)) else { return Vec::new() };
     let open: Vec<(SessionId, u64)> = view.offers.iter().map(|(session, number, _)| (*session, *number)).collect();
     let notice = |session| Notice { site: view.site, agent, session, kind: Kind::Offer, text: None };

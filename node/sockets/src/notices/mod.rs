@@ -10,7 +10,7 @@ mod delivery;
 mod encryption;
 mod signature;
 
-pub use browsers::{Browser, agents_here, allow, forbid, has, login_text, site_key};
+pub use browsers::{Browser, allow, forbid, has, local_recipients, login_text, site_key};
 pub use delivery::watch;
 pub use encryption::BrowserKeys;
 
@@ -37,7 +37,7 @@ const ACTIVITY_QUEUE_MAX: usize = 10_000;
 /// immediately.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// An agent counts as active if they have a page open and did something within this time.
-const ACTIVE_WITHIN: Duration = Duration::from_secs(30);
+const ACTIVITY_WINDOW: Duration = Duration::from_secs(30);
 /// The maximum number of agents whose last activity a node tracks.
 const ACTIVE_AGENTS_MAX: usize = 10_000;
 
@@ -103,7 +103,7 @@ impl Notices {
         }
         let mut acted = self.acted.lock();
         if acted.len() >= ACTIVE_AGENTS_MAX {
-            acted.retain(|_, at| at.elapsed() < ACTIVE_WITHIN);
+            acted.retain(|_, at| at.elapsed() < ACTIVITY_WINDOW);
         }
         if acted.len() < ACTIVE_AGENTS_MAX || acted.contains_key(&agent) {
             acted.insert(agent, Instant::now());
@@ -113,7 +113,7 @@ impl Notices {
 
 /// An agent's activity on one node.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct AtWork {
+pub struct AgentActivity {
     /// The agent has a socket on the node.
     has_page: bool,
     /// The agent did something on the node recently.
@@ -121,19 +121,19 @@ pub struct AtWork {
 }
 
 /// Returns an agent's activity on this node.
-pub fn local_activity(hub: &Hub, agent: AgentId) -> AtWork {
-    let acted = hub.notices.acted.lock().get(&agent).is_some_and(|at| at.elapsed() < ACTIVE_WITHIN);
-    AtWork { has_page: hub.has_agent(agent), acted }
+pub fn local_activity(hub: &Hub, agent: AgentId) -> AgentActivity {
+    let acted = hub.notices.acted.lock().get(&agent).is_some_and(|at| at.elapsed() < ACTIVITY_WINDOW);
+    AgentActivity { has_page: hub.has_agent(agent), acted }
 }
 
 /// Whether the agent is using the console on any node. Nodes that do not respond are ignored.
 async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
-    let responses: Vec<AtWork> = ask_every_node(node, &AtWorkRequest { agent }).await;
+    let responses: Vec<AgentActivity> = ask_every_node(node, &AgentActivityRequest { agent }).await;
     responses.iter().any(|at| at.has_page) && responses.iter().any(|at| at.acted)
 }
 
 /// Polls the desk leaders for the agents who have notifications enabled, until the node stops.
-pub async fn learn(hub: Weak<Hub>) {
+pub async fn poll_recipients(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
@@ -157,11 +157,11 @@ impl PeerRequest for NoticeRecipientsRequest {
 
 /// Asks whether an agent is active on a node.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct AtWorkRequest {
+pub struct AgentActivityRequest {
     pub agent: AgentId,
 }
 
-impl PeerRequest for AtWorkRequest {
+impl PeerRequest for AgentActivityRequest {
     const NAME: &str = "at_work";
-    type Response = AtWork;
+    type Response = AgentActivity;
 }

@@ -20,7 +20,7 @@ const DEFAULT_CONTACT: &str = "mailto:everdesk@example.com";
 /// Top-level domains that do not exist on the internet. Apple rejects a contact in them.
 const PRIVATE_DOMAINS: [&str; 6] = ["localhost", "local", "localdomain", "internal", "invalid", "test"];
 
-/// This `mailto:` contact, or a default if push services would reject it.
+/// Returns the `mailto:` contact, or a default if push services would reject it.
 pub fn usable_contact(contact: String) -> String {
     let top_level = contact.rsplit(['.', '@']).next().unwrap_or_default();
     let is_private = PRIVATE_DOMAINS.iter().any(|domain| domain.eq_ignore_ascii_case(top_level));
@@ -56,12 +56,12 @@ pub struct SiteKey {
 
 impl SiteKey {
     /// Generates a key pair in its stored text form. Returns `None` if the system cannot generate random bytes.
-    pub fn new_text() -> Option<String> {
+    pub fn generate_encoded() -> Option<String> {
         let pkcs8 = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new()).ok()?;
         Some(Base64UrlUnpadded::encode_string(pkcs8.as_ref()))
     }
 
-    /// Parses the text that `new_text` returns.
+    /// Parses the text that `generate_encoded` returns.
     pub fn parse(text: &str) -> Option<SiteKey> {
         let bytes = Base64UrlUnpadded::decode_vec(text).ok()?;
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &bytes, &SystemRandom::new()).ok()?;
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_token_is_reused_for_the_same_key_and_service() {
-        let [key, other] = [(); 2].map(|()| SiteKey::parse(&SiteKey::new_text().unwrap()).unwrap());
+        let [key, other] = [(); 2].map(|()| SiteKey::parse(&SiteKey::generate_encoded().unwrap()).unwrap());
         let tokens = Tokens::default();
         let get = |key, url: &str, now_ms| tokens.get(key, &url.parse().unwrap(), DEFAULT_CONTACT, now_ms).unwrap();
         let first = get(&key, "https://push.example.com/a", 0);
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn push_service_can_verify_the_sender_and_audience() {
-        let text = SiteKey::new_text().unwrap();
+        let text = SiteKey::generate_encoded().unwrap();
         let key = SiteKey::parse(&text).unwrap();
         let service: Url = "https://push.example.com:8443/send/abc?d=e".parse().unwrap();
         let header = key.authorization(&service, "mailto:chat@example.com", 1_000_000).unwrap();

@@ -1,10 +1,10 @@
 //! Closes the sockets of agents whose account or login is no longer valid, as soon as this node's replica of the meta
 //! group has the change.
 //! It also triggers the same check for visitors.
-//! Invariant: a socket has no right that its agent has lost.
+//! Invariant: when an agent loses a permission, their sockets lose it too.
 
 use super::hub::{Hub, RETRY_AFTER};
-use super::visitors::Seen;
+use super::visitors::LoginRulesSnapshot;
 use crate::connection::{Socket, stop_watching};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
@@ -22,7 +22,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the shards are asked whether a login has expired while its sockets were open.
 const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(3_600);
 
-/// What the account allows one socket.
+/// What to do with a socket, given the state of its agent's account.
 enum Verdict {
     Allowed,
     /// The agent is no longer a supervisor: the socket stops watching other agents' conversations.
@@ -40,7 +40,7 @@ fn access_of(state: &MetaState, agent: AgentId, generation: u32) -> Verdict {
 
 /// Checks the sockets whenever the meta group's state has changed.
 pub async fn watch_accounts(hub: Weak<Hub>) {
-    let (mut seen, mut expiry_checked_at) = (Seen::default(), Instant::now());
+    let (mut seen, mut expiry_checked_at) = (LoginRulesSnapshot::default(), Instant::now());
     loop {
         let Some(strong_hub) = hub.upgrade() else { return };
         let Some(node) = strong_hub.node() else {
@@ -80,7 +80,7 @@ impl Hub {
         all.collect()
     }
 
-    /// Closes an agent's socket, or ends what it watches, if the account no longer allows it.
+    /// Closes an agent's socket, or stops it from watching sessions, if the account no longer allows it.
     pub(crate) fn check_socket(self: &Arc<Self>, node: &ClusterNode, agent: AgentId, socket: &Arc<Socket>) {
         let Some((_, generation)) = socket.with(|state| state.login) else { return };
         let Some(verdict) = node.with_meta(|state| access_of(state, agent, generation)) else { return };
@@ -100,9 +100,9 @@ impl Hub {
     }
 
     /// Closes the sockets of an agent's logins that have ended.
-    pub(super) fn end_logins(self: &Arc<Self>, agent: AgentId, is_gone: impl Fn(&TokenHash) -> bool) {
+    pub(super) fn end_logins(self: &Arc<Self>, agent: AgentId, is_revoked: impl Fn(&TokenHash) -> bool) {
         for socket in self.agent_sockets(agent) {
-            if socket.with(|state| state.login.is_some_and(|(token, _)| is_gone(&token))) {
+            if socket.with(|state| state.login.is_some_and(|(token, _)| is_revoked(&token))) {
                 self.end_login(&socket);
             }
         }

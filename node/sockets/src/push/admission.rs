@@ -52,14 +52,14 @@ pub struct SocketLimits {
     pub all: usize,
     /// The limit per public address (per /64 for IPv6). Private addresses have no limit, because they are proxies or
     /// users on the local network.
-    pub of_address: usize,
+    pub per_address: usize,
 }
 
 /// The admission decision for a socket that has sent hello.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum HelloAdmission {
     Accepted,
-    /// Accepted; the socket with this number must be closed for it.
+    /// Accepted; the socket with this number must be closed to make room.
     Replaces(u64),
     /// The token has too many sockets; try again after this time.
     TooMany(Duration),
@@ -97,7 +97,7 @@ impl Admission {
 
     fn has_room_for(&self, network: Option<IpAddr>, limits: SocketLimits) -> bool {
         let counts = network.and_then(|network| self.networks.get(&network)).copied().unwrap_or_default();
-        counts.all < limits.of_address && counts.new < PENDING_PER_ADDRESS_MAX
+        counts.all < limits.per_address && counts.new < PENDING_PER_ADDRESS_MAX
     }
 
     /// Counts the socket for its token, after a hello with a valid token.
@@ -156,7 +156,7 @@ impl Admission {
 mod tests {
     use super::*;
 
-    const LIMITS: SocketLimits = SocketLimits { all: 100, of_address: 10 };
+    const LIMITS: SocketLimits = SocketLimits { all: 100, per_address: 10 };
 
     fn from(address: &str) -> Option<IpAddr> {
         Some(address.parse().unwrap())
@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(
             say_hello(21, 1, soon),
             HelloAdmission::TooMany(Duration::from_secs(40)),
-            "the tab that was closed is back"
+            "the evicted tab reconnects too soon"
         );
         assert_eq!(say_hello(22, 2, soon), HelloAdmission::Accepted, "another token");
         assert_eq!(say_hello(23, 1, now + EVICTION_INTERVAL), HelloAdmission::Replaces(1));
@@ -193,12 +193,12 @@ mod tests {
         let silent = (0..100).take_while(|number| admission.open(*number, None, LIMITS)).count();
         assert_eq!(silent, 50);
         assert_eq!(admission.register_token(7, &[1; 32], Instant::now()), HelloAdmission::Accepted);
-        assert!(admission.open(200, None, LIMITS), "one has sent hello");
+        assert!(admission.open(200, None, LIMITS), "a hello frees a slot");
     }
 
     #[test]
     fn pending_sockets_are_limited_per_address_and_evicted_in_order() {
-        let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, of_address: 400 });
+        let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, per_address: 400 });
         assert_eq!((0..400).take_while(|number| admission.open(*number, from("8.8.8.8"), limits)).count(), 128);
         assert!((400..472).all(|number| admission.open(number, None, limits)));
         assert_eq!(admission.evict_pending(from("8.8.8.8"), limits), None, "it would be refused anyway");

@@ -5,7 +5,7 @@ use super::admission::{Admission, HelloAdmission, SocketLimits};
 use crate::connection::{HttpConnections, Socket, Who};
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
-use crate::push::queue_position::Places;
+use crate::push::queue_position::QueuePositionTracker;
 use crate::rate_limits::RateLimits;
 use crate::site::blocklist::Blocklist;
 use crate::site::label_names::LabelNames;
@@ -50,7 +50,8 @@ pub(super) struct AgentSockets {
     pub version: u64,
     /// The agent's state, offers and mentions, as last sent to their sockets.
     pub seat: Option<Seat>,
-    /// True if the agent was not attached at a new leader, because none of their sockets had finished its hello.
+    /// True if the agent must still be attached at a new leader, because all of their sockets were in the middle of
+    /// their hello when the leader changed.
     pub needs_attach: bool,
 }
 
@@ -68,7 +69,7 @@ pub struct Hub {
     pub rate_limits: RateLimits,
     pub storage_quotas: StorageQuotas,
     pub(super) maps: Mutex<Maps>,
-    pub(super) places: Places,
+    pub(super) places: QueuePositionTracker,
     pub(crate) inboxes: InboxFollowers,
     /// By socket number. Numbers only grow, so pages of a list stay in order.
     all: Mutex<BTreeMap<u64, Weak<Socket>>>,
@@ -100,12 +101,12 @@ impl Hub {
             rate_limits: RateLimits::default(),
             storage_quotas: StorageQuotas::default(),
             maps: Mutex::default(),
-            places: Places::default(),
+            places: QueuePositionTracker::default(),
             inboxes: InboxFollowers::default(),
             all: Mutex::default(),
             last_socket: AtomicU64::new(0),
             admission: Mutex::default(),
-            limits: RwLock::new(SocketLimits { all: SOCKETS_MAX, of_address: SOCKETS_MAX }),
+            limits: RwLock::new(SocketLimits { all: SOCKETS_MAX, per_address: SOCKETS_MAX }),
             me: me.clone(),
         })
     }
@@ -131,12 +132,12 @@ impl Hub {
     /// Whether the visitor of that session has an open socket on this node.
     pub fn has_visitor(&self, session: SessionId) -> bool {
         let sockets = self.maps.lock().sessions.get(&session).cloned().unwrap_or_default();
-        let is_theirs = |socket: &Arc<Socket>| {
+        let is_visitor_socket = |socket: &Arc<Socket>| {
             socket.with(|state| {
                 !state.closed && matches!(state.who, Some(Who::Visitor { session: own, .. }) if own == session)
             })
         };
-        sockets.iter().any(is_theirs)
+        sockets.iter().any(is_visitor_socket)
     }
 
     /// Sets the limits on open sockets. Both default to `SOCKETS_MAX`.
@@ -164,7 +165,7 @@ impl Hub {
         true
     }
 
-    /// Counts a socket for its token after the hello. The oldest socket of the same token may be closed for it.
+    /// Counts a socket for its token after the hello. The token's oldest socket may be closed to make room.
     /// # Errors
     /// `rate_limited`: the token has too many sockets, and one was replaced less than a minute ago.
     pub fn on_hello(&self, socket: &Socket, token: &TokenHash) -> Result<(), ErrorInfo<'static>> {
@@ -274,9 +275,9 @@ impl Hub {
         }
     }
 
-    /// Sends another detach if no socket follows the session. The leader may have processed an attach after the detach
-    /// that followed it.
-    pub(super) fn unfollow_if_left(&self, session: SessionId) {
+    /// Sends another detach if no socket follows the session. The leader may have processed an attach and the later
+    /// detach in the wrong order.
+    pub(super) fn unfollow_if_unused(&self, session: SessionId) {
         if !self.follows(session) {
             self.unfollow(session);
         }
@@ -317,9 +318,9 @@ impl Hub {
         }
     }
 
-    /// Sends another detach if the agent has no socket here. The leader may have processed an attach after the detach
-    /// that followed it.
-    pub fn leave_agent_if_gone(&self, agent: AgentId) {
+    /// Sends another detach if the agent has no socket here. The leader may have processed an attach and the later
+    /// detach in the wrong order.
+    pub fn detach_agent_if_unused(&self, agent: AgentId) {
         if !self.has_agent(agent) {
             self.leave_agent(agent);
         }
@@ -371,7 +372,7 @@ impl Hub {
                 }
                 Push::BotTyping { session, bot, name, offset, text } => {
                     let bot = Some(Box::new(proto::client::Bot { id: bot, name, record: None }));
-                    self.to_others(session, Party::System, |from| {
+                    self.send_to_others(session, Party::System, |from| {
                         let (draft, offset) = (Some(text.clone()), Some(offset));
                         Reply::Typing(TypingNotice { session, from, on: true, draft, offset, bot: bot.clone() })
                     });
@@ -379,7 +380,7 @@ impl Hub {
                 Push::Agent { agent, state } => self.agent_changed(agent, state),
                 Push::Presence { agent, online, open } => {
                     for session in open {
-                        self.to_others(session, Party::Agent(agent), |who| {
+                        self.send_to_others(session, Party::Agent(agent), |who| {
                             Reply::Presence(Presence { session, who, online })
                         });
                     }
@@ -392,13 +393,13 @@ impl Hub {
         }
     }
 
-    /// Closes the visitor's own sockets among these if their token is no longer valid.
-    pub(super) fn log_out(&self, sockets: &Sockets, session: SessionId, is_gone: impl Fn(&TokenHash) -> bool) {
+    /// Closes those of `sockets` that belong to the session's visitor and use a revoked token.
+    pub(super) fn log_out(&self, sockets: &Sockets, session: SessionId, is_revoked: impl Fn(&TokenHash) -> bool) {
         for socket in sockets {
             let who = socket.with(|state| state.who);
             if let Some(Who::Visitor { session: own, token, .. }) = who
                 && own == session
-                && is_gone(&token)
+                && is_revoked(&token)
             {
                 self.forget(socket);
                 socket
@@ -409,7 +410,7 @@ impl Hub {
     }
 
     /// Writes a frame without a seq to all sockets of the session, except those of the party itself.
-    fn to_others(&self, session: SessionId, party: Party, frame: impl Fn(proto::client::Party) -> Reply<'static>) {
+    fn send_to_others(&self, session: SessionId, party: Party, frame: impl Fn(proto::client::Party) -> Reply<'static>) {
         for socket in self.sockets_of(session) {
             socket.send_from_other_party(session, party, |_, from| Some(frame(from)));
         }

@@ -3,7 +3,7 @@
 //! Invariant: a node polls once per site for all its agents. A missed change appears when the page reloads the list.
 
 use super::hub::Hub;
-use crate::calls::ask::{ask_node, members};
+use crate::calls::ask::{members, request_from_node};
 use crate::connection::{Socket, Who};
 use crate::reads::inbox::{ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
@@ -16,13 +16,13 @@ use std::time::Duration;
 /// Time between two checks for changes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A node that does not respond within this time is asked again in the next check.
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The sockets of agents who follow lists, by socket number.
 #[derive(Default)]
 pub struct InboxFollowers {
     sockets: Mutex<BTreeMap<u64, Weak<Socket>>>,
-    /// For each followed site, the number up to which each shard's feed was read.
+    /// For each followed site, the position up to which each shard's feed was read.
     seen: Mutex<BTreeMap<SiteId, BTreeMap<ShardId, u64>>>,
 }
 
@@ -82,14 +82,14 @@ impl Hub {
         let Some(node) = self.node() else { return inbox };
         let after = self.inboxes.seen.lock().get(&site).cloned().unwrap_or_default();
         let request = ChangesRequest { site, after: after.clone() };
-        let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node(&node, to, &request));
+        let ask_one = |to| tokio::time::timeout(RESPONSE_TIMEOUT, request_from_node(&node, to, &request));
         let responses = members(&node).into_iter().map(ask_one);
         for changes in futures_util::future::join_all(responses).await.into_iter().flatten().flatten() {
             let mut seen = self.inboxes.seen.lock();
             let seen = seen.entry(site).or_default();
             for (shard, head) in changes.heads {
                 let known = seen.entry(shard).or_insert(head);
-                // A new leader may not have applied yet what the old one reported.
+                // A new leader may be behind the position that the old one reported.
                 if after.contains_key(&shard) {
                     *known = head.max(*known);
                 }

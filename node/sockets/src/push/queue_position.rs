@@ -3,7 +3,7 @@
 
 use super::hub::Hub;
 use crate::connection::{Socket, Who};
-use crate::reads::desk::PLACES_MAX;
+use crate::reads::desk::POSITIONS_MAX;
 use node_base::shedding::{self, Work};
 use parking_lot::Mutex;
 use proto::client::{Place, Reply, ServerFrame};
@@ -19,31 +19,31 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The sockets of visitors who may be waiting, by socket number.
 #[derive(Default)]
-pub struct Places {
+pub struct QueuePositionTracker {
     sockets: Mutex<BTreeMap<u64, Weak<Socket>>>,
 }
 
-impl Places {
-    /// The visitors who wait, by site. Sockets of others are removed.
+impl QueuePositionTracker {
+    /// Returns the waiting visitors by site, and unregisters the sockets of those who no longer wait.
     fn waiting(&self) -> BTreeMap<SiteId, Vec<(SessionId, Arc<Socket>)>> {
         let mut by_site: BTreeMap<SiteId, Vec<(SessionId, Arc<Socket>)>> = BTreeMap::new();
         self.sockets.lock().retain(|_, socket| {
             let Some(socket) = socket.upgrade() else { return false };
-            let (stays, found) = socket.with(|state| {
+            let (keep, found) = socket.with(|state| {
                 let found = match state.who {
                     Some(Who::Visitor { session, site, .. }) if state.waits(session) => Some((site, session)),
                     _ => None,
                 };
-                // Before the welcome, the socket's client is unknown.
-                let stays = !state.closed && (found.is_some() || state.who.is_none());
+                // Keep a socket that is still in its hello, because its client is not known yet.
+                let keep = !state.closed && (found.is_some() || state.who.is_none());
                 // Set under this lock: a visitor who begins to wait a moment later is added again.
-                state.place_watched = stays;
-                (stays, found)
+                state.is_position_watched = keep;
+                (keep, found)
             });
-            if let Some((site, session)) = found.filter(|_| stays) {
+            if let Some((site, session)) = found.filter(|_| keep) {
                 by_site.entry(site).or_default().push((session, socket));
             }
-            stays
+            keep
         });
         by_site
     }
@@ -52,13 +52,13 @@ impl Places {
 impl Hub {
     /// Registers the socket for position updates if its visitor is waiting.
     pub fn watch_position(&self, socket: &Socket, session: SessionId) {
-        let begins = socket.with(|state| {
+        let should_register = socket.with(|state| {
             let is_agent = matches!(state.who, Some(Who::Agent { .. }));
-            let begins = !state.place_watched && !is_agent && state.waits(session);
-            state.place_watched |= begins;
-            begins
+            let should_register = !state.is_position_watched && !is_agent && state.waits(session);
+            state.is_position_watched |= should_register;
+            should_register
         });
-        if begins && let Some(socket) = socket.arc() {
+        if should_register && let Some(socket) = socket.arc() {
             self.places.sockets.lock().insert(socket.number, Arc::downgrade(&socket));
         }
     }
@@ -78,12 +78,15 @@ impl Hub {
 
     async fn refresh_positions(&self) {
         for (site, waiting) in self.places.waiting() {
-            for batch in waiting.chunks(PLACES_MAX) {
+            for batch in waiting.chunks(POSITIONS_MAX) {
                 let Some(router) = self.router() else { return };
                 let sessions = batch.iter().map(|(session, _)| *session).collect();
-                let pending = router.call(router.shard_of(Target::Desk(site)), ShardCall::Places { site, sessions });
+                let pending =
+                    router.call(router.shard_of(Target::Desk(site)), ShardCall::QueuePositions { site, sessions });
                 // If the desk does not respond, no positions are sent.
-                let Ok(ShardReply::Places(places)) = tokio::time::timeout(CHECK_INTERVAL, pending).await else { break };
+                let Ok(ShardReply::QueuePositions(places)) = tokio::time::timeout(CHECK_INTERVAL, pending).await else {
+                    break;
+                };
                 let places: HashMap<SessionId, QueuedPosition> =
                     places.into_iter().map(|place| (place.session, place)).collect();
                 for (session, socket) in batch {

@@ -78,17 +78,17 @@ impl Hub {
                         sub.head = sub.head.max(head);
                         let moved = sub.cursor.is_none_or(|now| now > cursor);
                         let is_caught_up = sub.cursor.is_none_or(|now| now >= head);
-                        // An own event that waits for its ack holds the cursor back; the ack will move it.
+                        // The cursor stops at an event that this socket sent, until the ack for it arrives.
                         let done = is_caught_up || !moved;
                         sub.repairing = !done;
                         done
                     });
                     if done {
-                        let pumped = socket.with(|state| state.pump(session));
+                        let flushed = socket.with(|state| state.pump(session));
                         let moved = socket
                             .with(|state| state.subscription(session).is_some_and(|sub| sub.cursor != Some(cursor)));
-                        // A gap that the history could not close yet is tried again when the next event comes.
-                        socket.after(session, crate::connection::Pumped { gap: pumped.gap && moved, ..pumped });
+                        // If the history did not fill the gap, the repair is retried when the next event arrives.
+                        socket.after(session, crate::connection::FlushResult { gap: flushed.gap && moved, ..flushed });
                         return;
                     }
                 }
@@ -108,10 +108,11 @@ impl Hub {
         let Some(router) = self.router() else { return };
         let (sessions, agents) = {
             let maps = self.maps.lock();
-            let of_shard = |target| router.shard_of(target) == shard;
+            let is_in_shard = |target| router.shard_of(target) == shard;
             let sessions: Vec<SessionId> =
-                maps.sessions.keys().filter(|id| of_shard(Target::Session(**id))).copied().collect();
-            let agents: Vec<AgentId> = maps.agents.keys().filter(|id| of_shard(Target::Agent(**id))).copied().collect();
+                maps.sessions.keys().filter(|id| is_in_shard(Target::Session(**id))).copied().collect();
+            let agents: Vec<AgentId> =
+                maps.agents.keys().filter(|id| is_in_shard(Target::Agent(**id))).copied().collect();
             (sessions, agents)
         };
         for session in sessions {
@@ -145,7 +146,7 @@ impl Hub {
                         }
                         self.resume_reading(socket, session, found.head);
                     }
-                    return self.unfollow_if_left(session);
+                    return self.unfollow_if_unused(session);
                 }
                 ShardReply::Refused(_) => return,
                 _ => tokio::time::sleep(RETRY_AFTER).await,
@@ -154,7 +155,7 @@ impl Hub {
     }
 
     /// Attaches the agent again if their leader changed during the first socket's hello.
-    pub fn attach_agent_missed(self: &Arc<Self>, agent: AgentId) {
+    pub fn reattach_agent_if_missed(self: &Arc<Self>, agent: AgentId) {
         let needs_attach =
             self.maps.lock().agents.get_mut(&agent).is_some_and(|entry| std::mem::take(&mut entry.needs_attach));
         if needs_attach && let Some(router) = self.router() {
@@ -168,7 +169,7 @@ impl Hub {
             let known = {
                 let mut maps = self.maps.lock();
                 let Some(entry) = maps.agents.get_mut(&agent) else { return };
-                // A socket is not authenticated until its hello finishes. It then attaches at this leader.
+                // A socket is not authenticated until its hello finishes, so the attach is postponed until then.
                 let known = entry.sockets.iter().any(|socket| socket.with(|state| state.welcomed));
                 entry.needs_attach |= !known;
                 known
@@ -178,7 +179,7 @@ impl Hub {
                 ShardReply::AgentAttached(state) => {
                     self.agent_changed(agent, state);
                     self.check_logins(agent).await;
-                    return self.leave_agent_if_gone(agent);
+                    return self.detach_agent_if_unused(agent);
                 }
                 ShardReply::Refused(_) => return,
                 _ => tokio::time::sleep(RETRY_AFTER).await,

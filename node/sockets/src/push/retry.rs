@@ -1,4 +1,4 @@
-//! Retries pushes that hit a full queue. Only the last event of each session and the last list of each agent are kept.
+//! Retries pushes that hit a full queue. Only each session's latest event and each agent's latest state are kept.
 //! Invariant: a node whose link stays up eventually gets the newest event, and reads the earlier ones from the history.
 
 use super::Hub;
@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-const RETRY_EVERY: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum number of sessions and agents per node. Further pushes are dropped: a node that is so far behind loses
 /// its link and then subscribes again.
 const MISSED_MAX: usize = 50_000;
@@ -41,7 +41,7 @@ impl Missed {
         hub.spawn(async move {
             loop {
                 retried.wake.notified().await;
-                tokio::time::sleep(RETRY_EVERY).await;
+                tokio::time::sleep(RETRY_INTERVAL).await;
                 let Some(node) = node.upgrade() else { return };
                 retried.retry(&node);
             }

@@ -57,7 +57,7 @@ impl Hub {
 
     /// Subscribes an agent's socket to every conversation that is open with the agent.
     pub fn follow_open(self: &Arc<Self>, socket: &Arc<Socket>, agent: AgentId) {
-        // Before the welcome, the hello attaches the open conversations itself. It calls this function afterwards.
+        // The hello handler attaches the open conversations itself, and calls this function after the welcome.
         if !socket.with(|state| state.welcomed) {
             return;
         }
@@ -74,9 +74,9 @@ impl Hub {
     async fn follow_assigned(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId, agent: AgentId) {
         loop {
             match self.attach_session(socket, session, None, None, false).await {
-                Ok(found) if found.agent == Some(agent) => return self.settle(socket, session),
-                // The agent has begun to watch it in the meantime, so it stays, whoever has the conversation.
-                Ok(_) if self.is_watched(socket, session) => return self.settle(socket, session),
+                Ok(found) if found.agent == Some(agent) => return self.start_delivery(socket, session),
+                // The agent started watching it meanwhile, so keep the subscription regardless of the assignee.
+                Ok(_) if self.is_watched(socket, session) => return self.start_delivery(socket, session),
                 // It was closed or reassigned since the list was read.
                 Ok(_) => return self.detach(socket, session),
                 // It is already attached, or no longer exists.
@@ -87,8 +87,8 @@ impl Hub {
         }
     }
 
-    /// Subscribes a socket to a session and sets where it continues. Events wait until [`Hub::settle`]. With
-    /// `watching`, the subscription does not end when an agent loses the conversation.
+    /// Subscribes a socket to a session and sets the seq at which delivery resumes. Events wait until
+    /// [`Hub::start_delivery`]. With `watching`, the subscription does not end when an agent loses the conversation.
     /// # Errors
     /// The leader's refusal, `Done` if the socket already follows the session or is closed, or `Unknown` without a
     /// leader.
@@ -111,7 +111,7 @@ impl Hub {
         let fresh = socket.with(|state| {
             let fresh = state.subscription(session).is_none() && !state.closed;
             if fresh {
-                // Most sockets are visitors', with one session each: allocate no more than that.
+                // Most sockets belong to visitors and follow one session, so allocate room for only one.
                 state.sessions.reserve_exact(usize::from(state.sessions.is_empty()));
                 state.sessions.push(crate::connection::Subscription::new(session, watching));
             }
@@ -123,7 +123,7 @@ impl Hub {
         fresh
     }
 
-    /// Attaches a reserved session once its shard works again, and settles it if `authorize` returns true.
+    /// Attaches a reserved session once its shard is available again, and starts delivery if `authorize` returns true.
     pub fn attach_later(
         self: &Arc<Self>,
         socket: &Arc<Socket>,
@@ -135,7 +135,7 @@ impl Hub {
         self.spawn(async move {
             while socket.with(|state| !state.closed && state.subscription(session).is_some()) {
                 match hub.attach_reserved(&socket, session, None, Some(after)).await {
-                    Ok(found) if authorize(&socket, &found) => return hub.settle(&socket, session),
+                    Ok(found) if authorize(&socket, &found) => return hub.start_delivery(&socket, session),
                     Ok(_) | Err(ShardReply::Refused(_)) => return hub.detach(&socket, session),
                     Err(_) => tokio::time::sleep(RETRY_AFTER).await,
                 }
@@ -168,19 +168,19 @@ impl Hub {
             socket.deliver(session, event);
         }
         self.watch_position(socket, session);
-        self.unfollow_if_left(session);
+        self.unfollow_if_unused(session);
         Ok(found)
     }
 
     /// Starts delivering a session's events to the socket, and reads the events that the attach did not return.
-    pub fn settle(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId) {
-        let pumped = socket.with(|state| {
+    pub fn start_delivery(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId) {
+        let flushed = socket.with(|state| {
             if let Some(sub) = state.subscription(session) {
-                sub.settle();
+                sub.start_delivery();
             }
             state.pump(session)
         });
-        socket.after(session, pumped);
+        socket.after(session, flushed);
         socket.send_other_cursor(session);
         // Read up to the newest event that the attach reported or that was pushed since.
         self.resume_reading(socket.clone(), session, 0);

@@ -21,7 +21,7 @@ struct Maps {
     agents: HashMap<AgentId, (ShardId, Vec<NodeId>)>,
 }
 
-/// The nodes that subscribed to what this node leads.
+/// The nodes that subscribed to the sessions and agents in the shards that this node leads.
 #[derive(Default)]
 pub struct Subscribers {
     maps: Mutex<Maps>,
@@ -172,7 +172,7 @@ impl Subscribers {
     }
 }
 
-/// The agent's state as it is sent to the nodes with their sockets.
+/// The agent's state as it is sent to the nodes that have the agent's sockets.
 pub fn agent_state(view: AgentView) -> AgentState {
     let AgentView { site, name, version, open, offers, state, mentions, .. } = view;
     AgentState { site, name, version, open, offers, state, mentions }

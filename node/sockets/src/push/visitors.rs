@@ -13,17 +13,17 @@ use std::sync::Arc;
 
 /// The keys and rules that determine whether visitor logins are valid, as of the last check.
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct LoginRulesSnapshot {
     keys: BTreeMap<SiteId, IdentityKeysRow>,
     rules: BTreeMap<SiteId, SiteRulesRow>,
 }
 
-impl Seen {
+impl LoginRulesSnapshot {
     /// Stores the current keys and rules. Returns true if they have changed.
     fn update(&mut self, state: &MetaState) -> bool {
         let is_new = self.keys != state.identity_keys || self.rules != state.site_rules;
         if is_new {
-            *self = Seen { keys: state.identity_keys.clone(), rules: state.site_rules.clone() };
+            *self = LoginRulesSnapshot { keys: state.identity_keys.clone(), rules: state.site_rules.clone() };
         }
         is_new
     }
@@ -31,7 +31,7 @@ impl Seen {
 
 impl Hub {
     /// Checks every visitor's socket if a site's keys or rules have changed.
-    pub(super) fn check_visitor_sockets(self: &Arc<Self>, node: &ClusterNode, seen: &mut Seen) {
+    pub(super) fn check_visitor_sockets(self: &Arc<Self>, node: &ClusterNode, seen: &mut LoginRulesSnapshot) {
         if node.with_meta(|state| seen.update(state)) != Some(true) {
             return;
         }

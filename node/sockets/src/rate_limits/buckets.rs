@@ -18,7 +18,7 @@ pub struct Rate {
 /// Why a request was not counted.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Denied {
-    /// The request fits after this time.
+    /// The request is allowed after this delay.
     Wait(Duration),
     /// The key is new, and the table has no room for it.
     Full,
@@ -49,8 +49,8 @@ impl<K: Hash + Eq> Buckets<K> {
         Ok(())
     }
 
-    /// Forgets the buckets that are full again: they equal new ones.
-    pub fn forget_full(&mut self, now: Instant) {
+    /// Removes the buckets that have refilled, because they are equivalent to new ones.
+    pub fn evict_refilled(&mut self, now: Instant) {
         self.0.retain(|_, full_at| *full_at > now);
         shrink_if_sparse(&mut self.0);
     }
@@ -79,7 +79,7 @@ mod tests {
         let (mut buckets, now) = (Buckets::default(), Instant::now());
         assert!((0..KEYS_MAX).all(|key| buckets.take(key, RATE, 1, now).is_ok()));
         assert_eq!((buckets.take(KEYS_MAX, RATE, 1, now), buckets.take(0, RATE, 1, now)), (Err(Denied::Full), Ok(())));
-        buckets.forget_full(now + SECOND);
+        buckets.evict_refilled(now + SECOND);
         assert_eq!((buckets.0.len(), buckets.take(KEYS_MAX, RATE, 1, now)), (1, Ok(())));
     }
 }

@@ -27,7 +27,7 @@ const CHALLENGE_FACTOR: u32 = 10;
 /// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
 const SHEDDING_CHALLENGES: Rate = Rate { interval: Duration::from_millis(20), burst: 100 };
 /// How often refilled buckets are forgotten.
-const CLEAN_EVERY: Duration = Duration::from_secs(5);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How requests that exceed a limit are handled.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -57,17 +57,17 @@ pub struct Key(u128);
 
 /// A request above a limit.
 #[derive(Debug, Clone, Copy)]
-pub struct Limited {
+pub struct LimitExceeded {
     limit: &'static str,
     wait: Duration,
 }
 
-impl Limited {
+impl LimitExceeded {
     /// The limits of load shedding apply in every mode.
-    pub const BY_SHEDDING: Limited = Limited { limit: "load_shedding", wait: UPDATE_INTERVAL };
+    pub const BY_SHEDDING: LimitExceeded = LimitExceeded { limit: "load_shedding", wait: UPDATE_INTERVAL };
 }
 
-/// The counts of one node. They are off until the settings have been read.
+/// The rate limiters of one node. They are disabled until the settings have been read.
 #[derive(Default)]
 pub struct RateLimits {
     is_on: AtomicBool,
@@ -91,7 +91,7 @@ impl RateLimits {
     /// Counts `cost` units for `key`.
     /// # Errors
     /// The limit is exceeded, and the cluster enforces it.
-    pub fn take(&self, limit: Limit, key: Key, cost: u32) -> Result<(), Limited> {
+    pub fn take(&self, limit: Limit, key: Key, cost: u32) -> Result<(), LimitExceeded> {
         if !self.is_on.load(Ordering::Acquire) {
             return Ok(());
         }
@@ -106,7 +106,7 @@ impl RateLimits {
                 tracing::warn!(
                     "the rate limit table is full: new keys are not limited, and new addresses get a challenge"
                 );
-                if limit == Limit::AddressVisitors { self.exceeded(limit.name(), CLEAN_EVERY) } else { Ok(()) }
+                if limit == Limit::AddressVisitors { self.exceeded(limit.name(), CLEANUP_INTERVAL) } else { Ok(()) }
             }
         }
     }
@@ -114,21 +114,21 @@ impl RateLimits {
     /// Counts a request above a limit.
     /// # Errors
     /// The cluster enforces its limits.
-    pub fn exceeded(&self, limit: &'static str, wait: Duration) -> Result<(), Limited> {
+    pub fn exceeded(&self, limit: &'static str, wait: Duration) -> Result<(), LimitExceeded> {
         let mode = self.counts.lock().mode;
         if mode != Mode::Off {
             hits(limit, mode).increment(1);
         }
         // Rounded up, because errors hold whole milliseconds.
-        if mode == Mode::Enforce { Err(Limited { limit, wait: wait + Duration::from_millis(1) }) } else { Ok(()) }
+        if mode == Mode::Enforce { Err(LimitExceeded { limit, wait: wait + Duration::from_millis(1) }) } else { Ok(()) }
     }
 
     /// Counts a typing indicator during load shedding.
     /// # Errors
-    /// The sender's last one is too recent.
-    pub fn take_typing(&self, sender: Key) -> Result<(), Limited> {
+    /// The sender's previous typing indicator is too recent.
+    pub fn take_typing(&self, sender: Key) -> Result<(), LimitExceeded> {
         let rate = Rate { interval: UPDATE_INTERVAL, burst: 1 };
-        self.counts.lock().typing.take(sender, rate, 1, Instant::now()).map_err(|_| Limited::BY_SHEDDING)
+        self.counts.lock().typing.take(sender, rate, 1, Instant::now()).map_err(|_| LimitExceeded::BY_SHEDDING)
     }
 
     /// Counts a challenge for the whole node. Returns false if the node is overloaded and has issued too many.
@@ -163,11 +163,11 @@ impl RateLimits {
     }
 
     fn clean(&self, now: Instant) {
-        self.solutions.lock().forget_full(now);
+        self.solutions.lock().evict_refilled(now);
         let mut counts = self.counts.lock();
-        counts.requests.forget_full(now);
-        counts.challenges.forget_full(now);
-        counts.typing.forget_full(now);
+        counts.requests.evict_refilled(now);
+        counts.challenges.evict_refilled(now);
+        counts.typing.evict_refilled(now);
     }
 }
 
@@ -179,13 +179,13 @@ pub async fn follow_settings(hub: Weak<Hub>) {
         let mut changes = node.watch_meta();
         changes.iter_mut().for_each(|changes| changes.mark_unchanged());
         hub.rate_limits.configure(&node);
-        if cleaned.elapsed() >= CLEAN_EVERY {
+        if cleaned.elapsed() >= CLEANUP_INTERVAL {
             cleaned = Instant::now();
             hub.rate_limits.clean(cleaned);
         }
         drop((hub, node));
         match changes {
-            Some(mut changes) => drop(tokio::time::timeout(CLEAN_EVERY, changes.changed()).await),
+            Some(mut changes) => drop(tokio::time::timeout(CLEANUP_INTERVAL, changes.changed()).await),
             // A node that has just joined has no replica of the meta group yet.
             None => tokio::time::sleep(Duration::from_millis(200)).await,
         }
@@ -220,14 +220,14 @@ fn hits(limit: &'static str, mode: Mode) -> metrics::Counter {
     metrics::counter!("chat_rate_limited_total", &[("limit", limit), ("mode", mode.name())])
 }
 
-impl From<Limited> for ErrorInfo<'static> {
-    fn from(Limited { limit, wait }: Limited) -> Self {
+impl From<LimitExceeded> for ErrorInfo<'static> {
+    fn from(LimitExceeded { limit, wait }: LimitExceeded) -> Self {
         ErrorInfo::retry(ErrorCode::RateLimited, format!("rate limit {limit} exceeded: try again later"), wait)
     }
 }
 
-impl From<Limited> for Problem {
-    fn from(limited: Limited) -> Problem {
+impl From<LimitExceeded> for Problem {
+    fn from(limited: LimitExceeded) -> Problem {
         let ErrorInfo { message, retry_after_ms, .. } = limited.into();
         Problem { retry_after_ms, ..Problem::new(StatusCode::TOO_MANY_REQUESTS, message) }
     }

@@ -48,5 +48,5 @@ pub async fn attachment_chunk(
         Some(bytes) => ShardReply::AttachmentChunk(SecretBytes(bytes)),
         None => ShardReply::Refused(Refused::AttachmentInvalid),
     };
-    shard.read_or_halt(|state, rows| state.attachment_piece(rows, session, id, variant, number), reply).await
+    shard.read_or_halt(|state, rows| state.read_attachment_chunk(rows, session, id, variant, number), reply).await
 }

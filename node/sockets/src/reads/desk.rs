@@ -17,7 +17,7 @@ const AUDIT_ENTRIES_MAX: u32 = 1_000;
 /// Bytes of entries in one page of an audit chain, approximately.
 const AUDIT_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of sessions whose queue positions one call may request.
-pub const PLACES_MAX: usize = 1_000;
+pub const POSITIONS_MAX: usize = 1_000;
 
 /// Reads the conversations at the head of the queue. The read is linearizable.
 pub async fn queue(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
@@ -29,12 +29,12 @@ pub async fn queue(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
 /// The queue positions of these sessions, as this leader knows them. They may be slightly stale, which is acceptable
 /// because callers poll.
 pub fn places(shard: &Arc<Shard>, site: SiteId, sessions: &[SessionId]) -> ShardReply {
-    let sessions = &sessions[..sessions.len().min(PLACES_MAX)];
+    let sessions = &sessions[..sessions.len().min(POSITIONS_MAX)];
     if shard.serving().is_none() {
         return shard.not_leader();
     }
     match shard.peek(|state, rows| state.positions(rows, site, sessions)) {
-        Ok(places) => ShardReply::Places(places),
+        Ok(places) => ShardReply::QueuePositions(places),
         Err(error) => shard.halt(&error.to_string()),
     }
 }
@@ -61,17 +61,17 @@ pub async fn audit(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> 
     shard.read_or_halt(|state, rows| state.audit(rows, site, after, limit, AUDIT_BYTES_MAX), ShardReply::Audit).await
 }
 
-/// The events of a site in this shard after number `after`. They come from applied state, so they are committed,
-/// whoever leads now.
+/// Reads a site's events in this shard after the feed position `after`. They come from applied state, so they are
+/// committed even if this replica is no longer the leader.
 pub async fn feed(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> ShardReply {
     let limit = limit.min(FEED_ITEMS_MAX) as usize;
     if shard.serving().is_none() {
         return shard.not_leader();
     }
-    let mut found = shard.peek_whole(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
+    let mut found = shard.peek_with_archive(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
     if matches!(&found, Ok(page) if page.head < after) {
         // The caller has seen later events, so this replica may no longer be the leader: ask a quorum.
-        found = shard.read_whole(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
+        found = shard.read_with_archive(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
     }
     match found {
         Ok(page) => ShardReply::Feed(page),

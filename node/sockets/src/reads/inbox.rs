@@ -24,7 +24,7 @@ use utoipa::ToSchema;
 pub const LINES_MAX: usize = 200;
 /// The maximum number of slices per response. A list is read in slices, because a shard applies nothing during a read.
 const SLICES_MAX: usize = 50;
-/// Events of a shard that one check for changes reads.
+/// The maximum number of events per shard that one check for changes reads.
 const EVENTS_MAX: usize = 1_000;
 
 /// The sort order of a conversation list.
@@ -151,13 +151,13 @@ impl InboxRequest {
 
 /// One node's part of a list.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct InboxPart<Line = InboxLine> {
+pub struct PartialInboxPage<Line = InboxLine> {
     pub shards: Vec<ShardId>,
     /// In the order of the list.
     pub lines: Vec<(Place, Line)>,
     /// The cursor for the next page, or `None` on the last page.
     pub next: Option<Place>,
-    /// Conversations in the whole list that are not closed.
+    /// The number of conversations in the whole list that are not closed.
     pub open: u64,
 }
 
@@ -227,7 +227,7 @@ fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T
 /// The part of a list that is in the shards led by this node.
 /// # Errors
 /// Rows cannot be read, or the cluster still uses a version without lists.
-pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<InboxPart, Problem> {
+pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
     let (open, closed) = request.filters();
     read_list(node, request, &[open, closed], line)
 }
@@ -235,7 +235,7 @@ pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<InboxPar
 /// The part of the customer list that is in the shards led by this node.
 /// # Errors
 /// As for `local_list`.
-pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<InboxPart<Customer>, Problem> {
+pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage<Customer>, Problem> {
     let (open, closed) = request.filters();
     let contacts = InboxFilter { contacts: true, ..request.filter(Vec::new()) };
     read_list(node, request, &[open, closed, Some(contacts)], |shard, session| {
@@ -250,16 +250,16 @@ fn read_list<Line>(
     request: &InboxRequest,
     filters: &[Option<InboxFilter>],
     line: impl Fn(&Shard, SessionId) -> Result<Option<Line>, Problem>,
-) -> Result<InboxPart<Line>, Problem> {
+) -> Result<PartialInboxPage<Line>, Problem> {
     let limit = request.limit.min(LINES_MAX);
     let order = match request.sort {
         Sort::Last => InboxOrder::Activity,
         Sort::Wait => InboxOrder::Wait,
     };
-    let mut found = InboxPart { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
+    let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
     let mut places = Vec::new();
     for shard in node.router.led() {
-        // Closed conversations may take many slices. The others are read once.
+        // Reading closed conversations may take many slices. The others need only one.
         for filter in filters.iter().flatten() {
             let mut after = request.after.map(|Place(after)| after);
             let mut count = 0;
@@ -350,7 +350,7 @@ fn line(shard: &Shard, session: SessionId) -> Result<Option<InboxLine>, Problem>
 
 impl PeerRequest for InboxRequest {
     const NAME: &str = "inbox";
-    type Response = InboxPart;
+    type Response = PartialInboxPage;
 }
 
 /// Requests the number of conversations in a site's lists.

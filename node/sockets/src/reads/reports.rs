@@ -17,15 +17,15 @@ use std::sync::Arc;
 /// nothing.
 const ROLLUPS_MAX: usize = 2_000;
 /// The maximum number of periods that one call may request.
-pub const STRETCHES_MAX: usize = 1_000;
+pub const TIME_RANGES_MAX: usize = 1_000;
 
 /// With `by_quarters`, the request counts time in quarter hours instead of hours.
 pub async fn report(shard: &Arc<Shard>, request: &ReportRequest, by_quarters: bool) -> ShardReply {
-    if request.starts.len() > STRETCHES_MAX || !request.starts.is_sorted() {
+    if request.starts.len() > TIME_RANGES_MAX || !request.starts.is_sorted() {
         return ShardReply::Unknown;
     }
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| match by_quarters {
-        true => state.report_by_quarters(rows, request, ROLLUPS_MAX),
+        true => state.report_by_quarter_hour(rows, request, ROLLUPS_MAX),
         false => state.report(rows, request, ROLLUPS_MAX),
     };
     shard.read_or_halt(read, ShardReply::Report).await

@@ -1,5 +1,5 @@
 //! The networks and words that a site blocks.
-//! Invariant: a visitor's socket is welcomed only once the site's list is known here, or cannot be read.
+//! Invariant: a visitor's socket is welcomed only after this node has loaded the site's list, or has failed to.
 
 use super::site_lists::SiteList;
 use ipnet::IpNet;
@@ -65,7 +65,7 @@ impl Blocklist {
         self.networks.iter().any(|network| network.contains(&address))
     }
 
-    pub fn has_word_of(&self, text: &str) -> bool {
+    pub fn has_blocked_word(&self, text: &str) -> bool {
         if self.words.is_empty() {
             return false;
         }
@@ -146,9 +146,9 @@ mod tests {
             ("ｶｼﾞﾉ", true),
             ("", false),
         ] {
-            assert_eq!(list.has_word_of(text), has, "{text}");
+            assert_eq!(list.has_blocked_word(text), has, "{text}");
         }
-        assert!(!Blocklist::default().has_word_of("casino"));
+        assert!(!Blocklist::default().has_blocked_word("casino"));
         for wrong in ["", " x", &"x".repeat(65)] {
             assert!(word(wrong).fault().is_some(), "{wrong}");
         }

@@ -10,7 +10,7 @@ use jiff::{Timestamp, ToSpan};
 use node_base::node_handle::NodeHandle;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
-use proto::model::desk::{Hours, Stretch};
+use proto::model::desk::{Hours, TimeRange};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many days ahead to search for the next opening. It is over a year, for schedules with only a single date.
 const DAYS_AHEAD: i32 = 400;
-/// The days before and after today in which a wait can begin and still get an exact SLA due time. The days after today
+/// A wait that begins within this many days before and after today gets an exact SLA due time. The days after today
 /// cover a shard that misses an update.
 const SLA_DAYS: (i32, i32) = (60, 7);
 
@@ -46,11 +46,11 @@ pub fn closed_until(hours: &Hours, now_ms: u64) -> Option<u64> {
     let now = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone());
     let (today, time) = (now.date(), now.time());
     let minute = time.hour() as u16 * 60 + time.minute() as u16;
-    if open_on(hours, today).any(|stretch| (stretch.from..stretch.to).contains(&minute)) {
+    if open_on(hours, today).any(|range| (range.from..range.to).contains(&minute)) {
         return None;
     }
     let opens = |date: Date| {
-        open_on(hours, date).filter_map(|stretch| ms_of(&zone, date, stretch.from)).filter(|at| *at > now_ms).min()
+        open_on(hours, date).filter_map(|range| ms_of(&zone, date, range.from)).filter(|at| *at > now_ms).min()
     };
     let days = (0..DAYS_AHEAD).map_while(|ahead| today.checked_add(ahead.days()).ok());
     Some(days.into_iter().find_map(opens).unwrap_or(0))
@@ -64,8 +64,8 @@ pub fn open_periods(hours: &Hours, now_ms: u64, target_ms: u64) -> Option<Vec<(u
     let (mut periods, mut ahead_ms) = (Vec::new(), 0);
     for day in -SLA_DAYS.0..DAYS_AHEAD {
         let date = today.checked_add(day.days()).ok()?;
-        for stretch in open_on(hours, date) {
-            let Some((start_ms, end_ms)) = ms_of(&zone, date, stretch.from).zip(ms_of(&zone, date, stretch.to)) else {
+        for range in open_on(hours, date) {
+            let Some((start_ms, end_ms)) = ms_of(&zone, date, range.from).zip(ms_of(&zone, date, range.to)) else {
                 continue;
             };
             ahead_ms += if day > SLA_DAYS.1 { end_ms.saturating_sub(start_ms) } else { 0 };
@@ -86,13 +86,13 @@ fn ms_of(zone: &TimeZone, date: Date, minute: u16) -> Option<u64> {
     u64::try_from(time.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()).ok()
 }
 
-/// The opening hours on a date: those of the date if it has its own, otherwise those of its day of the week.
-fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = Stretch> {
+/// Returns the date's special hours if it has any, otherwise the regular hours of its weekday.
+fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = TimeRange> {
     let number = date.year().unsigned_abs() as u32 * 10_000 + date.month() as u32 * 100 + date.day() as u32;
-    let own = hours.days.iter().find(|day| day.date == number);
+    let special = hours.days.iter().find(|day| day.date == number);
     let weekday = date.weekday().to_monday_zero_offset() as u8;
-    let usual = hours.week.iter().filter(move |(day, _)| own.is_none() && day.0 == weekday);
-    own.into_iter().flat_map(|day| day.open.iter().copied()).chain(usual.map(|(_, stretch)| *stretch))
+    let usual = hours.week.iter().filter(move |(day, _)| special.is_none() && day.0 == weekday);
+    special.into_iter().flat_map(|day| day.open.iter().copied()).chain(usual.map(|(_, range)| *range))
 }
 
 /// Keeps the open or closed state up to date at the desks that this node leads, until the node stops.
@@ -114,7 +114,7 @@ fn update_site(shard: &Arc<Shard>, site: SiteId) {
     let closed = closed_until(&hours, now_ms());
     if closed != stored && shard.serving().is_some() {
         // The next check shows whether it was stored. A shard without a quorum must not delay the other sites.
-        shard.propose(&Command::Hours { site, closed }, ReplyTo::Nobody);
+        shard.propose(&Command::SetOpenState { site, closed }, ReplyTo::Nobody);
     }
 }
 
@@ -128,8 +128,8 @@ mod tests {
     }
 
     fn nine_to_six(zone: &str) -> Hours {
-        let stretch = Stretch { from: 9 * 60, to: 18 * 60 };
-        Hours { zone: zone.into(), week: (0..5).map(|day| (Weekday(day), stretch)).collect(), days: Vec::new() }
+        let range = TimeRange { from: 9 * 60, to: 18 * 60 };
+        Hours { zone: zone.into(), week: (0..5).map(|day| (Weekday(day), range)).collect(), days: Vec::new() }
     }
 
     #[test]
@@ -146,7 +146,7 @@ mod tests {
 
     /// A file of the time zone database whose clocks are always this many hours ahead of UTC. Source: RFC 8536.
     fn fixed(hours: i32) -> Vec<u8> {
-        // No transitions or leap seconds, and one kind of time with a name of four bytes.
+        // No transitions or leap seconds, and one local time type with a four-byte abbreviation.
         let head =
             |version: u8| [b"TZif".as_slice(), &[version], &[0; 15], &[0; 16], &[0, 0, 0, 1], &[0, 0, 0, 4]].concat();
         let kind = [(hours * 3_600).to_be_bytes().as_slice(), &[0, 0], b"NEW\0"].concat();
@@ -171,7 +171,7 @@ mod tests {
         let mut hours = nine_to_six("Europe/Berlin");
         hours.days = vec![
             Day { date: 20_261_225, open: Vec::new() },
-            Day { date: 20_261_226, open: vec![Stretch { from: 600, to: 720 }] },
+            Day { date: 20_261_226, open: vec![TimeRange { from: 600, to: 720 }] },
         ];
         assert_eq!(closed_until(&hours, at("2026-12-25T10:00:00Z")), Some(at("2026-12-26T09:00:00Z")));
         // A Saturday.
@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn opening_times_follow_daylight_saving_changes() {
         let mut hours = nine_to_six("America/New_York");
-        hours.week.push((Weekday(6), Stretch { from: 150, to: 18 * 60 }));
+        hours.week.push((Weekday(6), TimeRange { from: 150, to: 18 * 60 }));
         // Summer time begins on Sunday, 8 March 2026, at 2:00. So 2:30 does not exist that day, and becomes 3:30.
         assert_eq!(closed_until(&hours, at("2026-03-08T06:00:00Z")), Some(at("2026-03-08T07:30:00Z")));
         assert_eq!(closed_until(&hours, at("2026-03-09T00:00:00Z")), Some(at("2026-03-09T13:00:00Z")));
@@ -194,7 +194,7 @@ mod tests {
     fn empty_schedule_never_opens_and_unknown_zone_is_open() {
         let never = Hours { zone: "UTC".into(), ..Hours::default() };
         assert_eq!(closed_until(&never, at("2026-11-23T00:00:00Z")), Some(0));
-        let whole_day = vec![(Weekday(0), Stretch { from: 0, to: 1_440 })];
+        let whole_day = vec![(Weekday(0), TimeRange { from: 0, to: 1_440 })];
         assert_eq!(closed_until(&Hours { week: whole_day, ..never }, at("2026-11-23T23:59:59Z")), None);
         assert_eq!(closed_until(&nine_to_six("Mars/Olympus"), at("2026-11-22T00:00:00Z")), None);
         assert!(is_zone("Asia/Shanghai") && !is_zone("Mars/Olympus"));

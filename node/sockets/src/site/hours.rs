@@ -4,7 +4,7 @@
 
 use jiff::civil::Date;
 use node_base::http::problem::Problem;
-use proto::model::desk::{Day, Hours, Stretch, Weekday};
+use proto::model::desk::{Day, Hours, TimeRange, Weekday};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -25,7 +25,7 @@ pub struct HoursView {
     /// The weekly schedule, with one entry per shift. A shift whose end time is before its start time ends on the next
     /// day.
     #[serde(default)]
-    pub week: Vec<OpenOn>,
+    pub week: Vec<WeeklyHours>,
     /// Dates with special hours. A holiday has no hours.
     #[serde(default)]
     pub days: Vec<DayView>,
@@ -33,7 +33,8 @@ pub struct HoursView {
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct OpenOn {
+#[schema(as = OpenOn)]
+pub struct WeeklyHours {
     /// One of mon, tue, wed, thu, fri, sat and sun.
     #[schema(pattern = "^[A-Za-z]{3,9}$", example = "mon")]
     pub day: String,
@@ -50,12 +51,13 @@ pub struct DayView {
     #[schema(pattern = "^[0-9]{4}-[0-9]{2}-[0-9]{2}$", example = "2026-12-25")]
     pub date: String,
     #[serde(default)]
-    pub open: Vec<StretchView>,
+    pub open: Vec<TimeRangeView>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct StretchView {
+#[schema(as = StretchView)]
+pub struct TimeRangeView {
     #[schema(pattern = "^[0-9]{1,2}([:.][0-9]{2})?( ?[AaPp][Mm])?$", example = "10:00")]
     pub from: String,
     #[schema(pattern = "^[0-9]{1,2}([:.][0-9]{2})?( ?[AaPp][Mm])?$", example = "14:00")]
@@ -64,15 +66,15 @@ pub struct StretchView {
 
 impl HoursView {
     pub fn of(hours: Hours) -> HoursView {
-        let open_on = |(day, stretch): (Weekday, Stretch)| OpenOn {
+        let open_on = |(day, range): (Weekday, TimeRange)| WeeklyHours {
             day: DAYS[usize::from(day.0.min(6))].to_owned(),
-            from: time(stretch.from),
-            to: time(stretch.to),
+            from: time(range.from),
+            to: time(range.to),
         };
         let day = |day: Day| {
             let (year, month, date) = (day.date / 10_000, day.date / 100 % 100, day.date % 100);
-            let stretch = |one: Stretch| StretchView { from: time(one.from), to: time(one.to) };
-            let open = day.open.into_iter().map(stretch).collect();
+            let range = |one: TimeRange| TimeRangeView { from: time(one.from), to: time(one.to) };
+            let open = day.open.into_iter().map(range).collect();
             DayView { date: format!("{year:04}-{month:02}-{date:02}"), open }
         };
         HoursView {
@@ -90,8 +92,8 @@ impl HoursView {
             let detail = format!("hours.zone: unknown time zone {zone:?}: use a name like Asia/Shanghai");
             return Err(Problem::refused(detail));
         }
-        let mut week: [Vec<Stretch>; 7] = Default::default();
-        for (line, OpenOn { day, from, to }) in (1..).zip(&self.week) {
+        let mut week: [Vec<TimeRange>; 7] = Default::default();
+        for (line, WeeklyHours { day, from, to }) in (1..).zip(&self.week) {
             let fault = |why: &str| Problem::refused(format!("hours.week, entry {line} ({day} {from} to {to}): {why}"));
             let today = day_of(day).ok_or_else(|| fault("day must be one of mon tue wed thu fri sat sun"))?;
             let (shift, after_midnight) = shift(from, to).map_err(fault)?;
@@ -99,20 +101,21 @@ impl HoursView {
             week[(today + 1) % 7].extend(after_midnight);
         }
         let days = days(&self.days, &week)?;
-        let of_day = |(day, shifts): (u8, Vec<Stretch>)| joined(shifts).into_iter().map(move |one| (Weekday(day), one));
-        Ok(Hours { zone, week: (0..7).zip(week).flat_map(of_day).collect(), days })
+        let day_ranges =
+            |(day, shifts): (u8, Vec<TimeRange>)| merge_shifts(shifts).into_iter().map(move |one| (Weekday(day), one));
+        Ok(Hours { zone, week: (0..7).zip(week).flat_map(day_ranges).collect(), days })
     }
 }
 
 /// Parses the dates with special hours.
-fn days(given: &[DayView], week: &[Vec<Stretch>; 7]) -> Result<Vec<Day>, Problem> {
-    let mut days: BTreeMap<Date, Vec<Stretch>> = BTreeMap::new();
+fn days(given: &[DayView], week: &[Vec<TimeRange>; 7]) -> Result<Vec<Day>, Problem> {
+    let mut days: BTreeMap<Date, Vec<TimeRange>> = BTreeMap::new();
     let mut after_midnight = Vec::new();
     for (line, DayView { date, open }) in (1..).zip(given) {
         let fault = |why: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {why}"));
         let at = date_of(date).ok_or_else(|| fault("invalid date: use a date like 2026-12-25"))?;
         let shifts = days.entry(at).or_default();
-        for StretchView { from, to } in open {
+        for TimeRangeView { from, to } in open {
             let (today, tomorrow) = shift(from, to).map_err(|why| fault(&format!("{from} to {to}: {why}")))?;
             shifts.push(today);
             after_midnight.extend(tomorrow.and_then(|shift| Some((at.tomorrow().ok()?, shift))));
@@ -125,13 +128,13 @@ fn days(given: &[DayView], week: &[Vec<Stretch>; 7]) -> Result<Vec<Day>, Problem
     }
     let number =
         |date: Date| date.year().unsigned_abs() as u32 * 10_000 + date.month() as u32 * 100 + date.day() as u32;
-    Ok(days.into_iter().map(|(date, shifts)| Day { date: number(date), open: joined(shifts) }).collect())
+    Ok(days.into_iter().map(|(date, shifts)| Day { date: number(date), open: merge_shifts(shifts) }).collect())
 }
 
 /// Sorts the shifts, and merges those that touch or overlap.
-fn joined(mut shifts: Vec<Stretch>) -> Vec<Stretch> {
+fn merge_shifts(mut shifts: Vec<TimeRange>) -> Vec<TimeRange> {
     shifts.sort_unstable();
-    let mut merged: Vec<Stretch> = Vec::with_capacity(shifts.len());
+    let mut merged: Vec<TimeRange> = Vec::with_capacity(shifts.len());
     for shift in shifts {
         match merged.last_mut() {
             Some(last) if shift.from <= last.to => last.to = last.to.max(shift.to),
@@ -146,15 +149,15 @@ fn time(minute: u16) -> String {
 }
 
 /// The part of a shift on the day on which it begins, and the part after midnight.
-fn shift(from: &str, to: &str) -> Result<(Stretch, Option<Stretch>), &'static str> {
+fn shift(from: &str, to: &str) -> Result<(TimeRange, Option<TimeRange>), &'static str> {
     let (Some(from), Some(to)) = (minute_of(from), minute_of(to)) else {
         return Err("invalid time: use a time like 09:00, from 00:00 to 24:00");
     };
     match () {
         () if from == DAY_MINUTES => Err("a shift cannot start at 24:00: use 00:00 on the next day"),
-        () if from < to => Ok((Stretch { from, to }, None)),
-        () if to == 0 => Ok((Stretch { from, to: DAY_MINUTES }, None)),
-        () if to < from => Ok((Stretch { from, to: DAY_MINUTES }, Some(Stretch { from: 0, to }))),
+        () if from < to => Ok((TimeRange { from, to }, None)),
+        () if to == 0 => Ok((TimeRange { from, to: DAY_MINUTES }, None)),
+        () if to < from => Ok((TimeRange { from, to: DAY_MINUTES }, Some(TimeRange { from: 0, to }))),
         () => Err("the start and end times are the same: use 00:00 to 24:00 for the whole day"),
     }
 }
@@ -204,28 +207,28 @@ mod tests {
     fn hours_round_trip() {
         let json = r#"{"zone":"UTC","week":[{"day":"mon","from":"09:00","to":"24:00"}],"days":[{"date":"2026-12-25","open":[]},{"date":"2026-12-31","open":[{"from":"10:00","to":"14:30"}]}]}"#;
         let hours = set(json).ok().unwrap();
-        assert_eq!(hours.week, [(Weekday(0), Stretch { from: 540, to: 1_440 })]);
+        assert_eq!(hours.week, [(Weekday(0), TimeRange { from: 540, to: 1_440 })]);
         assert_eq!(serde_json::to_string(&HoursView::of(hours)).unwrap(), json);
     }
 
     #[test]
     fn a_lunch_break_two_shifts_and_a_night_shift_work() {
-        let stretch = |from: u16, to: u16| Stretch { from: from * 60, to: to * 60 };
+        let range = |from: u16, to: u16| TimeRange { from: from * 60, to: to * 60 };
         let week = |entries: &[(&str, &str, &str)]| {
             let entry =
                 |(day, from, to): &(&str, &str, &str)| format!(r#"{{"day":"{day}","from":"{from}","to":"{to}"}}"#);
             let entries: Vec<String> = entries.iter().map(entry).collect();
             let hours = set(&format!(r#"{{"zone":"UTC","week":[{}]}}"#, entries.join(","))).ok().unwrap();
-            hours.week.into_iter().map(|(day, stretch)| (day.0, stretch)).collect::<Vec<_>>()
+            hours.week.into_iter().map(|(day, range)| (day.0, range)).collect::<Vec<_>>()
         };
         let lunch = week(&[("mon", "13:00", "18:00"), ("Monday", "9:00", "12:00")]);
-        assert_eq!(lunch, [(0, stretch(9, 12)), (0, stretch(13, 18))]);
+        assert_eq!(lunch, [(0, range(9, 12)), (0, range(13, 18))]);
         let shifts = week(&[("tue", "06:00", "14:00"), ("tue", "14:00", "22:00")]);
-        assert_eq!(shifts, [(1, stretch(6, 22))], "adjacent shifts are merged");
+        assert_eq!(shifts, [(1, range(6, 22))], "adjacent shifts are merged");
         let night = week(&[("sun", "22:00", "06:00"), ("mon", "06:00", "8")]);
-        assert_eq!(night, [(0, stretch(0, 8)), (6, stretch(22, 24))]);
+        assert_eq!(night, [(0, range(0, 8)), (6, range(22, 24))]);
         let until_midnight = week(&[("Fri", "6 pm", "00:00"), ("sat", "00:00", "24:00")]);
-        assert_eq!(until_midnight, [(4, stretch(18, 24)), (5, stretch(0, 24))]);
+        assert_eq!(until_midnight, [(4, range(18, 24)), (5, range(0, 24))]);
     }
 
     #[test]
@@ -235,8 +238,8 @@ mod tests {
             "days":[{"date":"2026-12-31","open":[{"from":"20:00","to":"02:00"}]}]}"#;
         let hours = set(json).ok().unwrap();
         let open = |date: u32| hours.days.iter().find(|day| day.date == date).unwrap().open.clone();
-        assert_eq!(open(20_261_231), [Stretch { from: 1_200, to: 1_440 }]);
-        assert_eq!(open(20_270_101), [Stretch { from: 0, to: 120 }, Stretch { from: 540, to: 1_080 }]);
+        assert_eq!(open(20_261_231), [TimeRange { from: 1_200, to: 1_440 }]);
+        assert_eq!(open(20_270_101), [TimeRange { from: 0, to: 120 }, TimeRange { from: 540, to: 1_080 }]);
     }
 
     #[test]

@@ -21,19 +21,19 @@ impl SiteList for LabelNames {
     }
 }
 
-/// The act, with its label as the site spells it.
+/// Rewrites the act's label to the spelling that the site uses.
 pub fn with_site_spelling(hub: &Hub, site: SiteId, act: Act) -> Act {
     let Act::Label { label, on } = act else { return act };
     let names = hub.labels.get(site).unwrap_or_default();
-    Act::Label { label: spelled(&names.0, &label).unwrap_or(label), on }
+    Act::Label { label: find_spelling(&names.0, &label).unwrap_or(label), on }
 }
 
-/// The command, with its label as the conversation spells it.
+/// Rewrites the command's label to the spelling that the conversation already has.
 pub fn with_conversation_spelling<'a>(shard: &Shard, command: &'a Command) -> Cow<'a, Command> {
     let Command::Act { session, act: Act::Label { label, .. }, .. } = command else { return Cow::Borrowed(command) };
     let view = shard.peek(|state, rows| state.session(rows, *session));
     // If the read fails, applying the command reports the error.
-    let Some(known) = view.ok().flatten().and_then(|view| spelled(&view.labels, label)) else {
+    let Some(known) = view.ok().flatten().and_then(|view| find_spelling(&view.labels, label)) else {
         return Cow::Borrowed(command);
     };
     let mut command = command.clone();
@@ -43,6 +43,6 @@ pub fn with_conversation_spelling<'a>(shard: &Shard, command: &'a Command) -> Co
     Cow::Owned(command)
 }
 
-fn spelled(names: &[String], label: &str) -> Option<String> {
+fn find_spelling(names: &[String], label: &str) -> Option<String> {
     chat::text::find_name(names.iter().map(String::as_str), label).map(str::to_owned)
 }

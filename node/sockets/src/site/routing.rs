@@ -2,10 +2,10 @@
 
 use crate::site::desk::sorted;
 use crate::site::hours::HoursView;
-use crate::triggers::address::with_usual_host;
+use crate::triggers::address::normalize_host;
 use node_base::http::problem::Problem;
 use proto::ids::TeamId;
-use proto::model::desk::{Condition, Route, SiteRules, Test};
+use proto::model::desk::{Condition, Predicate, Route, SiteRules};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -108,31 +108,32 @@ impl ConditionView {
     pub fn of(Condition { fact, test }: Condition) -> ConditionView {
         let mut view = ConditionView { fact, is: None, starts_with: None, contains: None };
         match test {
-            Test::Is(any) => view.is = Some(any),
-            Test::StartsWith(start) => view.starts_with = Some(start),
-            Test::Contains(part) => view.contains = Some(part),
+            Predicate::Is(any) => view.is = Some(any),
+            Predicate::StartsWith(start) => view.starts_with = Some(start),
+            Predicate::Contains(part) => view.contains = Some(part),
         }
         view
     }
 
     pub fn with_normalized_host(mut self) -> ConditionView {
         for address in self.is.iter_mut().flatten() {
-            *address = with_usual_host(address).into_owned();
+            *address = normalize_host(address).into_owned();
         }
         if let Some(start) = &mut self.starts_with {
             // The prefix may end in the middle of a host, as in `https://shop`, so no slash is added.
-            let usual = with_usual_host(start);
-            let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
-            *start = usual.to_owned();
+            let normalized = normalize_host(start);
+            let normalized =
+                if start.ends_with('/') { &normalized } else { normalized.strip_suffix('/').unwrap_or(&normalized) };
+            *start = normalized.to_owned();
         }
         self
     }
 
     pub fn condition(self) -> Result<Condition, Problem> {
         let test = match (self.is, self.starts_with, self.contains) {
-            (Some(any), None, None) => Test::Is(sorted(any)),
-            (None, Some(start), None) => Test::StartsWith(start),
-            (None, None, Some(part)) => Test::Contains(part),
+            (Some(any), None, None) => Predicate::Is(sorted(any)),
+            (None, Some(start), None) => Predicate::StartsWith(start),
+            (None, None, Some(part)) => Predicate::Contains(part),
             _ => {
                 return Err(Problem::refused("a condition requires exactly one of `is`, `starts_with` and `contains`"));
             }

@@ -14,7 +14,7 @@ use proto::log::command::Target;
 pub struct SiteClock(Option<TimeZone>);
 
 impl SiteClock {
-    /// Asks the site's desk for its time zone. Falls back to UTC without a response, so that a transcript is not
+    /// Asks the site's desk for its time zone. Falls back to UTC if there is no response, so that a transcript is not
     /// delayed.
     /// Call it on the cluster's runtime.
     pub async fn of(node: &ClusterNode, site: SiteId) -> SiteClock {

@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// A quota is a setting whose name is this prefix and the site's id.
+/// A quota is stored as a setting whose name is this prefix followed by the site's id.
 const SETTING_PREFIX: &str = "storage_quota_mib.";
 /// Time between two measurements.
-const MEASURE_EVERY: Duration = Duration::from_secs(3);
+const MEASURE_INTERVAL: Duration = Duration::from_secs(3);
 /// A measurement pauses this many times as long as it works, so that it takes at most 2 % of a core.
 const PAUSE_FACTOR: u32 = 50;
 /// How long a client should wait after a refusal.
@@ -32,7 +32,7 @@ pub type Usage = Vec<(ShardId, Vec<(SiteId, u64)>)>;
 
 #[derive(Default)]
 pub struct StorageQuotas {
-    /// The shards that this node leads.
+    /// The usage in the shards that this node leads.
     measured: Mutex<Usage>,
     /// The last result for every shard, from whichever node led it.
     shards: Mutex<BTreeMap<ShardId, BTreeMap<SiteId, u64>>>,
@@ -102,7 +102,7 @@ pub fn quota_bytes(node: &ClusterNode, site: SiteId) -> Option<u64> {
 /// Measures and collects the usage, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(MEASURE_EVERY).await;
+        tokio::time::sleep(MEASURE_INTERVAL).await;
         let Some((hub, node)) = hub.upgrade().and_then(|hub| hub.node().map(|node| (hub, node))) else { return };
         let sites = sites_with_quota(&node);
         if sites.is_empty() {

@@ -4,7 +4,7 @@
 /// The maximum length of a variable's name with its fallback, in bytes. Anything longer is ordinary text.
 const NAME_BYTES_MAX: usize = 256;
 
-/// Replaces the variables of a text. One without a value becomes its fallback, or nothing.
+/// Replaces the variables of a text. A variable without a value is replaced by its fallback, or removed.
 pub fn fill(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
     fill_or(text, value, |_| None)
 }
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fallback_comes_before_the_default() {
+    fn fallback_takes_precedence_over_the_default() {
         let filled = fill_or("{{agent.name|our team}}, {{agent.name}}", |_| None, |_| Some("ann".into()));
         assert_eq!(filled, "our team, ann");
     }

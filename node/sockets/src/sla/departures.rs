@@ -18,8 +18,8 @@ use tokio::time::Instant;
 
 /// A visitor has left after this time without a connection. Loading another page or reconnecting after a node failure
 /// takes less.
-const ABSENT_FOR: Duration = Duration::from_secs(30);
-/// Open conversations of a shard that one check reads.
+const ABSENCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The maximum number of a shard's open conversations that one check reads.
 const ROWS_PER_CHECK: usize = 250;
 
 /// Returns the sessions whose visitor is connected to this node.
@@ -44,10 +44,11 @@ pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
         }
         let now = Instant::now();
         let absent = visitors.queued.into_iter().filter(|session| !present.contains(session));
-        let gone = absent.filter(|session| absences.record(*session, now) >= ABSENT_FOR).map(|session| (session, true));
-        let back =
+        let departed =
+            absent.filter(|session| absences.record(*session, now) >= ABSENCE_TIMEOUT).map(|session| (session, true));
+        let returned =
             visitors.left.into_iter().filter(|session| present.contains(session)).map(|session| (session, false));
-        for (session, has_left) in gone.chain(back) {
+        for (session, has_left) in departed.chain(returned) {
             // The next pass shows whether it was applied.
             shard.propose(&Command::VisitorLeft { session, has_left }, ReplyTo::Nobody);
         }

@@ -1,7 +1,7 @@
 //! Response time targets: a site's settings, the task that copies them to all shards, and the task that notices
 //! visitors who left.
-//! Invariant: only leaders use a calendar. Shards get business hours as periods of absolute time, and do all counting
-//! themselves.
+//! Invariant: only leaders use a calendar. Shards get business hours as periods of absolute time, and compute the due
+//! times from those.
 
 pub mod departures;
 pub mod publisher;

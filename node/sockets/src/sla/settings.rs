@@ -83,10 +83,10 @@ impl SlaSettings {
     pub fn schedule(&self, hours: Option<&Hours>, now_ms: u64) -> Option<SlaSchedule> {
         let longest_ms = u64::from(self.targets().map(|(_, seconds)| seconds).max()?) * 1_000;
         let targets = |first_response_s, next_response_s| SlaTargets { first_response_s, next_response_s };
-        let of_team = |team: &TeamSla| (team.team, targets(team.first_response_seconds, team.next_response_seconds));
+        let team_entry = |team: &TeamSla| (team.team, targets(team.first_response_seconds, team.next_response_seconds));
         Some(SlaSchedule {
             targets: targets(self.first_response_seconds, self.next_response_seconds),
-            teams: self.teams.iter().map(of_team).collect(),
+            teams: self.teams.iter().map(team_entry).collect(),
             warning_percent: u8::try_from(self.warning_percent).ok()?,
             open: hours.filter(|_| self.business_hours).and_then(|hours| open_periods(hours, now_ms, longest_ms)),
         })
@@ -94,8 +94,8 @@ impl SlaSettings {
 
     /// All targets that are set, with the names of their fields.
     fn targets(&self) -> impl Iterator<Item = (&'static str, u32)> {
-        let of_teams = self.teams.iter().map(|team| (team.first_response_seconds, team.next_response_seconds));
-        let pairs = of_teams.chain([(self.first_response_seconds, self.next_response_seconds)]);
+        let team_pairs = self.teams.iter().map(|team| (team.first_response_seconds, team.next_response_seconds));
+        let pairs = team_pairs.chain([(self.first_response_seconds, self.next_response_seconds)]);
         let named =
             pairs.flat_map(|(first, next)| [("first_response_seconds", first), ("next_response_seconds", next)]);
         named.filter_map(|(field, seconds)| Some((field, seconds?)))
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
     use jiff::Timestamp;
     use proto::client::SlaTarget;
-    use proto::model::desk::{Day, Stretch, Weekday};
+    use proto::model::desk::{Day, TimeRange, Weekday};
 
     fn settings(json: &str) -> SlaSettings {
         serde_json::from_str(json).unwrap()
@@ -120,7 +120,7 @@ mod tests {
     /// When the first response to a message is due in Berlin, Monday to Friday from 9 to 18, with a holiday on 25
     /// December.
     fn due(json: &str, asked: &str) -> u64 {
-        let week = (0..5).map(|day| (Weekday(day), Stretch { from: 9 * 60, to: 18 * 60 })).collect();
+        let week = (0..5).map(|day| (Weekday(day), TimeRange { from: 9 * 60, to: 18 * 60 })).collect();
         let hours =
             Hours { zone: "Europe/Berlin".into(), week, days: vec![Day { date: 20_261_225, open: Vec::new() }] };
         let schedule = settings(json).schedule(Some(&hours), at(asked)).unwrap();

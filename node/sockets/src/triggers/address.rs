@@ -7,13 +7,13 @@ use std::borrow::Cow;
 
 /// Returns the human-readable form of a URL. It also accepts a pattern, in which `*` matches any text.
 pub fn readable(address: &str) -> String {
-    let address = with_usual_host(address);
+    let address = normalize_host(address);
     let address = with_unicode_names(&address);
     percent::text(&address).into_owned()
 }
 
 /// Lowercases the scheme and host, removes the default port, and ends the host with a slash, as browsers do.
-pub fn with_usual_host(address: &str) -> Cow<'_, str> {
+pub fn normalize_host(address: &str) -> Cow<'_, str> {
     let Some((scheme, rest)) = address.split_once("://") else { return Cow::Borrowed(address) };
     let scheme = scheme.to_lowercase();
     // Other text can contain a URL without being one.

@@ -8,8 +8,8 @@ pub mod address;
 mod rule;
 mod speak;
 
-pub use rule::{Known, Page, Rule, Staff};
-pub use speak::{NotFired, PageTriggers, look, speak};
+pub use rule::{Availability, Page, Rule, VisitorData};
+pub use speak::{NotFired, PageTriggers, evaluate_triggers, speak};
 
 use crate::calls::ask::ask_leader;
 use crate::push::Hub;
@@ -38,7 +38,7 @@ const SITES_MAX: usize = 10_000;
 pub struct SiteTriggers {
     /// The enabled triggers, highest priority first.
     pub rules: Vec<(String, Rule)>,
-    pub staff: Staff,
+    pub staff: Availability,
 }
 
 struct CacheEntry {
@@ -101,17 +101,17 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
     let mut rules: Vec<(String, Rule)> = items.into_iter().filter_map(read).filter(|(_, rule)| rule.enabled).collect();
     rules.sort_by(|(one, a), (other, b)| (Reverse(a.priority), one).cmp(&(Reverse(b.priority), other)));
     let needs_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
-    let staff = if needs_staff { staff_of(node, site).await? } else { Staff::default() };
+    let staff = if needs_staff { load_availability(node, site).await? } else { Availability::default() };
     Some(SiteTriggers { rules, staff })
 }
 
-async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
+async fn load_availability(node: &Arc<ClusterNode>, site: SiteId) -> Option<Availability> {
     let desk: DeskView =
         ask_leader(node, node.router.shard_of(Target::Desk(site)), &DeskRequest { site, only_seat: None }).await?;
     let online_seats = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
-    Some(Staff {
+    Some(Availability {
         is_open: desk.closed_until_ms.is_none(),
-        anybody: online_seats().next().is_some(),
+        has_online_agent: online_seats().next().is_some(),
         teams: online_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect(),
     })
 }

@@ -3,10 +3,10 @@
 //! checked here.
 
 use super::address::readable;
-use crate::connection::Visited;
+use crate::connection::VisitHistory;
 use proto::client::TriggerWaits;
 use proto::ids::TeamId;
-use proto::model::action::Again;
+use proto::model::action::RepeatPolicy;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
@@ -43,7 +43,7 @@ pub struct Rule {
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
     #[serde(default)]
-    pub again: Often,
+    pub again: Frequency,
     /// Triggers with a higher priority come first.
     #[serde(default)]
     pub priority: u8,
@@ -52,7 +52,8 @@ pub struct Rule {
 /// How often the same visitor sees the message.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Often {
+#[schema(as = Often)]
+pub enum Frequency {
     /// Only once.
     #[default]
     Once,
@@ -118,13 +119,13 @@ fn yes() -> bool {
 
 /// The visitor data that is available on the socket's node.
 pub struct Page<'a> {
-    pub visit: &'a Visited,
+    pub visit: &'a VisitHistory,
     pub country: Option<&'a str>,
     pub identified: bool,
 }
 
 /// The visitor data that is stored in the session.
-pub struct Known<'a> {
+pub struct VisitorData<'a> {
     /// The language that the page reports.
     pub language: Option<&'a str>,
     pub attributes: &'a BTreeMap<String, String>,
@@ -132,10 +133,10 @@ pub struct Known<'a> {
 
 /// The site's availability, according to its desk.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Staff {
+pub struct Availability {
     pub is_open: bool,
     /// An agent is online.
-    pub anybody: bool,
+    pub has_online_agent: bool,
     /// Teams with an agent who is online.
     pub teams: BTreeSet<TeamId>,
 }
@@ -166,7 +167,7 @@ impl Rule {
                 Some("page_s and site_s must be at most 86400 (one day)")
             }
             () if scroll.is_some_and(|scroll| scroll > 100) => Some("scroll must be 0 to 100"),
-            () if matches!(self.again, Often::Days(days) if !(1..=DAYS_MAX).contains(&days)) => {
+            () if matches!(self.again, Frequency::Days(days) if !(1..=DAYS_MAX).contains(&days)) => {
                 Some("days must be 1 to 3650")
             }
             () => None,
@@ -174,7 +175,7 @@ impl Rule {
     }
 
     /// Whether the trigger may be shown on this page, checking only the conditions that do not need the session.
-    pub fn fits(&self, page: &Page<'_>, staff: &Staff) -> bool {
+    pub fn fits(&self, page: &Page<'_>, staff: &Availability) -> bool {
         let When { page: pages, referrer, campaign, visits_min, visits_max, country, .. } = &self.when;
         let Page { visit, country: visitor_country, identified } = page;
         let Some(current_page) = visit.trail.last() else { return false };
@@ -197,10 +198,10 @@ impl Rule {
     }
 
     /// Whether the trigger may be shown to this visitor, checking the conditions that need the session.
-    pub fn matches_visitor(&self, known: &Known<'_>) -> bool {
+    pub fn matches_visitor(&self, known: &VisitorData<'_>) -> bool {
         let When { language, attributes, .. } = &self.when;
-        let speaks = |wanted: &String| known.language.is_some_and(|spoken| is_language(spoken, wanted));
-        (language.is_empty() || language.iter().any(speaks))
+        let has_language = |wanted: &String| known.language.is_some_and(|spoken| is_language(spoken, wanted));
+        (language.is_empty() || language.iter().any(has_language))
             && attributes.iter().all(|(name, value)| known.attributes.get(name) == Some(value))
     }
 
@@ -210,18 +211,18 @@ impl Rule {
         TriggerWaits { trigger: name.to_owned(), page_s, site_s, scroll }
     }
 
-    pub fn again(&self) -> Again {
+    pub fn again(&self) -> RepeatPolicy {
         match self.again {
-            Often::Once => Again::Never,
-            Often::Visit => Again::NextVisit,
-            Often::Days(days) => Again::After { ms: u64::from(days) * DAY_MS },
+            Frequency::Once => RepeatPolicy::Never,
+            Frequency::Visit => RepeatPolicy::NextVisit,
+            Frequency::Days(days) => RepeatPolicy::After { ms: u64::from(days) * DAY_MS },
         }
     }
 }
 
-impl Staff {
+impl Availability {
     fn has(&self, team: Option<TeamId>) -> bool {
-        team.map_or(self.anybody, |team| self.teams.contains(&team))
+        team.map_or(self.has_online_agent, |team| self.teams.contains(&team))
     }
 }
 
@@ -238,12 +239,12 @@ fn matches_url(url: &str, patterns: &[String]) -> bool {
     // The URL is cut before it is decoded, because its path can contain an encoded `?`.
     let before = |marks: &[char]| readable(url.split(marks).next().unwrap_or_default());
     let page = before(&['?', '#']);
-    let twin = page.strip_suffix('/').map_or_else(|| format!("{page}/"), str::to_owned);
+    let toggled_slash = page.strip_suffix('/').map_or_else(|| format!("{page}/"), str::to_owned);
     let forms = [readable(url), before(&['#']), page];
     let matches = |pattern: String| {
         // `/shoes/*` means the pages below `/shoes`, so the added slash does not count for it.
-        let is_twin = !pattern.ends_with('*') && !url.is_empty() && matches_pattern(&twin, &pattern);
-        is_twin || forms.iter().any(|form| matches_pattern(form, &pattern))
+        let matches_toggled = !pattern.ends_with('*') && !url.is_empty() && matches_pattern(&toggled_slash, &pattern);
+        matches_toggled || forms.iter().any(|form| matches_pattern(form, &pattern))
     };
     patterns.is_empty() || patterns.iter().map(|pattern| readable(pattern)).any(matches)
 }
@@ -265,15 +266,15 @@ fn matches_pattern(text: &str, pattern: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::connection::SeenPage;
+    use crate::connection::ViewedPage;
 
     fn rule(json: &str) -> Rule {
         serde_json::from_str(json).unwrap()
     }
 
-    fn visit(urls: &[&str], referrer: Option<&str>, visits: Option<u64>) -> Visited {
-        let page = |url: &&str| SeenPage { url: (*url).to_owned(), title: String::new(), at_ms: 1 };
-        Visited { trail: urls.iter().map(page).collect(), referrer: referrer.map(str::to_owned), visits }
+    fn visit(urls: &[&str], referrer: Option<&str>, visits: Option<u64>) -> VisitHistory {
+        let page = |url: &&str| ViewedPage { url: (*url).to_owned(), title: String::new(), at_ms: 1 };
+        VisitHistory { trail: urls.iter().map(page).collect(), referrer: referrer.map(str::to_owned), visits }
     }
 
     #[test]
@@ -327,7 +328,7 @@ mod tests {
             Some(3),
         );
         let page = Page { visit: &seen, country: Some("NZ"), identified: true };
-        let staff = Staff { is_open: true, anybody: true, teams: [TeamId(2)].into() };
+        let staff = Availability { is_open: true, has_online_agent: true, teams: [TeamId(2)].into() };
         for (when, fits) in [
             ("{}", true),
             (r#"{"page":["*/hats","*/shoes"]}"#, true),
@@ -352,8 +353,8 @@ mod tests {
             let rule = rule(&format!(r#"{{"text":"x","when":{when}}}"#));
             assert_eq!((rule.fits(&page, &staff), rule.fault()), (fits, None), "{when}");
         }
-        let of_team = |team: u32| rule(&format!(r#"{{"text":"x","team":"t{team}","when":{{"online":true}}}}"#));
-        assert!(of_team(2).fits(&page, &staff) && !of_team(3).fits(&page, &staff));
+        let team_rule = |team: u32| rule(&format!(r#"{{"text":"x","team":"t{team}","when":{{"online":true}}}}"#));
+        assert!(team_rule(2).fits(&page, &staff) && !team_rule(3).fits(&page, &staff));
         assert!(!rule(r#"{"text":"x","enabled":false}"#).fits(&page, &staff));
         let nowhere = Page { visit: &visit(&[], None, None), country: None, identified: false };
         assert!(!rule(r#"{"text":"x"}"#).fits(&nowhere, &staff));
@@ -372,14 +373,14 @@ mod tests {
             (r#"{"referrer":["*xn--mller-kva.example*"]}"#, true),
         ] {
             let rule = rule(&format!(r#"{{"text":"x","when":{when}}}"#));
-            assert_eq!(rule.fits(&page, &Staff::default()), fits, "{when}");
+            assert_eq!(rule.fits(&page, &Availability::default()), fits, "{when}");
         }
     }
 
     #[test]
     fn language_and_attribute_conditions_must_match() {
         let attributes: BTreeMap<String, String> = [("plan".to_owned(), "pro".to_owned())].into();
-        let known = Known { language: Some("de-CH"), attributes: &attributes };
+        let known = VisitorData { language: Some("de-CH"), attributes: &attributes };
         for (when, fits) in [
             (r#"{"language":["fr","DE"]}"#, true),
             (r#"{"language":["de-ch"]}"#, true),
@@ -390,7 +391,7 @@ mod tests {
         ] {
             assert_eq!(rule(&format!(r#"{{"text":"x","when":{when}}}"#)).matches_visitor(&known), fits, "{when}");
         }
-        let nobody = Known { language: None, attributes: &BTreeMap::new() };
+        let nobody = VisitorData { language: None, attributes: &BTreeMap::new() };
         assert!(rule(r#"{"text":"x"}"#).matches_visitor(&nobody));
         assert!(!rule(r#"{"text":"x","when":{"language":["de"]}}"#).matches_visitor(&nobody));
     }
@@ -398,10 +399,10 @@ mod tests {
     #[test]
     fn rules_round_trip_and_invalid_ones_are_rejected() {
         let full = rule(r#"{"text":"Hi {{visitor.name}}","speaks_as":"Ada","again":{"days":7},"priority":3}"#);
-        assert_eq!((full.again(), full.fault()), (Again::After { ms: 7 * DAY_MS }, None));
+        assert_eq!((full.again(), full.fault()), (RepeatPolicy::After { ms: 7 * DAY_MS }, None));
         assert_eq!(rule(&serde_json::to_string(&full).unwrap()), full);
-        assert_eq!(rule(r#"{"text":"x","again":"visit"}"#).again(), Again::NextVisit);
-        assert_eq!(rule(r#"{"text":"x"}"#).again(), Again::Never);
+        assert_eq!(rule(r#"{"text":"x","again":"visit"}"#).again(), RepeatPolicy::NextVisit);
+        assert_eq!(rule(r#"{"text":"x"}"#).again(), RepeatPolicy::Never);
         let waits = rule(r#"{"text":"x","when":{"page_s":20}}"#).waits("shoes");
         assert_eq!((waits.trigger.as_str(), waits.page_s, waits.scroll), ("shoes", Some(20), None));
         for faulty in [

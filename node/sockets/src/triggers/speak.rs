@@ -1,10 +1,10 @@
 //! Sends a visitor's page its pending triggers, and sends a trigger's message when its conditions are met on the page.
 //! Invariant: each socket has one check at a time, however often its page changes.
 
-use super::{Known, Page, Rule, SiteTriggers};
+use super::{Page, Rule, SiteTriggers, VisitorData};
 use crate::calls::ask::ask_leader;
 use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
-use crate::connection::{Socket, Visited, Who};
+use crate::connection::{Socket, VisitHistory, Who};
 use crate::site::variables;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
@@ -13,7 +13,7 @@ use proto::client::limits::TRIGGERS_WAITING_MAX;
 use proto::client::{Reply, ServerFrame, TriggerWaits, Triggers};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::action::{Again, Prompt};
+use proto::model::action::{Prompt, RepeatPolicy};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ struct CurrentVisit {
     session: SessionId,
     site: SiteId,
     identified: bool,
-    visit: Box<Visited>,
+    visit: Box<VisitHistory>,
 }
 
 fn current_visit(socket: &Socket) -> Option<CurrentVisit> {
@@ -43,8 +43,8 @@ fn current_visit(socket: &Socket) -> Option<CurrentVisit> {
     })
 }
 
-/// Sends a changed page its pending triggers. If the page changes again during the check, the check is repeated.
-pub fn look(socket: &Arc<Socket>) {
+/// Sends the pending triggers after a page change. If the page changes again during the check, the check is repeated.
+pub fn evaluate_triggers(socket: &Arc<Socket>) {
     let is_first = socket.with(|state| {
         state.triggers.page_changes += 1;
         state.triggers.page_changes == 1
@@ -92,7 +92,7 @@ async fn waiting(
     }
     let fitting: Vec<&(String, Rule)> =
         site_triggers.rules.iter().filter(|(_, rule)| fits(socket, current, site_triggers, rule)).collect();
-    // The session is asked only if a trigger could be shown.
+    // Read the session only if a trigger could be shown.
     if fitting.is_empty() {
         return Vec::new();
     }
@@ -124,20 +124,20 @@ fn may_show_triggers(view: &SessionView, now_ms: u64) -> bool {
 /// Whether the trigger is for this visitor, and may be shown (again) to them.
 fn is_eligible(rule: &Rule, name: &str, current: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
     let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
-    let known = Known { language, attributes: &view.attributes.visitor };
+    let known = VisitorData { language, attributes: &view.attributes.visitor };
     let visit = current.visit.visits.unwrap_or(0);
     let is_trigger_suppressed =
         view.prompts.iter().filter(|prompt| prompt.trigger == name).any(|prompt| match rule.again() {
-            Again::Never => true,
-            Again::NextVisit => prompt.visit >= visit,
-            Again::After { ms } => now_ms.saturating_sub(prompt.at_ms) < ms,
+            RepeatPolicy::Never => true,
+            RepeatPolicy::NextVisit => prompt.visit >= visit,
+            RepeatPolicy::After { ms } => now_ms.saturating_sub(prompt.at_ms) < ms,
         });
     rule.matches_visitor(&known) && !is_trigger_suppressed
 }
 
 /// Why a trigger's message was not sent.
 pub enum NotFired {
-    /// The page has not reported the visitor's location on this socket yet.
+    /// The page has not sent a `visit` frame on this socket yet.
     Early,
     /// No trigger with that name applies to this page and visitor.
     NoMatch,
@@ -159,7 +159,7 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
     let view = view_of(&node, current.session).await.ok_or_else(unknown)?;
     let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
     // The session itself checks whether the message was shown before, because two sockets may ask at the same time.
-    if !rule.matches_visitor(&Known { language, attributes: &view.attributes.visitor }) {
+    if !rule.matches_visitor(&VisitorData { language, attributes: &view.attributes.visitor }) {
         return Err(NotFired::NoMatch);
     }
     let prompt = Prompt {

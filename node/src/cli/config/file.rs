@@ -64,8 +64,8 @@ impl ConfigFile {
     }
 }
 
-/// The text with `\n` as its line break. In a legacy encoding such as GBK, every byte outside ASCII becomes U+FFFD,
-/// which is harmless in a comment and rejected anywhere else.
+/// Decodes the text and normalizes line breaks to `\n`. In a legacy encoding such as GBK, every byte outside ASCII
+/// becomes U+FFFD, which is harmless in a comment and rejected anywhere else.
 fn decode(bytes: &[u8]) -> String {
     let text = saved_text::decoded(bytes).unwrap_or_else(|NotUnicode| {
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
@@ -74,7 +74,7 @@ fn decode(bytes: &[u8]) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// An error has the number of the line and the reason.
+/// Parses the settings. On failure, returns the line number and the reason.
 fn parse(text: &str) -> Result<Vec<Entry>, (usize, String)> {
     let line_at = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
     // PowerShell's `>>` appends UTF-16 to a file in UTF-8.

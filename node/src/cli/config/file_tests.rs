@@ -1,4 +1,4 @@
-//! Tests how configuration files are read and combined with flags. Variables need a process: see the cluster tests.
+//! Tests how configuration files are read and combined with flags. The cluster tests cover environment variables.
 
 use super::file::FILE_BYTES_MAX;
 use crate::cli::{Cli, Command, full_command};
@@ -58,7 +58,7 @@ fn flags_replace_values_and_lists_of_the_config_file() {
 }
 
 #[test]
-fn required_flags_may_be_in_the_config_file_or_beside_it() {
+fn required_flags_come_from_config_file_or_command_line() {
     assert!(start(b"token = 't'", &["--join", "h:1"]).unwrap().token.is_some());
     assert!(start(b"join = 'h:1'", &["--token", "t"]).unwrap().join.is_some());
     assert!(start(b"join = 'h:1'", &[]).unwrap_err().contains("--token"));

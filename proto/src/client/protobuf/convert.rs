@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::client::reader::Fault;
+use crate::client::reader::ParseError;
 use crate::client::{ErrorCode, SeatState, SlaTarget};
 use crate::ids::{AgentId, AttachmentId, BotId, SessionId, TeamId, VisitorId};
 use crate::model::action::Whose;
@@ -31,9 +31,9 @@ pub fn invalid(reason: &'static str) -> Invalid {
     Invalid { path: Vec::new(), reason }
 }
 
-impl From<Invalid> for Fault {
-    fn from(Invalid { path, reason }: Invalid) -> Fault {
-        Fault::bad(format!("{}: {reason}", path.join(".").to_lowercase()))
+impl From<Invalid> for ParseError {
+    fn from(Invalid { path, reason }: Invalid) -> ParseError {
+        ParseError::bad(format!("{}: {reason}", path.join(".").to_lowercase()))
     }
 }
 

@@ -15,7 +15,7 @@ mod wire {
 
 use prost::Message;
 
-use super::reader::Fault;
+use super::reader::ParseError;
 use super::{ClientFrame, ErrorCode, FrameError, Reply, ServerFrame, Verb, check};
 use convert::{Convert, required};
 
@@ -36,7 +36,8 @@ pub fn parse(bytes: &[u8]) -> Result<ClientFrame<'static>, FrameError> {
 /// The bytes are not a frame that this version knows.
 pub fn parse_reply(bytes: &[u8]) -> Result<ServerFrame<'static>, FrameError> {
     let wire::ServerFrame { id, body } = Message::decode(bytes).map_err(|_| malformed().with_id(None))?;
-    let body = required(body, "body").and_then(Reply::from_wire).map_err(|error| Fault::from(error).with_id(id))?;
+    let body =
+        required(body, "body").and_then(Reply::from_wire).map_err(|error| ParseError::from(error).with_id(id))?;
     Ok(ServerFrame { id, body })
 }
 
@@ -54,14 +55,14 @@ impl ServerFrame<'_> {
     }
 }
 
-fn checked_verb(verb: Option<wire::client_frame::Verb>) -> Result<Verb<'static>, Fault> {
+fn checked_verb(verb: Option<wire::client_frame::Verb>) -> Result<Verb<'static>, ParseError> {
     // The decoder skips unknown fields, so an unknown verb looks like a missing one.
-    let unknown = Fault { code: ErrorCode::UnknownVerb, message: "the frame has no known verb".into() };
+    let unknown = ParseError { code: ErrorCode::UnknownVerb, message: "the frame has no known verb".into() };
     let verb = Verb::from_wire(verb.ok_or(unknown)?)?;
     check::verb(&verb)?;
     Ok(verb)
 }
 
-fn malformed() -> Fault {
-    Fault::malformed("the frame is not valid Protobuf")
+fn malformed() -> ParseError {
+    ParseError::malformed("the frame is not valid Protobuf")
 }

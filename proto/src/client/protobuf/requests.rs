@@ -23,8 +23,8 @@ messages! {
     Ping => PingRequest { heads }
     Offer => OfferRequest { session, offer }
     Take => TakeRequest { session, conversation }
-    SeatSaid => SeatRequest { state }
-    QueueAsk => QueueRequest { limit }
+    SetSeatState => SeatRequest { state }
+    QueueQuery => QueueRequest { limit }
     Transfer => TransferRequest { session, seen; to: target }
     Dismiss => Mention { session, seq }
     Watch => WatchRequest { session, on, seq }

@@ -49,7 +49,7 @@ fn both_formats_refuse_a_frame_with_the_same_error() {
         send("c", Content::Text { text: "".into(), reply_to: None, attachments: vec![AttachmentId(1); 9] }),
         send("c", Content::Act(Act::Note { text: "x".into(), mentions: vec![AgentId(1); MENTIONS_MAX + 1] })),
         send("c", Content::Act(Act::Rate { conversation: 1, score: 6, comment: String::new() })),
-        Verb::Seat(client::SeatSaid { state: client::SeatState::Offline }),
+        Verb::Seat(client::SetSeatState { state: client::SeatState::Offline }),
         Verb::Ping(client::Ping { heads: vec![client::SessionSeq { session, seq: 1, watch: false }; HEADS_MAX + 1] }),
         Verb::Visit(client::Visit { session, trail: vec![script], referrer: None, visits: None }),
     ] {

@@ -57,7 +57,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
             args.out.display()
         );
     }
-    // A stray worker answers with the step `webhook`.
+    // The extra workers in `sim::bot` record their answers with the step `webhook`.
     let mut cases = bots::REQUIRED.into_iter().chain(["answer:webhook", "handoff:timeout"]);
     let is_long = args.seeds >= BOT_COVERAGE_MIN.0 && args.seconds >= BOT_COVERAGE_MIN.1;
     if let Some(missing) = cases.find(|case| is_long && !totals.bot.contains_key(*case)) {

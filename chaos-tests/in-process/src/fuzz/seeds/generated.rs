@@ -112,9 +112,9 @@ pub fn peer_links() -> Seeds {
     // The kinds are those of `MessageKind`, and the tags those of `proto::peer`.
     let kinds =
         [(2, 47), (3, 47), (4, 49), (5, 50), (6, 52), (7, 54), (8, 55), (9, 56), (10, 57), (12, 91), (0, 46), (11, 59)];
-    let of_kind =
+    let frames_of_kind =
         |(kind, tag): (u8, u8)| tagged(tag..=tag).into_iter().take(12).map(move |body| link_frame(kind, &body));
-    let mut seeds: Seeds = kinds.into_iter().flat_map(of_kind).collect();
+    let mut seeds: Seeds = kinds.into_iter().flat_map(frames_of_kind).collect();
     seeds.extend(appends().iter().map(|body| link_frame(1, body)));
     let two: Vec<u8> = seeds[0].iter().chain(&seeds[1][1..]).copied().collect();
     seeds.push(two);

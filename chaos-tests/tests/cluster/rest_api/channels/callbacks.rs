@@ -195,7 +195,7 @@ impl Callback {
     /// Tries the nodes in turn, starting at `first`, until one returns 200. A refusal other than 503 is an error.
     pub async fn deliver(&self, nodes: &[String], first: usize) -> anyhow::Result<()> {
         let mut next = first;
-        let result = wait::until("a response to the callback", SOON * 2, async || {
+        let result = wait::until("a response to the callback", DEFAULT_TIMEOUT * 2, async || {
             next += 1;
             self.post(&nodes[(next - 1) % nodes.len()]).await.ok().filter(|response| response.status != 503)
         });

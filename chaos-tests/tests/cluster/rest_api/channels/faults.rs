@@ -4,7 +4,7 @@ use super::*;
 use chaos_tests::replicas::check_same_state;
 use std::cell::Cell;
 
-/// This many messages fit in one page of events, with room for other events.
+/// This many messages fit in one page of events, along with events of other kinds.
 const MESSAGES_MAX: u32 = 150;
 
 /// Sends each message to two nodes at once, and then an earlier one again. Returns the texts.
@@ -113,7 +113,7 @@ async fn outbound_order_survives_failover() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pitfall_05_slow_file_follows_as_its_own_message_after_failover() -> anyhow::Result<()> {
+async fn slow_file_follows_as_its_own_message_after_failover() -> anyhow::Result<()> {
     let mut inbox = Inbox::start(3).await?;
     let user = inbox.user(Kind::Wechat, 1);
     user.mock.state().stalls_downloads = true;
@@ -134,10 +134,10 @@ async fn pitfall_05_slow_file_follows_as_its_own_message_after_failover() -> any
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn slow_platform_delays_no_other() -> anyhow::Result<()> {
+async fn slow_platform_does_not_delay_other_platforms() -> anyhow::Result<()> {
     let inbox = Inbox::start(1).await?;
     let (slow, other) = (inbox.user(Kind::Telegram, 1).mock, inbox.user(Kind::Whatsapp, 1));
-    // More than the 16 calls that a node makes for one account at a time.
+    // There are more users than the 16 concurrent calls that a node makes for one account.
     let users: Vec<User<'_>> = (1..=24).map(|id| inbox.user(Kind::Telegram, id)).collect();
     slow.state().faults = [Fault::Stall; 16].into();
     try_join_all(users.iter().map(|user| user.write(1, "hello"))).await?;
@@ -146,7 +146,7 @@ async fn slow_platform_delays_no_other() -> anyhow::Result<()> {
     other.send(1, Content::Image).await?;
     other.has_states(&other.reply("fast").await?, &["sent"]).await?;
     users[0].write(2, "still there?").await?;
-    // A call that had timed out would have made room for a seventeenth.
+    // No stalled call has timed out yet, or a seventeenth would have started.
     slow.shows(&["slow"; 16]).await?;
     slow.release();
     slow.shows(&["slow"; 24]).await

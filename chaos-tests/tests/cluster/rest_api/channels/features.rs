@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pitfall_07_sixth_wechat_message_is_marked_failed() -> anyhow::Result<()> {
+async fn sixth_wechat_message_is_marked_failed() -> anyhow::Result<()> {
     let inbox = Inbox::start(1).await?;
     let (shop, user) = (&inbox.shop, inbox.user(Kind::Wechat, 1));
     user.write(1, "hello").await?;
@@ -20,7 +20,7 @@ async fn pitfall_07_sixth_wechat_message_is_marked_failed() -> anyhow::Result<()
     shop.post(&user.path("/resend"), json!({ "seq": sixth })).await?;
     user.has_states(&sixth, &["quota_used", "queued", "quota_used"]).await?;
 
-    // A failed message waits for an agent, even when the visitor writes again.
+    // A failed message is not resent until an agent requests it, even if the visitor writes again.
     user.write(2, "anything else?").await?;
     user.has_states(&user.reply("7").await?, &["sent"]).await?;
     for _ in 0..2 {

@@ -24,16 +24,16 @@ pub enum Fault {
 
 #[derive(Default)]
 pub struct State {
-    /// The faults of the next sends.
+    /// The faults to inject into the next sends.
     pub faults: VecDeque<Fault>,
     pub stalls_downloads: bool,
     /// The request line, the headers and the body of each request.
     pub requests: Vec<String>,
     /// The texts that visitors have received. A file is `[file]`.
     pub shown: Vec<String>,
-    /// The sends that were dropped because of their key.
+    /// The number of sends that were dropped because their idempotency key was known.
     pub repeats: usize,
-    /// The requests that were stalled since the last release.
+    /// The number of requests that were stalled since the last release.
     pub stalled: usize,
     /// What WeCom returns to polls.
     pub history: Vec<Value>,
@@ -58,7 +58,7 @@ pub struct Mock {
     _tasks: JoinSet<()>,
 }
 
-/// The status, the body, and whether they wait for a release.
+/// The status, the body, and whether the response is stalled until [`Mock::release`].
 type Response = (u16, Vec<u8>, bool);
 
 impl Mock {
@@ -92,7 +92,7 @@ impl Mock {
     }
 
     pub async fn wait(&self, what: &str, check: impl Fn(&State) -> bool) -> anyhow::Result<()> {
-        let met = wait::until(what, SOON, async || check(&self.state()).then_some(())).await;
+        let met = wait::until(what, DEFAULT_TIMEOUT, async || check(&self.state()).then_some(())).await;
         met.with_context(|| format!("{:?} has shown {:?}", self.kind, self.state().shown))
     }
 
@@ -119,7 +119,7 @@ impl Shared {
         Ok(socket.write_all(&[head.as_bytes(), &body].concat()).await?)
     }
 
-    /// One body has the fields of all platforms, because each reads only its own.
+    /// The response has the fields of all platforms, because the node reads only those of the account's platform.
     fn respond(&self, head: &str, bytes: &[u8]) -> Option<Response> {
         let mut state = self.state.lock();
         state.requests.push(format!("{head}{}", String::from_utf8_lossy(bytes)));
@@ -157,7 +157,7 @@ impl Shared {
         }
         if path.ends_with("/approval/v4/instances") {
             let is_new = state.show(&body);
-            // Any fault loses the response after the approval is created.
+            // With any fault, the approval is created but the response is lost.
             let response =
                 if is_new { reply(200, json!({ "code": 0 })) } else { reply(400, json!({ "code": 60_012 })) };
             return response.filter(|_| state.faults.pop_front().is_none());

@@ -79,7 +79,7 @@ impl Inbox {
 }
 
 impl User<'_> {
-    /// Computed here, because a change to the hashed text would separate all visitors from their conversations.
+    /// Duplicates the node's ID derivation, because changing it would cut all visitors off from their conversations.
     fn visitor(self) -> VisitorId {
         let app = if self.mock.kind == Kind::Api { "api" } else { APP };
         let text = format!("channel\n{}\n{}\n{app}\n{}", self.inbox.site, self.mock.kind.name(), self.id);

@@ -105,7 +105,7 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
     let is_listed = |account: &Value| account["failures"][0]["detail"].to_string().contains("/bot***/sendMessage");
     let accounts = inbox.wait_for_account(Kind::Telegram, is_listed).await?;
     ensure!(accounts["has_proxy"] == true && proxy.state().requests.is_empty(), "only `use_proxy` selects the proxy");
-    // A stored secret must not follow a new address, and the proxy is not for addresses that an admin chose.
+    // A stored secret must not be sent to a new URL, and the proxy must not be used for a custom URL.
     for (change, reason) in
         [(json!({ "base_url": proxy.url }), "entered again"), (json!({ "use_proxy": true }), "own API")]
     {
@@ -145,8 +145,8 @@ async fn channels_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
 
     shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
     let added = async || shop.put("/v1/channel-accounts/api", mock.account()).await.ok();
-    wait::until("the new version is in force", SOON, added).await?;
-    // A shard can learn of the version later than the meta group. The message must be stored or retried then.
+    wait::until("the new version is active", DEFAULT_TIMEOUT, added).await?;
+    // A shard can learn of the version later than the meta group. The callback is retried until it does.
     callback.deliver(std::slice::from_ref(addr), 0).await?;
     let lines = shop.wait_for("/v1/inbox?channel=api", |inbox| items(&inbox["lines"]).len() == 1).await?;
     ensure!(lines.to_string().contains("hello"), "{lines}");

@@ -105,7 +105,7 @@ impl Site {
         let (name, team) = (format!("n{number}"), format!("t{}", 100 + number));
         let name = match field.operation.as_str() {
             "bots_test" => "demo-shop".to_owned(),
-            // The other plug-in gets the same texts as names of secrets, which responses list.
+            // Use a separate plug-in, because `main` gets the same texts as secret names, which responses include.
             _ if field.name() == "plugins_set body secrets{value}" => "vault".to_owned(),
             "experiments_set" | "plugins_set" => "main".to_owned(),
             "channels_test" => "app".to_owned(),
@@ -123,7 +123,7 @@ impl Site {
             return Ok(Setup { target, visitor: Some(socket) });
         }
         let hello = json!({ "id": 2, "send": { "session": target.session, "cid": "c", "text": "hello" } });
-        let response = socket.ask(&hello, SOON, &mut Vec::new()).await?;
+        let response = socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(!response["ack"].is_null(), "{response}");
         target.seq = 1;
         if field.name() == "conversations_send body edit.text" {
@@ -220,10 +220,10 @@ impl Site {
         if form == Form::Named {
             return Ok(true);
         }
-        // These routes return a page or a CSV file. A label that is a filter may also be a cell of the file.
+        // These routes return a page or a CSV file. A label that is used as a filter may also appear in a cell.
         if ["conversations_transcript ", "reports_conversations ", "reports_export "]
             .iter()
-            .any(|of| field.name().starts_with(of))
+            .any(|prefix| field.name().starts_with(prefix))
         {
             let page = response.text();
             ensure!(!(page.starts_with("<!doctype") && page.contains("alert(")), "the page contains the script");
@@ -267,7 +267,7 @@ impl Site {
         Ok(())
     }
 
-    /// Tests the fields of the operations that need bots, or else of all others.
+    /// Tests the operations that need bots if `for_bots` is set, and all other operations otherwise.
     async fn try_all(&self, for_bots: bool) -> anyhow::Result<()> {
         let document = Request { method: "GET".into(), path: "/v1/openapi.json".into(), ..Request::default() };
         let document = CheckedClient::new(self.addr()).json(&document).await?;
@@ -386,7 +386,7 @@ async fn check_webhooks_blocked(site: &Site) -> anyhow::Result<()> {
     let new = http::create_visitor(site.addr(), SITE).await?;
     let mut socket = Socket::hello(site.addr(), &new.token, None).await?;
     let hello = json!({ "id": 2, "send": { "session": new.session.to_string(), "cid": "c", "text": "hello" } });
-    socket.ask(&hello, SOON, &mut Vec::new()).await?;
+    socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
     let mut attempted = 0;
     for hook in hooks["webhooks"].as_array().context("no list")? {
         let (name, url) = (hook["name"].as_str().context("no name")?, hook["url"].as_str().context("no url")?);
@@ -394,7 +394,7 @@ async fn check_webhooks_blocked(site: &Site) -> anyhow::Result<()> {
             continue;
         }
         let path = format!("/v1/webhooks/{}", encoded(name));
-        let failed = wait::until("the delivery is attempted and fails", SOON, async || {
+        let failed = wait::until("the delivery is attempted and fails", DEFAULT_TIMEOUT, async || {
             let status = client.json(&get(path.clone())).await.ok()?;
             let lags = status["lags"].as_array()?.iter().any(|lag| lag["tries"].as_u64() > Some(0));
             (lags || status["dead"].as_u64() > Some(0)).then_some(())

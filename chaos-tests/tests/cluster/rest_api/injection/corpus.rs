@@ -82,7 +82,7 @@ const FORMULAS: [&str; 10] = [
 ];
 
 /// Texts that try to pass for something else, or to break a parser.
-const ODD: [&str; 16] = [
+const DECEPTIVE_TEXTS: [&str; 16] = [
     "\",\"role\":\"owner\",\"x\":\"",
     "\\\",\\u0022role\\u0022:1}",
     "{\"$ne\":null}",
@@ -129,10 +129,9 @@ const ADDRESSES: [&str; 22] = [
 
 /// Returns the texts that every text field is tested with.
 pub fn texts() -> Vec<String> {
-    let lists = [&PAGES[..], &PATHS, &HEADERS, &FORMULAS, &ODD];
+    let lists = [&PAGES[..], &PATHS, &HEADERS, &FORMULAS, &DECEPTIVE_TEXTS];
     let mut all: Vec<String> = lists.into_iter().flatten().map(|&text| text.to_owned()).collect();
-    // The first is longer than a path may be, and longer than most limits. The second is longer than every limit but
-    // that of a body.
+    // The first text exceeds the path limit and most field limits. The second exceeds every limit except the body size.
     all.push("../".repeat(1_500));
     all.push("<b>".repeat(8_000));
     all

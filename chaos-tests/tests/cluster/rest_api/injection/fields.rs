@@ -57,7 +57,8 @@ pub fn text_fields(document: &Value) -> Vec<Field> {
                 }
             }
             let body = &operation["requestBody"]["content"]["application/json"]["schema"];
-            locations.extend(texts_of(document, body).into_iter().map(|(at, is)| (Location::Body(at), is)));
+            locations
+                .extend(texts_of(document, body).into_iter().map(|(at, restricted)| (Location::Body(at), restricted)));
             let field = |(location, is_restricted)| Field {
                 operation: operation["operationId"].as_str().unwrap_or_default().to_owned(),
                 method: method.to_uppercase(),
@@ -99,9 +100,9 @@ fn walk(document: &Value, schema: &Value, at: &str, found: &mut BTreeMap<String,
         walk(document, &schema["items"], &format!("{at}[]"), found);
     }
     let named = schema["properties"].as_object();
-    for (name, of) in named.into_iter().flatten() {
+    for (name, property) in named.into_iter().flatten() {
         let inner = if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
-        walk(document, of, &inner, found);
+        walk(document, property, &inner, found);
     }
     if is_a("object") && named.is_none_or(serde_json::Map::is_empty) {
         // An object without properties may contain anything.

@@ -141,7 +141,7 @@ const SECRET: [&str; 16] = [
 pub const ADDRESSES: [&str; 1] = ["webhooks_set body url"];
 
 /// Fields that need a new session for each text, because a session accepts them only once or a few times a day.
-const FRESH: [&str; 7] = [
+const NEW_SESSION_FIELDS: [&str; 7] = [
     "conversations_answer body choices[]",
     "conversations_answer body text",
     "conversations_close body reason",
@@ -213,7 +213,7 @@ pub fn needs_bots(operation: &str) -> bool {
 }
 
 pub fn needs_new_session(field: &Field) -> bool {
-    FRESH.contains(&field.name().as_str())
+    NEW_SESSION_FIELDS.contains(&field.name().as_str())
 }
 
 /// The resources that a request acts on.
@@ -319,12 +319,12 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
         _ if operation.starts_with("end_to_end") => Vec::from_iter(super::super::end_to_end::sample_body(operation)),
-        _ if operation.starts_with("customers_") => bodies_of_customers(operation, at),
-        _ => sign_in_body(operation).map_or_else(|| bodies_of_bots(operation, at), |body| vec![body]),
+        _ if operation.starts_with("customers_") => customer_bodies(operation, at),
+        _ => sign_in_body(operation).map_or_else(|| bot_bodies(operation, at), |body| vec![body]),
     }
 }
 
-fn bodies_of_customers(operation: &str, at: &Target) -> Vec<Value> {
+fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
     let details =
         json!({ "name": "Mia", "email": "mia@home.example", "phone": "123", "attributes": { "plan": "pro" } });
     let new = [details.clone(), json!({ "user": "u1" }), json!({ "session": at.session })];
@@ -338,7 +338,7 @@ fn bodies_of_customers(operation: &str, at: &Target) -> Vec<Value> {
 }
 
 /// The bots and entries are off, so that they change nothing for the other fields.
-fn bodies_of_bots(operation: &str, at: &Target) -> Vec<Value> {
+fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "bots_set" => vec![
             json!({ "on": false, "display_name": "Ada", "when": rules()["routes"][0]["when"], "hours": "open", "team": "t9",

@@ -31,7 +31,7 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
     let visitors = format!("/v1/sites/{SITE}/visitors");
     let mut all = vec![
         ("a site to log in to", post("/v1/agents/login".into(), json!({ "site": text, "name": "x", "password": "x" }))),
-        ("a name to log in", post("/v1/agents/login".into(), json!({ "site": SITE, "name": text, "password": "x" }))),
+        ("a login name", post("/v1/agents/login".into(), json!({ "site": SITE, "name": text, "password": "x" }))),
         ("an identity token", post(visitors.clone(), json!({ "identity": { "token": text } }))),
         ("an identity user", post(visitors.clone(), json!({ "identity": { "hmac": { "user": text, "hash": "0" } } }))),
         ("an identity hash", post(visitors.clone(), json!({ "identity": { "hmac": { "user": "x", "hash": text } } }))),
@@ -51,31 +51,31 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
     let part = encoded(text);
     all.extend([
         ("a site", get(format!("/v1/sites/{part}"), "")),
-        ("a site of a widget", get(format!("/v1/sites/{part}/widget"), "")),
-        ("an agent of a picture", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
+        ("a widget's site", get(format!("/v1/sites/{part}/widget"), "")),
+        ("a picture's agent", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
         ("a logo", get(format!("/v1/sites/{SITE}/logo/{part}"), "")),
         ("a picture", get(format!("/v1/pictures/a1/{part}"), "")),
         ("a connection", get(format!("/v1/poll/{part}?after=0"), "")),
-        ("a site of a callback", post(format!("/v1/channels/{part}"), json!({}))),
-        ("a channel of a callback", get(format!("/v1/channels/{SITE}/{part}?echostr={part}"), "")),
+        ("a callback's site", post(format!("/v1/channels/{part}"), json!({}))),
+        ("a callback's channel", get(format!("/v1/channels/{SITE}/{part}?echostr={part}"), "")),
         ("a site for visitors", post(format!("/v1/sites/{part}/visitors"), json!({}))),
         ("a transcript format", get(format!("/v1/visitors/transcript?format={part}"), visitor_token)),
-        ("a session of an image", get(format!("/v1/images/{part}/0a1b2c3d4e5f60718293a4b5c6d7e8f9"), visitor_token)),
+        ("an image's session", get(format!("/v1/images/{part}/0a1b2c3d4e5f60718293a4b5c6d7e8f9"), visitor_token)),
         ("an attachment", get(format!("/v1/files/{session}/{part}"), visitor_token)),
         ("a thumbnail", get(format!("/v1/images/{session}/{part}/thumbnail"), visitor_token)),
         ("a signature", get(format!("/v1/files/{session}/0a1b2c3d4e5f60718293a4b5c6d7e8f9?until=1&sign={part}"), "")),
         (
-            "a time of a signature",
+            "a signature's expiry time",
             get(format!("/v1/files/{session}/0a1b2c3d4e5f60718293a4b5c6d7e8f9?until={part}&sign=x"), ""),
         ),
         ("a file of the demo", get(format!("/demo/{part}"), "")),
         ("a path", get(format!("/{part}"), "")),
         (
-            "a key to unsubscribe",
+            "an unsubscribe key",
             Request { method: "POST".into(), ..get(format!("/v1/unsubscribe/{session}?key={part}"), "") },
         ),
         (
-            "a session to unsubscribe",
+            "an unsubscribe session",
             Request { method: "POST".into(), ..get(format!("/v1/unsubscribe/{part}?key=0"), "") },
         ),
     ]);
@@ -108,7 +108,7 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
         let page = client.call(&Request { method, path, ..Request::default() }).await?;
         let usual = usual_page.get_or_insert_with(|| page.body.clone());
         if page.status != 200 || page.body != *usual {
-            wrong.push(format!("the page to unsubscribe {text:.60?}: {}", page.text()));
+            wrong.push(format!("the unsubscribe page {text:.60?}: {}", page.text()));
         }
         // The number of uploads stays within a session's daily limit.
         let (method, path) = ("POST".to_owned(), format!("/v1/attachments?name={}", encoded(&text)));

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 const HARMLESS: &str = "good day";
 /// The longest wait for all emails and webhooks.
-const SENT_WITHIN: Duration = Duration::from_secs(90);
+const SEND_TIMEOUT: Duration = Duration::from_secs(90);
 /// The recipients of transcripts, and of messages that visitors leave while the site is closed.
-const BOSS: &str = "boss@shop.example";
+const TRANSCRIPT_RECIPIENT: &str = "boss@shop.example";
 const DESK: &str = "desk@shop.example";
 
 struct Shop {
@@ -118,7 +118,7 @@ impl Shop {
         let (mut pushes, path) = (Vec::new(), format!("/v1/conversations/{session}"));
         let mut frame = async |id: u64, verb: &str, mut body: Value| {
             body["session"] = session.clone().into();
-            socket.ask(&json!({ "id": id, verb: body }), SOON, &mut pushes).await
+            socket.ask(&json!({ "id": id, verb: body }), DEFAULT_TIMEOUT, &mut pushes).await
         };
         // Some of these fields may refuse the text. The pages then contain the others.
         frame(2, "about", json!({ "facts": { "page": text } })).await?;
@@ -143,7 +143,7 @@ impl Shop {
         ensure!(!sent["ack"].is_null(), "{sent}");
         let (client, ann) = (&mut self.client, self.ann.to_string());
         let view = Request { method: "GET".into(), path: path.clone(), token: owner.clone(), ..Request::default() };
-        let assigned = wait::until("ann is assigned", SOON, async || {
+        let assigned = wait::until("ann is assigned", DEFAULT_TIMEOUT, async || {
             let view = client.json(&view).await.ok()?;
             (view["agent"] == ann).then_some(())
         });
@@ -169,7 +169,7 @@ impl Shop {
             ensure!(contains_text(&json_of(&json)?, text), "{what} lacks the message: {}", json.text());
         }
         self.call_ok("POST", "/v1/mail/test", Some(json!({ "to": format!("test{at}@shop.example") }))).await?;
-        self.call_ok("POST", &format!("{path}/transcript/mail"), Some(json!({ "to": BOSS }))).await?;
+        self.call_ok("POST", &format!("{path}/transcript/mail"), Some(json!({ "to": TRANSCRIPT_RECIPIENT }))).await?;
         Ok(true)
     }
 
@@ -180,16 +180,16 @@ impl Shop {
             (2, "about", json!({ "session": session, "facts": { "page": text } })),
             (3, "send", json!({ "session": session, "cid": "a", "text": text })),
         ] {
-            let response = socket.ask(&json!({ "id": id, verb: body }), SOON, &mut Vec::new()).await?;
+            let response = socket.ask(&json!({ "id": id, verb: body }), DEFAULT_TIMEOUT, &mut Vec::new()).await?;
             ensure!(verb == "about" || !response["ack"].is_null(), "{response}");
         }
         Ok(())
     }
 
-    /// Waits until this many emails have arrived for the recipients that `is_to` accepts.
-    async fn wait_for_emails(&mut self, count: usize, is_to: impl Fn(&str) -> bool) -> anyhow::Result<()> {
-        let arrived = wait::until("the emails arrive", SENT_WITHIN, async || {
-            let ids = self.server.accepted().into_iter().filter(|delivery| is_to(&delivery.to[0]));
+    /// Waits until this many emails have arrived for the recipients that `is_recipient` accepts.
+    async fn wait_for_emails(&mut self, count: usize, is_recipient: impl Fn(&str) -> bool) -> anyhow::Result<()> {
+        let arrived = wait::until("the emails arrive", SEND_TIMEOUT, async || {
+            let ids = self.server.accepted().into_iter().filter(|delivery| is_recipient(&delivery.to[0]));
             let ids: BTreeSet<String> = ids.filter_map(|delivery| id_of(&delivery.text)).collect();
             (ids.len() >= count).then_some(())
         });
@@ -200,7 +200,7 @@ impl Shop {
                 .received()
                 .into_iter()
                 .map(|delivery| delivery.to[0].clone())
-                .filter(|to| is_to(to))
+                .filter(|to| is_recipient(to))
                 .collect();
             anyhow::bail!("{error:#}: {} of {count} recipients were tried, {tried:?}; queue: {queue}", tried.len());
         }
@@ -212,7 +212,7 @@ fn id_of(text: &[u8]) -> Option<String> {
     MessageParser::default().parse(text)?.message_id().map(str::to_owned)
 }
 
-/// Returns the structure of an email: its headers, its parts, and the tags of its page.
+/// Returns the structure of an email: its headers, its parts, and the tags of its HTML.
 fn shape_of_email(text: &[u8]) -> anyhow::Result<Vec<String>> {
     let email = MessageParser::default().parse(text).context("not a valid email")?;
     let mut shape: Vec<String> = email.headers().iter().map(|header| header.name().to_owned()).collect();
@@ -239,10 +239,10 @@ async fn hostile_texts_do_not_change_the_structure_of_any_output() -> anyhow::Re
     }
     ensure!(sent.len() > texts.len() * 9 / 10, "only {} of {} texts were sent", sent.len(), texts.len());
     shop.wait_for_emails(sent.len(), |to| to.starts_with('v')).await.context("missed messages")?;
-    shop.wait_for_emails(sent.len(), |to| to == BOSS).await.context("transcripts")?;
+    shop.wait_for_emails(sent.len(), |to| to == TRANSCRIPT_RECIPIENT).await.context("transcripts")?;
     let hours = json!({ "hours": { "zone": "UTC", "days": [{ "date": "2099-01-01", "open": [{ "from": "10:00", "to": "11:00" }] }] } });
     shop.call_ok("PUT", "/v1/rules", Some(hours)).await?;
-    let closed = wait::until("the site is closed", SOON, async || {
+    let closed = wait::until("the site is closed", DEFAULT_TIMEOUT, async || {
         let state = shop.call("", "GET", &format!("/v1/sites/{SITE}"), None).await.ok()?;
         json_of(&state).ok().filter(|state| state["open"] == false)
     });
@@ -250,7 +250,7 @@ async fn hostile_texts_do_not_change_the_structure_of_any_output() -> anyhow::Re
     for (at, text) in &sent {
         shop.leave_message(1_000 + at, text).await.with_context(|| format!("{text:.60?}"))?;
     }
-    shop.wait_for_emails(sent.len(), |to| to == DESK).await.context("messages that were left")?;
+    shop.wait_for_emails(sent.len(), |to| to == DESK).await.context("offline messages")?;
     for delivery in shop.server.accepted() {
         ensure!(delivery.from == "chat@everdesk.example" && delivery.to.len() == 1, "{delivery:?}");
         let what =
@@ -271,7 +271,7 @@ async fn hostile_texts_do_not_change_the_structure_of_any_output() -> anyhow::Re
 }
 
 async fn check_webhook_shapes(shop: &Shop, sent: &[(usize, &String)], shapes: &mut Shapes) -> anyhow::Result<()> {
-    let all = wait::until("every text is delivered", SENT_WITHIN, async || {
+    let all = wait::until("every text is delivered", SEND_TIMEOUT, async || {
         let deliveries = shop.receiver.deliveries();
         let is_delivered =
             |text: &String| deliveries.iter().any(|delivery| contains_text(&delivery.body["event"], text));

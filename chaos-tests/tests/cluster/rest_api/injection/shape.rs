@@ -1,6 +1,6 @@
 //! Reduces a page to its structure: its tags with the names of their attributes.
-//! Invariant: anything other than a tag as this product writes it or a text without angle brackets is an error, however
-//! a browser would parse it.
+//! Invariant: a page may contain only tags in the form that this product writes, and text without angle brackets.
+//! Anything else is an error, even if a browser would accept it.
 
 use anyhow::{Context, bail, ensure};
 

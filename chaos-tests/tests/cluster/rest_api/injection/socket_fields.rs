@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const CONCURRENCY: usize = 6;
 /// How long to wait for a draft, which may be lost, before it is typed again.
-const PUSHED_WITHIN: Duration = Duration::from_millis(500);
+const PUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 struct Site {
     cluster: Cluster,
@@ -71,7 +71,7 @@ impl Site {
         let response = chat.call(false, "send", &message).await?;
         ensure!(!response["ack"].is_null(), "{response}");
         let request = self.get(format!("/v1/conversations/{}", chat.session));
-        let assigned = wait::until("ann is assigned", SOON, async || {
+        let assigned = wait::until("ann is assigned", DEFAULT_TIMEOUT, async || {
             let view = client.json(&request).await.ok()?;
             (view["agent"] == self.ann.to_string()).then_some(())
         });
@@ -101,7 +101,7 @@ impl Site {
         let body = with_text(&body[0], &field.at, text).context("no sample body has the field")?;
         let mut socket = Socket::open(self.addr()).await?;
         socket.send(&json!({ "id": 1, "hello": body })).await?;
-        let Incoming::Frame(response) = socket.next(SOON).await? else { anyhow::bail!("no response") };
+        let Incoming::Frame(response) = socket.next(DEFAULT_TIMEOUT).await? else { anyhow::bail!("no response") };
         let accepted = is_accepted(&response)?;
         ensure!(!accepted || read_back(field) == Some(Some(ReadBack::Nowhere)), "unexpectedly accepted: {response}");
         Ok(accepted)
@@ -122,7 +122,7 @@ impl Site {
         }
         let response = chat.call(is_sent_by_agent(field), &field.verb, &body).await?;
         let accepted = is_accepted(&response)?;
-        // This resets the count of errors in a row, which would close the socket.
+        // The ping resets the count of consecutive errors, which would otherwise close the socket.
         let pong = chat.call(is_sent_by_agent(field), "ping", &json!({})).await?;
         ensure!(!pong["pong"].is_null(), "{pong}");
         if !accepted {
@@ -174,13 +174,13 @@ impl Chat {
         self.next += 1;
         let frame = json!({ "id": self.next, verb: body });
         let socket = if by_ann { &mut self.ann } else { &mut self.visitor };
-        socket.ask(&frame, SOON, &mut self.pushes).await
+        socket.ask(&frame, DEFAULT_TIMEOUT, &mut self.pushes).await
     }
 
     /// Waits until ann receives the draft. It may be lost, in which case it is typed again.
     async fn wait_for_draft(&mut self, text: &str) -> anyhow::Result<()> {
         for _ in 0..20 {
-            while let Incoming::Frame(push) = self.ann.next(PUSHED_WITHIN).await? {
+            while let Incoming::Frame(push) = self.ann.next(PUSH_TIMEOUT).await? {
                 if contains_text(&push["typing"], text) {
                     return Ok(());
                 }

@@ -14,7 +14,7 @@ fn email(from: &str, id: u32, text: &str) -> String {
     )
 }
 
-/// Adds the channel, and returns the authorization of the mail server.
+/// Adds the channel, and returns the `Authorization` header for the mail server.
 async fn add_channel(mail: &MailSite, fields: Value) -> anyhow::Result<String> {
     mail.call_ok("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
     Ok(format!("Bearer {}", create_key(&mail.cluster.node(1).client, &mail.owner, "mail", &["mail:receive"]).await?))
@@ -36,7 +36,7 @@ async fn test_connection(cluster: &Cluster, owner: &str) -> anyhow::Result<Value
 }
 
 async fn first_email(server: &SmtpServer) -> anyhow::Result<Incoming> {
-    wait::until("the reply is sent", MAIL_WITHIN, async || server.accepted().into_iter().next()).await
+    wait::until("the reply is sent", EMAIL_TIMEOUT, async || server.accepted().into_iter().next()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -62,7 +62,7 @@ async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     }
     let is_logged =
         async || history(&mail.cluster, &mail.owner, session).await.ok()?.contains("platform_id").then_some(());
-    wait::until("the reply is marked as sent", SOON, is_logged).await?;
+    wait::until("the reply is marked as sent", DEFAULT_TIMEOUT, is_logged).await?;
     let bounce = format!(
         "From: mailer-daemon@example.org\r\nTo: {}\r\nX-Failed-Recipients: ada@example.org\r\n\r\n{raw}",
         delivery.from
@@ -156,7 +156,7 @@ fn put(maildir: &Path, id: u32, text: &str, age: Duration) -> anyhow::Result<()>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Dovecot: make imap-test"]
-async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering() -> anyhow::Result<()> {
+async fn dovecot_emails_are_stored_once_across_restart_and_renumbering() -> anyhow::Result<()> {
     let dir = std::env::var("EVERDESK_TEST_DOVECOT")?;
     let maildir = Path::new(&dir).join("mail");
     let mut cluster = Cluster::start_one_with_env(&format!("SSL_CERT_FILE={dir}/ca.pem"), &LOOPBACK).await?;
@@ -176,7 +176,7 @@ async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering
         let result = test_connection(&cluster, &owner).await?.to_string();
         ensure!(result.contains(expected), "{imap}: {result}");
     }
-    // The inbound route returns the session, and delivers an email that is also in the mailbox.
+    // Post an email that will also arrive in the mailbox. The response names the session.
     let key = format!("Bearer {}", create_key(&cluster.node(1).client, &owner, "mail", &["mail:receive"]).await?);
     let mut connection = chaos_tests::http::Connection::open(&cluster.node(1).client).await?;
     let twice = email("ada@example.org", 2, "the first email");
@@ -185,7 +185,7 @@ async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering
     let session = json_of(&response)?["session"].as_str().context("no session")?.to_owned();
     let until = async |cluster: &Cluster, text: &str| {
         let find = async || history(cluster, &owner, &session).await.ok().filter(|events| events.contains(text));
-        wait::until("the email is stored", MAIL_WITHIN, find).await.with_context(|| cluster.log_tail(1))
+        wait::until("the email is stored", EMAIL_TIMEOUT, find).await.with_context(|| cluster.log_tail(1))
     };
     put(&maildir, 2, "the first email", Duration::ZERO)?;
     put(&maildir, 3, &format!("{}\r\n", "x".repeat(998)).repeat(38_000), Duration::ZERO)?;

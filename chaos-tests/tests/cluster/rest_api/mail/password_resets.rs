@@ -13,7 +13,7 @@ impl MailSite {
     /// Waits for the email with this subject, and returns its link.
     async fn link_in(&self, to: &str, subject: &str) -> anyhow::Result<Value> {
         let find = async || self.accepted_for(to).ok()?.into_iter().find(|email| email.subject.contains(subject));
-        let text = wait::until("the email arrives", MAIL_WITHIN, find).await?.text;
+        let text = wait::until("the email arrives", EMAIL_TIMEOUT, find).await?.text;
         let link = text.lines().find_map(|line| line.strip_prefix("https://chat.shop.example/console/?site=demo#"));
         Ok(link.with_context(|| format!("no link in {text}"))?.into())
     }
@@ -47,7 +47,7 @@ async fn an_invited_agent_sets_and_resets_a_password_by_email() -> anyhow::Resul
     }
     let fern_token = http::login(&mail.cluster.node(1).client, SITE, "fern", NEW_PASSWORD).await?.token;
 
-    // The mailbox may be the admin's own, so the address is invalid once they lose access, until Fern saves it.
+    // The admin may have entered their own address. Once they are removed, it is unusable until Fern saves it herself.
     mail.call_ok("DELETE", &format!("/v1/agents/{admin}"), None).await?;
     ensure!(!mail.can_reset(&fern_token).await?);
     let own = json!({ "email": "fern@shop.example", "password": NEW_PASSWORD });
@@ -98,6 +98,10 @@ async fn resets_give_an_admin_no_access_to_higher_roles() -> anyhow::Result<()> 
     let refused = mail
         .call(&admin_token, "POST", "/v1/agents", Some(json!({ "name": "cy", "password": "Demo20261227" })))
         .await?;
-    ensure!(refused.text().contains("easy to guess"), "the site's name is a password: {}", refused.text());
+    ensure!(
+        refused.text().contains("easy to guess"),
+        "a password based on the site's name was accepted: {}",
+        refused.text()
+    );
     Ok(())
 }

@@ -8,7 +8,7 @@ const PATH: &str = "/v1/mail/inbound/mime";
 /// Delivers an email to each node in turn, until one accepts or refuses it.
 pub(super) async fn deliver(mail: &MailSite, authorization: &str, email: &str) -> anyhow::Result<Answer> {
     let headers = [("Connection", "close"), ("Authorization", authorization), ("Content-Type", "message/rfc822")];
-    let delivered = wait::until("a node responds to the email", MAIL_WITHIN, async || {
+    let delivered = wait::until("a node responds to the email", EMAIL_TIMEOUT, async || {
         for node in mail.cluster.members() {
             let Ok(mut connection) = Connection::open(&node.client).await else { continue };
             let result = connection.request("POST", PATH, &headers, email.as_bytes()).await;

@@ -77,7 +77,7 @@ async fn a_deeply_nested_email_does_not_crash_the_node() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_email_of_line_breaks_takes_little_memory() -> anyhow::Result<()> {
+async fn an_email_full_of_line_breaks_takes_little_memory() -> anyhow::Result<()> {
     let mut mailbox = Mailbox::start().await?;
     let peak =
         |mailbox: &mut Mailbox| mailbox.mail.cluster.process(1).map(|node| node.rss_peak_bytes()).context("no node");
@@ -97,7 +97,7 @@ async fn an_email_of_line_breaks_takes_little_memory() -> anyhow::Result<()> {
 async fn oversized_reply_is_truncated_and_erased_with_its_original() -> anyhow::Result<()> {
     let mailbox = Mailbox::start().await?;
     let label = mailbox.download(url_in(&mailbox.text, "/v1/files/")?).await?;
-    ensure!(label.status == 200 && label.body == b"%PDF label", "the visitor gets the agent's file");
+    ensure!(label.status == 200 && label.body == b"%PDF label", "the visitor must get the agent's file");
     let until_s: u64 = url_in(&mailbox.text, "?until=")?.split(['=', '&']).nth(1).context("no expiry")?.parse()?;
     let days = until_s.saturating_sub(std::time::UNIX_EPOCH.elapsed()?.as_secs()).div_ceil(86_400);
     ensure!((14..=15).contains(&days), "the link lasts {days} days");
@@ -158,7 +158,7 @@ async fn retention_deletes_the_original_of_a_reply() -> anyhow::Result<()> {
     ensure!(mailbox.download(original).await?.text().contains("From: noa@home.example"));
     mailbox.mail.ann.client.close(mailbox.session).await?;
     mailbox.mail.call_ok("PUT", "/v1/settings", Some(json!({ "retention_days": 1 }))).await?;
-    let deleted = wait::until("the original is deleted", 3 * SOON, async || {
+    let deleted = wait::until("the original is deleted", 3 * DEFAULT_TIMEOUT, async || {
         mailbox.download(original).await.ok().filter(|response| response.status == 401)
     });
     deleted.await.map(drop)
@@ -168,11 +168,11 @@ async fn retention_deletes_the_original_of_a_reply() -> anyhow::Result<()> {
 async fn only_the_visitor_can_reply_until_a_merge_or_site_closure() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let (session, token, _visitor) = mail.unverified_visitor("first@example.com").await?;
-    let order = format!("/v1/conversations/{session}/transcript/mail");
-    mail.call_ok("POST", &order, Some(json!({ "to": "boss@example.com" }))).await?;
+    let transcript_path = format!("/v1/conversations/{session}/transcript/mail");
+    mail.call_ok("POST", &transcript_path, Some(json!({ "to": "boss@example.com" }))).await?;
     mail.wait_for_emails("boss@example.com", 1).await?;
     ensure!(last_reply_to(&mail).is_none(), "somebody else can write as the visitor");
-    mail.call_ok("POST", &order, Some(json!({}))).await?;
+    mail.call_ok("POST", &transcript_path, Some(json!({}))).await?;
     let text = mail.wait_for_emails("first@example.com", 1).await?.remove(0).text;
     let reply_to = last_reply_to(&mail).context("no reply address")?;
     let mailbox = Mailbox { mail, session, token, text, reply_to };

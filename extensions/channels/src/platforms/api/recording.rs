@@ -26,10 +26,10 @@ impl Recording {
 
     /// The account of the first callback, at the time of the recording.
     pub fn fixture(&self) -> Fixture {
-        self.fixture_of(&self.list("callbacks")[0])
+        self.fixture_for_case(&self.list("callbacks")[0])
     }
 
-    fn fixture_of(&self, case: &Value) -> Fixture {
+    fn fixture_for_case(&self, case: &Value) -> Fixture {
         let mut fixture = Fixture::new(self.platform, &pairs(&case["account"]));
         fixture.account.settings.base_url = "http://127.0.0.1:9".into();
         fixture.host.state().now_ms = case["now_ms"].as_u64().unwrap();
@@ -39,7 +39,7 @@ impl Recording {
     pub fn receive(&self, case: &Value) -> Result<Inbound, Rejected> {
         let [method, query, body] = ["method", "query", "body"].map(|field| wire::text(&case[field]));
         let (request, account) =
-            (callback(&method, &query, &pairs(&case["headers"]), body), self.fixture_of(case).account);
+            (callback(&method, &query, &pairs(&case["headers"]), body), self.fixture_for_case(case).account);
         account.platform.receive(&account, &request, case["now_ms"].as_u64().unwrap())
     }
 
@@ -53,7 +53,8 @@ impl Recording {
         event
     }
 
-    /// Checks that the platform accepts and rejects the same callbacks as the library, and finds the same in them.
+    /// Checks that the platform accepts and rejects the same callbacks as the library, and parses the same values from
+    /// them.
     pub fn check_callbacks(&self) {
         for case in self.list("callbacks") {
             let inbound = self.receive(case).unwrap_or_else(|why| panic!("{}: {why:?}", case["name"]));

@@ -20,7 +20,7 @@ fn refusal(body: &str) -> String {
 }
 
 #[test]
-fn signatures_and_timestamps_are_checked_as_by_the_library() {
+fn signature_and_timestamp_checks_match_reference_library() {
     recording().check_callbacks();
 }
 
@@ -39,7 +39,7 @@ fn a_message_has_its_text_files_and_user() {
 }
 
 #[test]
-fn an_invalid_body_is_answered_with_the_field_that_is_wrong() {
+fn invalid_body_error_names_the_invalid_field() {
     assert!(refusal("{").starts_with("the body is not valid JSON"));
     assert!(refusal(&"[".repeat(100_000)).starts_with("the body is not valid JSON"));
     let changes = [
@@ -67,7 +67,7 @@ fn an_invalid_body_is_answered_with_the_field_that_is_wrong() {
 }
 
 #[test]
-fn requests_are_signed_as_by_the_library() {
+fn request_signatures_match_reference_library() {
     let (recording, fixture) = (recording(), recording().fixture());
     (0..3).for_each(|_| fixture.respond(204, &[], ""));
     ready(fixture.client().send("u1", &text_part("你好", &["Yes", "No"]))).unwrap();
@@ -109,7 +109,7 @@ fn an_account_needs_a_web_url_and_a_long_secret() {
 }
 
 #[test]
-fn pitfall_10_a_file_is_copied_at_once() {
+fn file_is_copied_at_once() {
     let (recording, fixture) = (recording(), recording().fixture());
     fixture.respond(200, &[], "bytes");
     store(&fixture, [recording.event("file")]);
@@ -117,7 +117,7 @@ fn pitfall_10_a_file_is_copied_at_once() {
 }
 
 #[test]
-fn pitfall_12_a_missing_file_leaves_the_text_and_a_note() {
+fn missing_file_leaves_the_text_and_a_note() {
     let (recording, fixture) = (recording(), recording().fixture());
     fixture.respond(404, &[], "not found");
     let note = "[The file a.png could not be stored: its URL returned status 404]";
@@ -125,20 +125,20 @@ fn pitfall_12_a_missing_file_leaves_the_text_and_a_note() {
 }
 
 #[test]
-fn pitfall_15_an_edit_or_recall_has_its_own_id() {
+fn edit_or_recall_has_its_own_id() {
     let [edit, recall] = ["edit", "recall"].map(|name| recording().event(name));
     assert_eq!((edit.id.as_str(), edit.content), ("e1", Content::Edit { of: "m1".into(), text: "Hi".into() }));
     assert_eq!((recall.id.as_str(), recall.content), ("r1", Content::Recall { of: "m1".into() }));
 }
 
 #[test]
-fn pitfall_16_a_reply_that_is_sent_back_is_no_visitor_message() {
+fn echoed_reply_is_not_a_visitor_message() {
     let detail = refusal(&wire::text(&recording().find("requests", "text")["body"]));
     assert!(detail.starts_with("id belongs to a message from Everdesk"), "{detail}");
 }
 
 #[test]
-fn pitfall_17_a_status_refers_to_the_sent_message() {
+fn status_refers_to_the_sent_message() {
     let of = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
     let failed = Content::Failed { of, reason: FailureReason::Other, detail: "app deleted".into() };
     let expected = [Content::Receipt { of, is_read: false }, Content::Receipt { of, is_read: true }, failed];

@@ -28,7 +28,7 @@ fn send(fixture: &Fixture, part: &Part) {
 }
 
 #[test]
-fn events_are_verified_and_parsed_as_by_the_sdk() {
+fn event_verification_and_parsing_match_sdk() {
     let recording = recording();
     recording.check_callbacks();
     for name in ["verification", "encrypted verification", "click"] {
@@ -49,7 +49,7 @@ fn unsigned_requests_reveal_nothing_about_their_decryption() {
 }
 
 #[test]
-fn each_message_type_gives_its_text_and_files() {
+fn text_and_files_are_parsed_for_each_message_type() {
     let recording = recording();
     let with_file = |text: &str, path: &str, name: &str| {
         let file = Media { id: format!("om_1/resources/{path}"), name: name.into() };
@@ -71,7 +71,7 @@ fn each_message_type_gives_its_text_and_files() {
 }
 
 #[test]
-fn messages_are_sent_as_by_the_sdk() {
+fn sent_messages_match_sdk() {
     let (recording, fixture) = (recording(), recording().fixture());
     issue_token(&fixture, "t-1");
     send(&fixture, &text_part("你好", &[]));
@@ -85,7 +85,7 @@ fn messages_are_sent_as_by_the_sdk() {
 }
 
 #[test]
-fn a_click_on_a_card_is_the_visitors_answer() {
+fn card_click_becomes_visitor_message() {
     let (recording, fixture) = (recording(), connected());
     send(&fixture, &text_part("OK?", &["Yes", "No"]));
     let body = describe(&fixture.requests()[0])["body"].take();
@@ -98,7 +98,7 @@ fn a_click_on_a_card_is_the_visitors_answer() {
 }
 
 #[test]
-fn a_rejected_token_is_replaced_and_the_uuid_stays() {
+fn rejected_token_is_refreshed_and_retry_reuses_uuid() {
     let fixture = connected();
     fixture.respond_json(400, json!({ "code": 99_991_663, "msg": "invalid token" }));
     issue_token(&fixture, "t-2");
@@ -109,7 +109,7 @@ fn a_rejected_token_is_replaced_and_the_uuid_stays() {
 }
 
 #[test]
-fn errors_are_retried_reported_or_final_by_their_code() {
+fn errors_are_classified_by_code() {
     let fixture = connected();
     let fail = |status, code: u64| {
         fixture.respond(status, &[("x-ogw-ratelimit-reset", "7")], json!({ "code": code, "msg": "m" }).to_string());
@@ -127,7 +127,7 @@ fn errors_are_retried_reported_or_final_by_their_code() {
 }
 
 #[test]
-fn pitfall_01_a_message_under_a_new_event_id_is_stored_once_hours_later() {
+fn late_redelivery_with_new_event_id_is_deduplicated() {
     let recording = recording();
     let mut late = recording.find("callbacks", "encrypted").clone();
     late["now_ms"] = json!(late["now_ms"].as_u64().unwrap() + 7 * 3_600_000);
@@ -136,7 +136,7 @@ fn pitfall_01_a_message_under_a_new_event_id_is_stored_once_hours_later() {
 }
 
 #[test]
-fn pitfall_10_a_file_is_copied_at_once() {
+fn file_is_copied_at_once() {
     let (recording, fixture) = (recording(), connected());
     fixture.respond(200, &[], "bytes");
     store(&fixture, [recording.event("image")]);
@@ -145,7 +145,7 @@ fn pitfall_10_a_file_is_copied_at_once() {
 }
 
 #[test]
-fn pitfall_12_a_refused_file_leaves_a_note_and_unknown_events_pass() {
+fn refused_file_adds_note_and_unknown_events_are_accepted() {
     let (recording, fixture) = (recording(), connected());
     fixture.respond_json(400, json!({ "code": 234_037, "msg": "too large" }));
     let note = "[The file a.pdf could not be stored: Feishu error 234037: too large]";
@@ -156,12 +156,12 @@ fn pitfall_12_a_refused_file_leaves_a_note_and_unknown_events_pass() {
 }
 
 #[test]
-fn pitfall_14_groups_and_other_bots_are_ignored() {
+fn groups_and_other_bots_are_ignored() {
     assert_eq!(["group", "bot"].map(|name| recording().inbound(name).events.len()), [0, 0]);
 }
 
 #[test]
-fn pitfall_15_a_recall_finds_the_visitor_and_the_message() {
+fn recall_finds_the_visitor_and_the_message() {
     let [original, recall] = ["text", "recall"].map(|name| recording().event(name));
     assert_ne!(recall.id, original.id);
     assert_eq!((recall.from.user, recall.content), (original.from.user, Content::Recall { of: original.id }));

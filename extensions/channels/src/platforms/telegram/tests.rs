@@ -28,7 +28,7 @@ fn paths(fixture: &Fixture) -> Vec<String> {
 }
 
 #[test]
-fn updates_are_verified_and_parsed_as_by_aiogram() {
+fn update_verification_and_parsing_match_aiogram() {
     recording().check_callbacks();
 }
 
@@ -42,7 +42,7 @@ fn other_content_becomes_a_text_or_a_placeholder() {
 }
 
 #[test]
-fn messages_and_the_webhook_are_sent_as_by_aiogram() {
+fn message_and_webhook_requests_match_aiogram() {
     let (recording, fixture) = (recording(), recording().fixture());
     let texts = [("text", text_part("你好", &[])), ("choices", text_part("OK?", &["Yes", "No"]))];
     let files = ["image/png", "audio/ogg", "audio/mpeg", "video/mp4", "application/pdf"];
@@ -57,7 +57,7 @@ fn messages_and_the_webhook_are_sent_as_by_aiogram() {
 }
 
 #[test]
-fn errors_are_classified_as_by_aiogram() {
+fn error_classification_matches_aiogram() {
     let (recording, fixture) = (recording(), recording().fixture());
     for error in recording.list("errors") {
         fixture.respond_json(error["status"].as_u64().unwrap().try_into().unwrap(), error["body"].clone());
@@ -90,14 +90,14 @@ fn a_token_must_be_safe_in_a_url_and_only_its_id_is_permanent() {
 }
 
 #[test]
-fn pitfall_01_a_message_under_a_new_update_id_is_stored_once() {
+fn redelivery_with_new_update_id_is_deduplicated() {
     let recording = recording();
     let events = ["text", "text again"].map(|name| recording.event(name));
     assert_eq!(store(&recording.fixture(), events), ["Hello 你好 😀"]);
 }
 
 #[test]
-fn pitfall_06_a_long_text_is_split_at_4096_units_and_sent_as_utf8() {
+fn long_text_is_split_at_4096_units_and_sent_as_utf8() {
     let (fixture, text) = (recording().fixture(), format!("a{}", "😀".repeat(2_048)));
     let (from, device, cid, text) = (Party::System, "d".into(), "c".into(), text.as_str().into());
     let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() };
@@ -117,7 +117,7 @@ fn pitfall_06_a_long_text_is_split_at_4096_units_and_sent_as_utf8() {
 }
 
 #[test]
-fn pitfall_10_each_download_requests_a_new_link() {
+fn each_download_requests_a_new_link() {
     let (fixture, media) = (recording().fixture(), Media { id: "v".into(), name: "voice.ogg".into() });
     let [expired, fresh] = [("old", 404), ("new", 200)].map(|(path, status)| {
         succeed(&fixture, json!({ "file_path": path }));
@@ -130,7 +130,7 @@ fn pitfall_10_each_download_requests_a_new_link() {
 }
 
 #[test]
-fn pitfall_12_a_file_over_20_mb_leaves_the_caption_and_a_note() {
+fn file_over_20_mb_leaves_the_caption_and_a_note() {
     let (recording, fixture) = (recording(), recording().fixture());
     refuse(&fixture, "Bad Request: file is too big");
     let note = "[The file a.zip could not be stored: Telegram returned: Bad Request: file is too big]";
@@ -138,7 +138,7 @@ fn pitfall_12_a_file_over_20_mb_leaves_the_caption_and_a_note() {
 }
 
 #[test]
-fn pitfall_12_an_unreadable_update_is_acknowledged() {
+fn unreadable_update_is_acknowledged() {
     let recording = recording();
     let mut case = recording.find("callbacks", "text").clone();
     for body in ["{", "[]", r#"{"update_id":1,"new_kind":{}}"#, r#"{"message":{"chat":{"type":"private"}}}"#] {
@@ -149,14 +149,14 @@ fn pitfall_12_an_unreadable_update_is_acknowledged() {
 }
 
 #[test]
-fn pitfall_14_groups_and_channels_are_ignored() {
+fn groups_and_channels_are_ignored() {
     for name in ["group", "supergroup", "channel"] {
         assert_eq!(recording().inbound(name).events, [], "{name}");
     }
 }
 
 #[test]
-fn pitfall_15_each_edit_has_its_own_id_and_names_the_original() {
+fn each_edit_has_own_id_and_references_original() {
     let recording = recording();
     let [original, first, second] = ["text", "edit", "second edit"].map(|name| recording.event(name));
     assert!(original.id != first.id && first.id != second.id);

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 /// WeCom has already accepted a message with this `msgid`.
-const REPEATED_MSGID: i64 = 95033;
+const DUPLICATE_MSGID: i64 = 95033;
 /// The pause after a rate limit. Most of them are per minute.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(10);
 
@@ -49,7 +49,7 @@ pub fn check(body: Value) -> Result<Value, Failure> {
     let explain = |what: &str| format!("{what} (error {code})");
     let refused = |reason, what: &str| Failure::Refused(reason, explain(what));
     Err(match code {
-        0 | REPEATED_MSGID => return Ok(body),
+        0 | DUPLICATE_MSGID => return Ok(body),
         -1 => Failure::retry(explain("the platform is busy")),
         45009 | 45011 | 45033 => Failure::Retry(THROTTLED_PAUSE, explain("the platform's rate limit was reached")),
         40001 | 40014 | 42001 => Failure::Token(explain("the platform rejected the credentials")),

@@ -61,7 +61,8 @@ pub fn open(
     (id == receiver.as_bytes()).then_some(message).ok_or(other)
 }
 
-/// The plaintext is 16 random bytes, the message's length, the message, the receiver's id, and up to 32 bytes of padding.
+/// The plaintext is 16 random bytes, the message's length, the message, the receiver's id, and up to 32 bytes of
+/// padding.
 fn decrypt(account: &Account, encrypted: &str) -> Option<(Vec<u8>, Vec<u8>)> {
     let key = key(account)?;
     let cipher = cbc::Decryptor::<aes::Aes256>::new_from_slices(&key, &key[..16]).ok()?;
@@ -72,7 +73,8 @@ fn decrypt(account: &Account, encrypted: &str) -> Option<(Vec<u8>, Vec<u8>)> {
     Some((message.to_vec(), id.to_vec()))
 }
 
-/// The 43 characters hold two bits more than the key, which strict Base64 rejects. A 44th character moves them into a spare byte.
+/// The 43 characters hold two bits more than the key, which strict Base64 rejects. A 44th character moves them into a
+/// spare byte.
 fn key(account: &Account) -> Option<[u8; 32]> {
     let bytes = Base64::decode_vec(&format!("{}A", account.get("aes_key"))).ok()?;
     bytes.split_last()?.1.try_into().ok()

@@ -19,7 +19,8 @@ pub fn content(kind: &str, id: String, text: String) -> Content {
     Content::Message { text, files: vec![Media { id, name: kind.into() }] }
 }
 
-/// Returns the content of a message with the file. The platforms check the extension, so media get the one of their type.
+/// Returns the content of a message with the file. The platforms check the extension, so `name` must have the extension
+/// of the file's type.
 pub async fn upload(client: &Client<'_>, kind: &str, name: &str, file: &OutboundFile) -> Result<Value, Failure> {
     let url = format!("{}&type={kind}", api::url(client, "media/upload").await?);
     let request = wire::post_form(&url, None, &[], ("media", &OutboundFile { name: name.into(), ..file.clone() }))?;
@@ -31,21 +32,25 @@ pub async fn upload(client: &Client<'_>, kind: &str, name: &str, file: &Outbound
 pub async fn download(client: &Client<'_>, media: &Media) -> Result<File, Failure> {
     let url = format!("{}&media_id={}", api::url(client, "media/get").await?, wire::encode(&media.id));
     let mut response = client.fetch(wire::get(&url, None)?).await?;
-    if let Some(body) = json_instead(media, &response) {
+    if let Some(body) = parse_json_response(media, &response) {
         let url = text(&api::check(body)?["video_url"]);
         if media.name == "video" && !url.is_empty() {
             response = client.fetch(wire::get(&url, None)?).await?;
         }
     }
     let is_page = header(response.headers(), "content-type").starts_with("text/html") && !is_document(media, &response);
-    if response.status() != 200 || response.body().is_empty() || is_page || json_instead(media, &response).is_some() {
+    if response.status() != 200
+        || response.body().is_empty()
+        || is_page
+        || parse_json_response(media, &response).is_some()
+    {
         return Err(wire::unexpected(&response));
     }
     Ok(File { name: name(media, &response), bytes: response.into_body() })
 }
 
-/// The JSON that came instead of the file, under any `Content-Type`.
-fn json_instead(media: &Media, response: &Response) -> Option<Value> {
+/// Parses the JSON that the platform returned instead of the file, regardless of the `Content-Type`.
+fn parse_json_response(media: &Media, response: &Response) -> Option<Value> {
     let may_be_json = response.body().len() <= JSON_BYTES_MAX && !is_document(media, response);
     may_be_json.then(|| document::json(response.body()))?
 }

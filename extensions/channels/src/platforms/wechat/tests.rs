@@ -75,7 +75,7 @@ fn fixture() -> Fixture {
     fixture
 }
 
-/// The plain signature does not cover the body, so any body can follow a recorded query.
+/// The plain signature does not cover the body, so a recorded query is valid with any body.
 fn receive_plain(body: &str) -> Result<Inbound, Rejected> {
     replay("wechat", &changed(recorded("text"), "/body", body))
 }
@@ -103,7 +103,7 @@ fn store(fixture: &Fixture, received: Result<Inbound, Rejected>) -> Vec<(String,
 }
 
 #[test]
-fn every_format_gives_the_message_that_wechatpy_parsed() {
+fn parsing_matches_wechatpy_for_every_format() {
     for one in entries(RECORDING, "callbacks").iter().filter(|one| one["method"] == "POST") {
         let (received, parsed) = (replay("wechat", one).unwrap(), &one["parsed"]);
         assert_eq!(received.response.body(), b"success");
@@ -190,7 +190,7 @@ fn an_unknown_type_is_acknowledged_as_unsupported() {
 }
 
 #[test]
-fn sent_messages_equal_those_of_wechatpy() {
+fn sent_messages_match_wechatpy() {
     let theirs = |name| entry(RECORDING, "requests", name);
     let files: [(&str, &str, &[u8]); 3] =
         [("image", "image/png", b"bytes"), ("voice", "audio/amr", b"#!AMR\n"), ("video", "video/mp4", b"bytes")];
@@ -233,7 +233,7 @@ fn error_codes_decide_whether_a_message_is_retried() {
 }
 
 #[test]
-fn pitfall_02_a_key_with_trailing_bits_is_accepted() {
+fn key_with_trailing_bits_is_accepted() {
     let one = recorded("text encrypted");
     assert!(wire::text(&one["account"]["aes_key"]).ends_with('G'));
     assert_eq!(replay("wechat", &one).unwrap().events[0].content, Content::text(TEXT));
@@ -246,7 +246,7 @@ fn pitfall_02_a_key_with_trailing_bits_is_accepted() {
 }
 
 #[test]
-fn pitfall_03_a_rejected_token_is_replaced_once_without_force() {
+fn rejected_token_is_replaced_once_without_force() {
     let fixture = fixture();
     respond_code(&fixture, 42001, "access_token expired");
     issue_token(&fixture, "T2");
@@ -259,7 +259,7 @@ fn pitfall_03_a_rejected_token_is_replaced_once_without_force() {
 }
 
 #[test]
-fn pitfall_03_a_wrong_secret_is_not_tried_for_every_message() {
+fn wrong_secret_is_not_retried_for_every_message() {
     let fixture = account_of("wechat", &recorded("text"));
     respond_code(&fixture, 40125, "invalid appsecret test-secret");
     for _ in 0..3 {
@@ -270,7 +270,7 @@ fn pitfall_03_a_wrong_secret_is_not_tried_for_every_message() {
 }
 
 #[test]
-fn pitfall_04_the_error_names_the_address_to_allowlist() {
+fn error_names_the_address_to_allowlist() {
     let fixture = account_of("wechat", &recorded("text"));
     respond_code(&fixture, 40164, "invalid ip 203.0.113.7 ipv6 ::ffff:203.0.113.7, not in whitelist rid: 1-2");
     let tested = ready(fixture.client().connect(""));
@@ -279,7 +279,7 @@ fn pitfall_04_the_error_names_the_address_to_allowlist() {
 }
 
 #[test]
-fn pitfall_05_a_callback_succeeds_while_its_file_is_unavailable() {
+fn callback_succeeds_while_its_file_is_unavailable() {
     let fixture = fixture();
     fixture.respond(504, &[], "");
     assert!(store(&fixture, replay("wechat", &recorded("image"))).is_empty());
@@ -287,7 +287,7 @@ fn pitfall_05_a_callback_succeeds_while_its_file_is_unavailable() {
 }
 
 #[test]
-fn pitfall_06_text_is_sent_as_utf8_without_escapes() {
+fn text_is_sent_as_utf8_without_escapes() {
     let fixture = fixture();
     respond_code(&fixture, 0, "ok");
     send(&fixture).unwrap();
@@ -297,7 +297,7 @@ fn pitfall_06_text_is_sent_as_utf8_without_escapes() {
 }
 
 #[test]
-fn pitfall_08_voice_is_named_by_its_bytes_and_kept_from_bots() {
+fn voice_format_is_detected_from_content_and_skips_bots() {
     let speex = [b"OggS".as_slice(), &[0; 24], b"Speex   "].concat();
     let formats: [(&[u8], &str); 4] =
         [(b"#!AMR\n<", "voice.amr"), (b"\x02#!SILK_V3", "voice.silk"), (&speex, "voice.spx"), (b"\x1e\x9d", "voice")];
@@ -313,7 +313,7 @@ fn pitfall_08_voice_is_named_by_its_bytes_and_kept_from_bots() {
 }
 
 #[test]
-fn pitfall_09_a_sticker_is_a_placeholder_that_no_bot_answers() {
+fn sticker_is_a_placeholder_that_no_bot_answers() {
     for sticker in ["【收到不支持的消息类型，暂无法显示】", "[收到不支援的訊息類型，無法顯示]", "[Unsupported message]"]
     {
         let stored = store(&fixture(), receive_plain(&xml("text", &format!("<Content>{sticker}</Content>"))));
@@ -322,7 +322,7 @@ fn pitfall_09_a_sticker_is_a_placeholder_that_no_bot_answers() {
 }
 
 #[test]
-fn pitfall_09_known_codes_become_emoji() {
+fn known_codes_become_emoji() {
     assert_eq!(text::content("好/::)[微笑][Smile] /::Dyes/:strong/:@@"), Content::text("好🙂🙂🙂 😁yes👍👊"));
     let unchanged = "GET /api/:version/:list [1] [未知] /";
     assert_eq!(text::with_emoji(unchanged), unchanged);
@@ -335,7 +335,7 @@ fn pitfall_09_known_codes_become_emoji() {
 }
 
 #[test]
-fn pitfall_10_every_try_asks_for_a_new_video_url() {
+fn each_attempt_requests_a_new_video_url() {
     let fixture = fixture();
     for (path, status) in [("/first", 403), ("/second", 200)] {
         fixture.respond_json(200, json!({ "video_url": format!("http://127.0.0.1:9{path}") }));
@@ -351,7 +351,7 @@ fn pitfall_10_every_try_asks_for_a_new_video_url() {
 }
 
 #[test]
-fn pitfall_11_an_error_is_never_stored_as_a_file() {
+fn error_is_never_stored_as_a_file() {
     for (media, body, is_final) in [
         ("text/plain", r#"{"errcode":40007,"errmsg":"invalid media_id"}"#, true),
         ("image/jpeg", r#"{"errcode":-1,"errmsg":"system error"}"#, false),

@@ -1,4 +1,5 @@
-//! Tests of WeCom. Callbacks, tokens and media are compared with recordings; the `kf` API follows WeCom's documentation.
+//! Tests of WeCom. Callbacks, tokens and media are compared with recordings; the `kf` API follows WeCom's
+//! documentation.
 
 use crate::platforms::wechat::tests::{account_of, assert_same, body_of, changed, entries, entry};
 use crate::platforms::wechat::tests::{issue_token, replay, respond_code};
@@ -54,7 +55,7 @@ fn send(fixture: &Fixture, text: &str, choices: &[&str]) -> Result<String, Failu
 }
 
 #[test]
-fn pitfall_02_url_verification_returns_what_wechatpy_decrypted() {
+fn url_verification_matches_wechatpy() {
     for one in entries(RECORDING, "callbacks").into_iter().filter(|one| one["method"] == "GET") {
         let unescaped = changed(one.clone(), "/query", wire::text(&one["query"]).replace("%2B", "+"));
         for one in [one, unescaped] {
@@ -64,7 +65,7 @@ fn pitfall_02_url_verification_returns_what_wechatpy_decrypted() {
 }
 
 #[test]
-fn pitfall_05_a_callback_only_starts_a_poll_of_its_own_account() {
+fn callback_only_starts_a_poll_of_its_own_account() {
     let hint = |name| replay("wecom", &recorded(name)).unwrap().poll;
     assert_eq!(hint("news"), Some(wire::text(&recorded("news")["parsed"]["Token"])));
     assert_eq!((hint("other account"), hint("other event")), (None, None));
@@ -126,7 +127,7 @@ fn a_repeated_part_has_the_same_msgid_and_counts_as_sent() {
 }
 
 #[test]
-fn pitfall_06_choices_are_a_menu_only_within_its_byte_limits() {
+fn choices_are_a_menu_only_within_its_byte_limits() {
     let fixture = fixture();
     respond_code(&fixture, 0, "ok");
     send(&fixture, "Topic?", &["退款"]).unwrap();
@@ -159,7 +160,7 @@ fn files_are_uploaded_as_the_type_that_wecom_accepts() {
 }
 
 #[test]
-fn a_late_failure_names_our_message_and_ignores_others() {
+fn late_failure_is_reported_only_for_own_messages() {
     let failed = |id: &str| event(json!({ "event_type": "msg_send_fail", "fail_msgid": id, "fail_type": 6 }));
     let events = poll(&fixture(), &[failed("of-another-app"), failed(&text_part("", &[]).key)]);
     let [InboundEvent { from, content: Content::Failed { of, reason, .. }, .. }] = &events[..] else {
@@ -177,7 +178,7 @@ fn a_session_that_staff_took_over_fails_the_message() {
 }
 
 #[test]
-fn pitfall_03_a_token_that_expires_early_is_replaced() {
+fn token_that_expires_early_is_replaced() {
     let fixture = fixture();
     respond_code(&fixture, 42001, "access_token expired");
     issue_token(&fixture, "T2");
@@ -188,7 +189,7 @@ fn pitfall_03_a_token_that_expires_early_is_replaced() {
 }
 
 #[test]
-fn pitfall_04_the_connection_test_names_the_untrusted_address() {
+fn connection_test_names_the_untrusted_address() {
     let fixture = fixture();
     respond_code(&fixture, 60020, "not allow to access from your ip, hint: [1], from ip: 203.0.113.7, more info at x");
     let tested = ready(fixture.client().connect(""));
@@ -196,14 +197,14 @@ fn pitfall_04_the_connection_test_names_the_untrusted_address() {
 }
 
 #[test]
-fn pitfall_08_a_poll_asks_for_amr() {
+fn poll_requests_amr_voice_format() {
     let fixture = fixture();
     poll(&fixture, &[]);
     assert_eq!(body_of(&fixture.requests()[1]), json!({ "open_kfid": "wk1", "limit": 1_000, "voice_format": 0 }));
 }
 
 #[test]
-fn pitfall_10_a_file_is_fetched_at_once_and_an_expired_one_is_noted() {
+fn file_is_fetched_at_once_and_an_expired_one_is_noted() {
     let (fixture, expired) = (fixture(), json!({ "errcode": 40007, "errmsg": "invalid media_id" }));
     let (_, _, text) = store(&fixture, message(3, "file", json!({ "media_id": "m1" })), Some(expired));
     assert!(text.contains("no longer has the file") && fixture.host.state().files.is_empty(), "{text}");
@@ -211,7 +212,7 @@ fn pitfall_10_a_file_is_fetched_at_once_and_an_expired_one_is_noted() {
 }
 
 #[test]
-fn pitfall_11_a_document_keeps_its_bytes_and_its_name_in_any_encoding() {
+fn document_keeps_its_bytes_and_its_name_in_any_encoding() {
     let headers: [(&[u8], &str); 5] = [
         (b"attachment; filename=\"__.json\"; filename*=utf-8''%E5%8F%91%E7%A5%A8%20a+b&c.json", "发票 a+b&c.json"),
         ("attachment; filename=\"发票;1.json\"".as_bytes(), "发票;1.json"),
@@ -229,7 +230,7 @@ fn pitfall_11_a_document_keeps_its_bytes_and_its_name_in_any_encoding() {
 }
 
 #[test]
-fn pitfall_13_an_empty_page_continues_with_the_accounts_own_cursor() {
+fn empty_page_continues_with_account_cursor() {
     let mut fixture = fixture();
     let next = |fixture: &Fixture, cursor: &str, response: Value| {
         fixture.respond_json(200, response);
@@ -245,7 +246,7 @@ fn pitfall_13_an_empty_page_continues_with_the_accounts_own_cursor() {
 }
 
 #[test]
-fn pitfall_13_bots_ignore_history_from_before_the_account() {
+fn bots_ignore_history_from_before_the_account() {
     for (created_ms, device) in [(100_000, DEVICE), (86_400_000, DEVICE_WITHOUT_BOTS)] {
         let mut fixture = fixture();
         fixture.account.settings.created_ms = created_ms;
@@ -254,14 +255,14 @@ fn pitfall_13_bots_ignore_history_from_before_the_account() {
 }
 
 #[test]
-fn pitfall_15_a_recall_refers_to_the_original_and_has_its_own_id() {
+fn recall_refers_to_the_original_and_has_its_own_id() {
     let recall = poll(&fixture(), &[event(json!({ "event_type": "user_recall_msg", "recall_msgid": "w1" }))]).remove(0);
     assert_eq!((recall.from, recall.content), (Sender::new("u1"), Content::Recall { of: "w1".into() }));
     assert_ne!(recall.id, "w1");
 }
 
 #[test]
-fn pitfall_16_a_staff_reply_is_stored_as_a_message_of_the_site() {
+fn staff_reply_is_stored_as_a_message_of_the_site() {
     let from_site = |text: &str| (Party::System, DEVICE.to_owned(), text.to_owned());
     assert_eq!(store(&fixture(), message(5, "text", json!({ "content": "Hello" })), None), from_site("Hello"));
     let image = message(5, "image", json!({ "media_id": "m1" }));

@@ -39,7 +39,7 @@ pub(super) fn parse(body: &Value, phone_number_id: &str) -> Vec<InboundEvent> {
     events
 }
 
-/// The user is their business-scoped id, or else their unmodified WhatsApp id.
+/// A user is identified by their business-scoped id, or else their unmodified WhatsApp id.
 fn sender(contact: &Value, user_id: String, phone: &str) -> Sender {
     let wa_id = contact["wa_id"].as_str().filter(|id| !id.is_empty()).unwrap_or(phone);
     let facts = vec![
@@ -60,7 +60,7 @@ fn parse_message(message: &Value) -> Option<Content> {
     };
     Some(match kind {
         "image" | "audio" | "video" | "document" => file(&file_name(kind, &text(&body["mime_type"]))),
-        "edit" => Content::Edit { of: text(&body["original_message_id"]), text: written(&body["message"])? },
+        "edit" => Content::Edit { of: text(&body["original_message_id"]), text: message_text(&body["message"])? },
         "revoke" => Content::Recall { of: text(&body["original_message_id"]) },
         "location" => {
             let [latitude, longitude, name, address] =
@@ -71,19 +71,19 @@ fn parse_message(message: &Value) -> Option<Content> {
         // These need no reply, so they must not open a conversation.
         "reaction" | "system" | "request_welcome" => return None,
         "unsupported" | "unknown" => Content::Unsupported(body["type"].as_str().unwrap_or("message").into()),
-        _ => written(message).map_or_else(|| Content::Unsupported(kind.into()), Content::text),
+        _ => message_text(message).map_or_else(|| Content::Unsupported(kind.into()), Content::text),
     })
 }
 
 /// A message that staff sent from the WhatsApp Business app.
 fn parse_echo(echo: &Value) -> Option<Content> {
-    let written = written(echo).unwrap_or_default();
+    let message_text = message_text(echo).unwrap_or_default();
     match echo["type"].as_str()? {
-        "text" => Some(Content::Echo(written)),
+        "text" => Some(Content::Echo(message_text)),
         "edit" | "revoke" | "reaction" => None,
-        kind => {
-            Some(Content::Echo(format!("[Sent from the WhatsApp Business app: {kind}] {written}").trim_end().into()))
-        }
+        kind => Some(Content::Echo(
+            format!("[Sent from the WhatsApp Business app: {kind}] {message_text}").trim_end().into(),
+        )),
     }
 }
 
@@ -93,7 +93,7 @@ fn parse_status(status: &Value) -> Option<Content> {
     match status["status"].as_str()? {
         "delivered" => Some(Content::Receipt { of, is_read: false }),
         "read" | "played" => Some(Content::Receipt { of, is_read: true }),
-        "failed" => Some(match super::failure_of(&status["errors"][0]) {
+        "failed" => Some(match super::classify_error(&status["errors"][0]) {
             Failure::Refused(reason, detail) => Content::Failed { of, reason, detail },
             failure => Content::Failed { of, reason: FailureReason::Other, detail: failure.to_string() },
         }),
@@ -102,7 +102,7 @@ fn parse_status(status: &Value) -> Option<Content> {
 }
 
 /// The text, the caption, or the label of the selected button.
-fn written(message: &Value) -> Option<String> {
+fn message_text(message: &Value) -> Option<String> {
     let body = &message[message["type"].as_str()?];
     let labels = [&body["button_reply"]["title"], &body["list_reply"]["title"]];
     [&body["body"], &body["caption"], &body["text"]].into_iter().chain(labels).find_map(Value::as_str).map(Into::into)

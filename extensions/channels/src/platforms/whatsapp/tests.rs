@@ -27,7 +27,7 @@ fn changed(name: &str, change: impl FnOnce(&mut Value)) -> Vec<InboundEvent> {
 }
 
 #[test]
-fn webhooks_are_verified_and_parsed_as_by_pywa() {
+fn webhook_verification_and_parsing_match_pywa() {
     recording().check_callbacks();
     assert_eq!(recording().inbound("challenge").response.body(), b"4711");
 }
@@ -48,12 +48,12 @@ fn other_content_becomes_a_text_a_file_or_a_placeholder() {
 }
 
 #[test]
-fn events_of_the_apps_other_numbers_are_skipped() {
+fn events_for_other_phone_numbers_are_skipped() {
     assert_eq!(changed("text", |value| value["metadata"]["phone_number_id"] = json!("1002")), []);
 }
 
 #[test]
-fn messages_are_sent_as_by_pywa() {
+fn sent_messages_match_pywa() {
     let (recording, fixture) = (recording(), recording().fixture());
     let send = |name, to, part: Part| {
         fixture.respond_json(200, json!({ "messages": [{ "id": "wamid.out" }] }));
@@ -74,7 +74,7 @@ fn messages_are_sent_as_by_pywa() {
 }
 
 #[test]
-fn a_template_is_sent_as_by_pywa() {
+fn sent_template_matches_pywa() {
     let (recording, mut fixture) = (recording(), recording().fixture());
     let fields = [("template_name", "follow_up"), ("template_language", "en_US")];
     fixture.account.settings.fields.extend(fields.map(|(name, value)| (name.into(), value.into())));
@@ -93,7 +93,7 @@ fn choices_become_buttons_only_within_the_limits() {
 }
 
 #[test]
-fn errors_are_classified_as_by_pywa() {
+fn error_classification_matches_pywa() {
     let (recording, fixture) = (recording(), recording().fixture());
     for error in recording.list("errors") {
         fixture.respond_json(400, json!({ "error": { "code": error["code"], "message": "Bad test-access" } }));
@@ -122,7 +122,7 @@ fn the_connection_test_reports_a_wrong_number_and_retries_a_gateway_error() {
 }
 
 #[test]
-fn pitfall_10_each_download_requests_a_new_url() {
+fn each_download_requests_a_new_url() {
     let fixture = recording().fixture();
     let Content::Message { files, .. } = recording().event("image").content else { panic!("not a message") };
     let [expired, fresh] = [("old", 404), ("new", 200)].map(|(path, status)| {
@@ -141,7 +141,7 @@ fn pitfall_10_each_download_requests_a_new_url() {
 }
 
 #[test]
-fn pitfall_12_bad_items_and_lost_files_do_not_block_the_rest() {
+fn bad_items_and_lost_files_do_not_block_the_rest() {
     let fixture = recording().fixture();
     let events = changed("image", |value| {
         value["messages"] = json!([7, { "id": "a" }, { "id": "b", "from_user_id": USER, "type": "hologram" }, value["messages"][0].take()]);
@@ -152,12 +152,12 @@ fn pitfall_12_bad_items_and_lost_files_do_not_block_the_rest() {
 }
 
 #[test]
-fn pitfall_14_group_messages_are_ignored() {
+fn group_messages_are_ignored() {
     assert_eq!(changed("text", |value| value["messages"][0]["group_id"] = json!("g1")), []);
 }
 
 #[test]
-fn pitfall_15_edits_and_deletions_name_the_original() {
+fn edits_and_deletions_reference_the_original() {
     let [original, edit, revoke] = ["text", "edit", "revoke"].map(|name| recording().event(name));
     assert!(original.id != edit.id && original.id != revoke.id);
     assert_eq!(edit.content, Content::Edit { of: original.id.clone(), text: "Hello".into() });
@@ -165,18 +165,18 @@ fn pitfall_15_edits_and_deletions_name_the_original() {
 }
 
 #[test]
-fn pitfall_16_an_echo_is_stored_as_the_sites_message_to_the_visitor() {
+fn echo_is_stored_as_outgoing_message() {
     let (recording, fixture) = (recording(), recording().fixture());
     store(&fixture, ["text", "echo"].map(|name| recording.event(name)));
     let stored = fixture.host.state().events.clone();
-    let [Command::Send { session: asked, .. }, Command::Send { session, from, .. }] = &stored[..] else {
+    let [Command::Send { session: visitor_session, .. }, Command::Send { session, from, .. }] = &stored[..] else {
         panic!("{stored:?}")
     };
-    assert_eq!((session, *from), (asked, Party::System));
+    assert_eq!((session, *from), (visitor_session, Party::System));
 }
 
 #[test]
-fn pitfall_17_every_entry_is_read_and_statuses_name_the_sent_message() {
+fn every_entry_is_parsed_and_statuses_reference_sent_message() {
     let entries = ["read", "text", "sent", "delivered", "failed"].map(entry);
     let events = events::parse(&json!({ "entry": entries }), "1001");
     let of = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
@@ -191,7 +191,7 @@ fn pitfall_17_every_entry_is_read_and_statuses_name_the_sent_message() {
 }
 
 #[test]
-fn pitfall_18_a_user_is_their_user_id_or_else_their_unmodified_wa_id() {
+fn user_id_falls_back_to_unmodified_wa_id() {
     let [with_number, without] = ["text", "no number"].map(|name| recording().event(name).from);
     assert_eq!([&with_number.user, &without.user], [USER, USER]);
     assert!(with_number.facts.contains(&("phone", format!("+{WA_ID}"))));
@@ -205,7 +205,7 @@ fn pitfall_18_a_user_is_their_user_id_or_else_their_unmodified_wa_id() {
 }
 
 #[test]
-fn pitfall_18_users_in_one_webhook_stay_apart() {
+fn users_in_one_webhook_are_not_mixed_up() {
     let events = changed("text", |value| {
         let [first, second] = ["1555", "1666"].map(|from| json!({ "id": from, "from": from, "type": "poll" }));
         (value["messages"], value["contacts"]) = (json!([first, second]), json!([{ "wa_id": "1666" }]));

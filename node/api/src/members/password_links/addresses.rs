@@ -4,7 +4,7 @@
 
 use super::{Creator, STAMP_BYTES, creators};
 use crate::members::accounts::{check_password, me, of_site};
-use crate::members::people::OfAgent;
+use crate::members::people::AgentPath;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -64,7 +64,7 @@ impl AddressBook {
         Ok(AddressBook { addresses: addresses.collect(), is_url_approved: approved == base_url, base_url })
     }
 
-    /// The URL on which links for this role are built. An admin can point it to their own server, so links for admins
+    /// The URL on which links for this role are built. An admin could point it at their own server, so links for admins
     /// and owners need an owner's approval.
     pub fn base_url_for(&self, role: AgentRole) -> Option<&str> {
         self.base_url.as_deref().filter(|_| role < AgentRole::Admin || self.is_url_approved)
@@ -182,7 +182,7 @@ pub async fn set_mine(
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     body: Json<AgentEmailBody>,
 ) -> Answer<AgentEmail> {
     catch_up(&app).await;

@@ -3,9 +3,9 @@
 //! configured URL.
 
 use super::addresses::{AddressBook, base_url};
-use super::{LINK_MS, MadeLink, creator_of, store_link};
+use super::{CreatedPasswordLink, LINK_MS, creator_of, store_link};
 use crate::members::accounts::{of_site, too_many};
-use crate::members::people::OfAgent;
+use crate::members::people::AgentPath;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -59,21 +59,21 @@ pub struct MailedLink {
     pub until_ms: u64,
 }
 
-/// Creates a link like `make_link`, and emails it to the agent.
+/// Creates a link like `create_password_link`, and emails it to the agent.
 pub async fn mail_link(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfAgent>,
+    path: Path<AgentPath>,
     body: Json<MailLinkBody>,
 ) -> Answer<MailedLink> {
     let agent = of_site(&app, &caller, &path)?;
     let creator = creator_of(&app, agent, caller.credential).await?;
     let book = AddressBook::read(&app, caller.site).await?;
     let recipient = Recipient::of(&app, &book, caller.site, agent)?;
-    let made = store_link(&app, agent, creator, LINK_MS, Some(&recipient.stamp)).await?;
+    let created = store_link(&app, agent, creator, LINK_MS, Some(&recipient.stamp)).await?;
     let purpose = if recipient.has_password { LinkPurpose::NewPassword } else { LinkPurpose::Invitation };
-    recipient.send(&app, &made, purpose, body.language.as_deref()).await?;
-    Ok(Json(MailedLink { to: recipient.email, until_ms: made.until_ms }))
+    recipient.send(&app, &created, purpose, body.language.as_deref()).await?;
+    Ok(Json(MailedLink { to: recipient.email, until_ms: created.until_ms }))
 }
 
 /// Whether a site's agents can reset their passwords by email.
@@ -143,8 +143,8 @@ async fn reset(app: &App, body: &ResetBody) -> Result<(), Problem> {
         }
         let recipient = Recipient::of(app, &book, site, agent)?;
         let creator = (creator, ChangedBy::Agent(agent));
-        let made = store_link(app, agent, creator, RESET_LINK_MS, Some(&recipient.stamp)).await?;
-        recipient.send(app, &made, LinkPurpose::Reset, body.language.as_deref()).await?;
+        let created = store_link(app, agent, creator, RESET_LINK_MS, Some(&recipient.stamp)).await?;
+        recipient.send(app, &created, LinkPurpose::Reset, body.language.as_deref()).await?;
         tracing::info!(%site, %agent, "sent a password reset email");
     }
     Ok(())
@@ -179,7 +179,7 @@ impl Recipient {
     async fn send(
         &self,
         app: &App,
-        made: &MadeLink,
+        created: &CreatedPasswordLink,
         purpose: LinkPurpose,
         language: Option<&str>,
     ) -> Result<(), Problem> {
@@ -187,7 +187,7 @@ impl Recipient {
         let (site_name, rules) = site_of(app, self.site)?;
         // With the site's name, the page can offer its single sign-on provider.
         let site: String = url::form_urlencoded::byte_serialize(site_name.as_bytes()).collect();
-        let url = format!("{}/console/?site={site}#{}", self.base_url, made.link);
+        let url = format!("{}/console/?site={site}#{}", self.base_url, created.link);
         let email = LinkEmail { purpose, to, site: &site_name, username: &self.username, url: &url, language };
         let message = email.write(mailer.from(), &rules).map_err(Problem::fault)?;
         let reason = match tokio::time::timeout(SEND_TIMEOUT, mailer.send(message, None, false)).await {

@@ -3,8 +3,8 @@
 //! create it again.
 //!
 //! A link is `invite.STAMP.SECRET`. The stamp is a hash of the account's state and the creator's credential. The meta
-//! group stores the hash of the
-//! whole link, so nobody can change the stamp, and nodes can check it in every format version.
+//! group stores the hash of the whole link, so nobody can change the stamp, and nodes can check it in every format
+//! version.
 //! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has
 //! that address.
 
@@ -12,7 +12,7 @@ pub(crate) mod addresses;
 pub(crate) mod emails;
 
 use super::accounts::{LoggedIn, log_in_after_password, of_site};
-use super::people::OfAgent;
+use super::people::AgentPath;
 use crate::sign_in::{Denied, check_passwords_allowed};
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -36,7 +36,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// The route that takes a link.
+/// The route that redeems a link.
 pub const LINK_PATH: &str = "/v1/agents/password";
 /// How long a link is valid, in milliseconds.
 const LINK_MS: u64 = 3 * 86_400_000;
@@ -49,7 +49,8 @@ const STAMP_BYTES: usize = 12;
 
 /// A link that lets an agent set their own password.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeLink {
+#[schema(as = MadeLink)]
+pub struct CreatedPasswordLink {
     /// Give this to the agent, who sends it to `POST /v1/agents/password`. It can be used once and is returned only
     /// once.
     pub link: String,
@@ -69,7 +70,11 @@ enum Creator {
     Node,
 }
 
-pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Answer<MadeLink> {
+pub async fn create_password_link(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<AgentPath>,
+) -> Answer<CreatedPasswordLink> {
     let agent = of_site(&app, &caller, &path)?;
     Ok(Json(new_link(&app, agent, caller.credential).await?))
 }
@@ -77,7 +82,7 @@ pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAge
 /// Creates a link with which the agent sets a new password. An earlier link stops working.
 /// # Errors
 /// The caller may not do this for that agent.
-pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Result<MadeLink, Problem> {
+pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Result<CreatedPasswordLink, Problem> {
     let creator = creator_of(app, agent, credential).await?;
     store_link(app, agent, creator, LINK_MS, None).await
 }
@@ -112,18 +117,18 @@ async fn store_link(
     (creator, by): (Creator, ChangedBy),
     valid_ms: u64,
     address: Option<&str>,
-) -> Result<MadeLink, Problem> {
+) -> Result<CreatedPasswordLink, Problem> {
     let address = address.map(|stamp| format!("-{stamp}")).unwrap_or_default();
     let kind = format!("{LINK_KIND}.{}{address}", read_meta(app, |state| stamp(state, agent, creator))?);
     let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let until_ms = now_ms() + valid_ms;
     let change = AccountChange::Link { link: link.hash(), until_ms };
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
-    Ok(MadeLink { link: link.expose().to_owned(), until_ms })
+    Ok(CreatedPasswordLink { link: link.expose().to_owned(), until_ms })
 }
 
-/// Revokes the agent's link if `change` ends it. The stamp is not enough: a role can be changed back, and older builds
-/// create links without one.
+/// Revokes the agent's link if `change` must invalidate it. The stamp is not enough: a role can be changed back, and
+/// older builds create links without one.
 /// # Errors
 /// The meta group has no leader.
 pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) -> Result<(), Problem> {
@@ -131,11 +136,11 @@ pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) ->
         return Ok(());
     }
     catch_up(app).await;
-    let ends_link = read_meta(app, |state| {
+    let must_revoke = read_meta(app, |state| {
         let keeps_role = state.agents.get(&agent).is_some_and(|row| *change == AccountChange::Role(row.role));
         !keeps_role && state.link_expires_ms(now_ms(), agent).is_some()
     })?;
-    if ends_link { revoke(app, agent).await } else { Ok(()) }
+    if must_revoke { revoke(app, agent).await } else { Ok(()) }
 }
 
 /// Revokes the agent's link.
@@ -163,7 +168,7 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
     check_passwords_allowed(&app, agent)?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
     check(&app, &link).await?;
-    let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
+    let command = MetaCommand::RedeemPasswordLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected().into()) };
     let address = audit::address_text(node_base::util::client_address::of(&request, &app.trusted_proxies));
     tracing::info!(%agent, %address, "a password was set using a link");
@@ -173,17 +178,17 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
 /// Checks a link against the newest state of the meta group, and returns its agent, site and username.
 pub async fn check(app: &App, link: &str) -> Result<(AgentId, SiteId, String), Problem> {
     let node = app.cluster.clone();
-    if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
+    if app.on_cluster_runtime(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
-    let ended = || Problem::refused("this link has already been used, has expired or was revoked: ask for a new one");
+    let invalid = || Problem::refused("this link has already been used, has expired or was revoked: ask for a new one");
     let account = read_meta(app, |state| {
         account_of(state, now_ms(), link).map(|(agent, row)| (agent, row.site, row.name.clone()))
     })?;
-    let (agent, site, name) = account.ok_or_else(ended)?;
+    let (agent, site, name) = account.ok_or_else(invalid)?;
     let Some((_, Some(address))) = stamps_of(link) else { return Ok((agent, site, name)) };
     let stored = AddressBook::read(app, site).await?.addresses.remove(&agent);
-    stored.filter(|stored| stored.stamp() == address).map(|_| (agent, site, name)).ok_or_else(ended)
+    stored.filter(|stored| stored.stamp() == address).map(|_| (agent, site, name)).ok_or_else(invalid)
 }
 
 /// The stamps of the account and of the address. `None` for a link from an older build.
@@ -215,8 +220,8 @@ fn creators(state: &MetaState, now_ms: u64, account: &AgentRow) -> impl Iterator
     let outranks = |row: &AgentRow| row.role >= AgentRole::Admin && row.role > account.role;
     let agents = state.agents_of(account.site).filter(move |agent| state.active_agent(*agent).is_some_and(outranks));
     let tokens = state.api_tokens.iter().filter(move |(_, row)| row.expires_ms.is_none_or(|at_ms| now_ms < at_ms));
-    let founding = state.cluster.iter().flat_map(|row| [row.admin_token, secrets::hash_token(&row.admin_password)]);
-    let operators = tokens.map(|(hash, _)| *hash).chain(founding).map(Creator::Operator);
+    let built_in = state.cluster.iter().flat_map(|row| [row.admin_token, secrets::hash_token(&row.admin_password)]);
+    let operators = tokens.map(|(hash, _)| *hash).chain(built_in).map(Creator::Operator);
     agents.map(|agent| Creator::Agent(agent, state.generation(agent))).chain(operators).chain([Creator::Node])
 }
 

@@ -38,11 +38,11 @@ pub async fn tls_config(app: &App, domain: &str) -> Option<Arc<ServerConfig>> {
     Some(Arc::new(server_config(Family::Standard, CertifiedKey::new(vec![certificate], key), &[ALPN])))
 }
 
-/// Catches up first, because this node may still have the challenge of an earlier order.
+/// Catches up with the meta group first, because this node may still have the challenge of an earlier order.
 async fn find(app: &App, is_wanted: impl Fn(&Challenge) -> bool) -> Option<Challenge> {
     if may_catch_up() {
         let node = app.cluster.clone();
-        app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
+        app.on_cluster_runtime(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
     } else {
         tokio::time::sleep(CATCH_UP_INTERVAL).await;
     }

@@ -18,7 +18,7 @@ pub struct CaClient(reqwest::Client);
 impl CaClient {
     /// `roots`: a PEM file that replaces the system's root certificates.
     pub fn new(roots: Option<&Path>) -> anyhow::Result<CaClient> {
-        // An error means that another part of the node has installed it already.
+        // An error means that the crypto provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = reqwest::Client::builder()
             .https_only(true)

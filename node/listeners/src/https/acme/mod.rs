@@ -16,7 +16,7 @@ use node_base::telemetry::warnings::{self, Warning};
 use node_services::app::App;
 use proto::ids::META_SHARD;
 use renewal::Schedule;
-use state::{Failure, NotStored, Stored, Wanted};
+use state::{DesiredCertificate, Failure, SaveError, Stored};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const META_RETRY: Duration = Duration::from_secs(5);
 
 /// This node's part in ordering the certificate.
 pub struct Acme {
-    wanted: Wanted,
+    wanted: DesiredCertificate,
     client: CaClient,
     /// Whether this node has a listener for HTTP-01 challenges.
     has_http: bool,
@@ -38,7 +38,7 @@ impl Acme {
     /// # Errors
     /// The root certificates for the CA cannot be loaded.
     pub fn new(settings: &HttpsSettings, has_http: bool) -> anyhow::Result<Acme> {
-        let wanted = Wanted {
+        let wanted = DesiredCertificate {
             directory: settings.acme_directory.clone(),
             email: settings.acme_email.clone(),
             domains: settings.domain.iter().cloned().collect(),
@@ -98,7 +98,7 @@ impl Acme {
         let attempt = order::Attempt { node, client: &self.client, stored: &mut stored, has_http: self.has_http };
         let result = tokio::time::timeout(ATTEMPT_TIMEOUT, Box::pin(attempt.run())).await;
         let error = match result {
-            Ok(Err(error)) if !error.is::<NotStored>() => error,
+            Ok(Err(error)) if !error.is::<SaveError>() => error,
             Ok(result) => return result,
             Err(_) => anyhow::anyhow!("the order did not finish in 10 minutes"),
         };

@@ -1,4 +1,4 @@
-//! One attempt of the meta leader to get a certificate: it opens or resumes an order, proves the domains, and stores
+//! One attempt of the meta leader to get a certificate: it opens or resumes an order, validates the domains, and stores
 //! the result.
 //! Invariant: an order is kept until the CA has ended it, so a timeout or a new leader causes no second certificate.
 
@@ -91,7 +91,7 @@ impl Attempt<'_> {
         let state = &self.stored.state;
         let domains: Vec<Identifier> = state.wanted.domains.iter().cloned().map(Identifier::Dns).collect();
         tracing::info!(domains = ?state.wanted.domains, "ordering the HTTPS certificate");
-        let replaced = state.fitting().and_then(|issued| identifier_of(&issued.parse().ok()?));
+        let replaced = state.matching_certificate().and_then(|issued| identifier_of(&issued.parse().ok()?));
         let order = create(account, &domains, replaced).await?;
         let key = KeyPair::generate()?.serialize_pem();
         self.stored.state.order =

@@ -7,7 +7,7 @@ use crate::https::certificate::Certificate;
 use cluster::shard::now_ms;
 use instant_acme::{Account, CertificateIdentifier};
 
-/// The limits for the time between two requests for the window. The CA chooses within them.
+/// The minimum and maximum time between two checks of the renewal window. The CA chooses a value in this range.
 const CHECK_MS_MIN: u64 = 60_000;
 const CHECK_MS_MAX: u64 = 6 * 3_600_000;
 /// A certificate is kept for at least this long, or a third of its life, so that a wrong clock or window causes no
@@ -29,7 +29,8 @@ impl Schedule {
         if state.failure.as_ref().is_some_and(|failure| now_ms() < failure.retry_ms) {
             return false;
         }
-        let Some(issued) = state.fitting().filter(|_| state.order.is_none() && state.failure.is_none()) else {
+        let Some(issued) = state.matching_certificate().filter(|_| state.order.is_none() && state.failure.is_none())
+        else {
             return true;
         };
         if issued.at_ms != self.issued_ms || now_ms() >= self.check_ms {
@@ -44,7 +45,7 @@ impl Schedule {
     }
 
     async fn of(certificate: &Certificate, issued_ms: u64, account: Option<&Account>) -> Schedule {
-        let (mut renew_ms, mut pause_ms) = (certificate.last_part_ms(3), CHECK_MS_MAX);
+        let (mut renew_ms, mut pause_ms) = (certificate.final_fraction_start_ms(3), CHECK_MS_MAX);
         if let (Some(account), Some(identifier)) = (account, identifier_of(certificate))
             && let Ok((info, pause)) = account.renewal_info(&identifier).await
         {
@@ -55,7 +56,7 @@ impl Schedule {
             renew_ms = renew_ms.min(start_ms + offset_ms);
             pause_ms = pause.as_secs().saturating_mul(1_000).clamp(CHECK_MS_MIN, CHECK_MS_MAX);
         }
-        let keep_ms = KEEP_MS_MIN.min(certificate.expires_ms - certificate.last_part_ms(3));
+        let keep_ms = KEEP_MS_MIN.min(certificate.expires_ms - certificate.final_fraction_start_ms(3));
         Schedule { issued_ms, renew_ms: renew_ms.max(issued_ms + keep_ms), check_ms: now_ms() + pause_ms }
     }
 }

@@ -28,7 +28,7 @@ pub struct Stored {
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct State {
-    pub wanted: Wanted,
+    pub wanted: DesiredCertificate,
     /// The credentials for `wanted.directory`, as `instant-acme` writes them.
     pub account: Option<String>,
     pub order: Option<OpenOrder>,
@@ -40,7 +40,7 @@ pub struct State {
 
 /// The configuration that the operator's flags request.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wanted {
+pub struct DesiredCertificate {
     pub directory: String,
     pub email: Option<String>,
     pub domains: BTreeSet<String>,
@@ -64,7 +64,7 @@ pub struct Challenge {
 #[derive(Serialize, Deserialize)]
 pub struct Issued {
     /// The configuration that it was ordered for.
-    pub wanted: Wanted,
+    pub wanted: DesiredCertificate,
     /// PEM.
     pub chain: String,
     /// PEM.
@@ -84,7 +84,7 @@ pub struct Failure {
 /// The state may or may not have been stored: read it again.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct NotStored(String);
+pub struct SaveError(String);
 
 impl Stored {
     /// Reads this node's replica.
@@ -108,8 +108,8 @@ impl Stored {
         let (revision, state) = (self.revision + 1, SecretBytes(serde_json::to_vec(&self.state)?));
         match node.meta_propose(MetaCommand::PutAcme { revision, state }, META_TIMEOUT).await {
             MetaReply::Done => self.revision = revision,
-            MetaReply::Refused { reason } => return Err(NotStored(reason).into()),
-            _ => return Err(NotStored("the meta group has no leader".into()).into()),
+            MetaReply::Refused { reason } => return Err(SaveError(reason).into()),
+            _ => return Err(SaveError("the meta group has no leader".into()).into()),
         }
         Ok(())
     }
@@ -117,7 +117,7 @@ impl Stored {
 
 impl State {
     /// Applies the flags of a node that has started. Returns whether the state has changed.
-    pub fn restart(&mut self, wanted: &Wanted) -> bool {
+    pub fn restart(&mut self, wanted: &DesiredCertificate) -> bool {
         if self.wanted != *wanted {
             if (&self.wanted.directory, &self.wanted.email) != (&wanted.directory, &wanted.email) {
                 self.account = None;
@@ -146,9 +146,10 @@ impl State {
     }
 
     /// The issued certificate, if it is from the wanted CA and covers all wanted domains.
-    pub fn fitting(&self) -> Option<&Issued> {
-        let fits =
-            |had: &Wanted| had.directory == self.wanted.directory && had.domains.is_superset(&self.wanted.domains);
+    pub fn matching_certificate(&self) -> Option<&Issued> {
+        let fits = |ordered: &DesiredCertificate| {
+            ordered.directory == self.wanted.directory && ordered.domains.is_superset(&self.wanted.domains)
+        };
         self.issued.as_ref().filter(|issued| fits(&issued.wanted))
     }
 }
@@ -176,7 +177,7 @@ mod tests {
         let mut state = State::default();
         let minutes: Vec<u64> = (0..40).map(|_| state.fail("no\nDNS", 0).retry_ms / 60_000).collect();
         assert_eq!((&minutes[..6], minutes[39]), (&[1, 4, 16, 64, 256, 360][..], 360));
-        assert!(state.restart(&Wanted::default()) && !state.restart(&Wanted::default()));
+        assert!(state.restart(&DesiredCertificate::default()) && !state.restart(&DesiredCertificate::default()));
         let failure = state.failure.unwrap();
         assert_eq!((failure.retry_ms, failure.reason.as_str()), (15 * 60_000, "no DNS"));
     }
@@ -187,12 +188,16 @@ mod tests {
             [("d", "b.example", true, true), ("d", "c.example", false, true), ("e", "a.example", false, false)]
         {
             let mut state: State = serde_json::from_str(STORED).unwrap();
-            assert!(state.restart(&Wanted {
+            assert!(state.restart(&DesiredCertificate {
                 directory: directory.into(),
                 email: None,
                 domains: [domain.into()].into()
             }));
-            assert_eq!((state.fitting().is_some(), state.account.is_some()), (fits, keeps_account), "{domain}");
+            assert_eq!(
+                (state.matching_certificate().is_some(), state.account.is_some()),
+                (fits, keeps_account),
+                "{domain}"
+            );
             assert!(state.issued.is_some() && state.order.is_none() && state.failure.is_none());
         }
     }

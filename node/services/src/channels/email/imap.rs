@@ -3,7 +3,7 @@
 
 use channels::email::MailServer;
 use imap_proto::{AttributeValue, MailboxDatum, Response, ResponseCode};
-use node_base::util::egress::Checked;
+use node_base::util::egress::CheckedAddresses;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use rustls_platform_verifier::ConfigVerifierExt;
@@ -15,9 +15,9 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// The time limits for connecting and signing in, for a command, and for fetching an email.
-const OPEN_WITHIN: Duration = Duration::from_secs(30);
-const COMMAND_WITHIN: Duration = Duration::from_secs(60);
-const FETCH_WITHIN: Duration = Duration::from_secs(180);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(180);
 /// The maximum size of a response without an email, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// The maximum number of lists in one response, which also bounds their nesting.
@@ -26,7 +26,7 @@ const LISTS_MAX: usize = 16;
 pub const LISTED_MAX: usize = 1_000;
 
 static TLS: LazyLock<Result<Arc<ClientConfig>, rustls::Error>> = LazyLock::new(|| {
-    // Another part of the program may have installed it already.
+    // An error means that the crypto provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     ClientConfig::with_platform_verifier().map(Arc::new)
 });
@@ -43,7 +43,7 @@ pub struct Inbox {
 }
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub struct Listed {
+pub struct MessageInfo {
     pub bytes: usize,
     /// When the server received the email, in seconds since 1970.
     pub received_s: i64,
@@ -67,7 +67,7 @@ impl From<std::io::Error> for ImapError {
 }
 
 impl Inbox {
-    pub async fn open(server: &MailServer, to: &Checked, login: (&str, &str)) -> Result<Inbox, ImapError> {
+    pub async fn open(server: &MailServer, to: &CheckedAddresses, login: (&str, &str)) -> Result<Inbox, ImapError> {
         let opening = async {
             let mut inbox = Inbox::over(Box::new(TcpStream::connect(&to.addresses[..]).await?));
             if server.is_implicit_tls {
@@ -89,7 +89,7 @@ impl Inbox {
             inbox.sign_in(login).await?;
             Ok(inbox)
         };
-        within(OPEN_WITHIN, Box::pin(opening)).await
+        within(CONNECT_TIMEOUT, Box::pin(opening)).await
     }
 
     fn over(stream: Box<dyn Stream>) -> Inbox {
@@ -131,7 +131,7 @@ impl Inbox {
     }
 
     /// The emails with the lowest UIDs that a command such as `UID FETCH 7:*` selects.
-    pub async fn list(&mut self, fetch: &str) -> Result<BTreeMap<u32, Listed>, ImapError> {
+    pub async fn list(&mut self, fetch: &str) -> Result<BTreeMap<u32, MessageInfo>, ImapError> {
         let (mut all, command) = (BTreeMap::new(), format!("{fetch} (UID RFC822.SIZE INTERNALDATE)"));
         if self.count == 0 {
             return Ok(all);
@@ -150,16 +150,17 @@ impl Inbox {
                     _ => {}
                 }
             }
-            all.extend(uid.zip(bytes.map(|bytes| Listed { bytes, received_s })));
+            all.extend(uid.zip(bytes.map(|bytes| MessageInfo { bytes, received_s })));
             if all.len() > LISTED_MAX {
                 all.pop_last();
             }
         };
-        within(COMMAND_WITHIN, self.run(&command, RESPONSE_BYTES_MAX, add)).await?;
+        within(COMMAND_TIMEOUT, self.run(&command, RESPONSE_BYTES_MAX, add)).await?;
         Ok(all)
     }
 
-    /// Fetches an email, or with the section `HEADER` only that, without marking it as read. `None`: it was deleted.
+    /// Fetches an email, or only its header if `section` is `HEADER`, without marking it as read. Returns `None` if it
+    /// was deleted.
     pub async fn fetch(&mut self, uid: u32, section: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, ImapError> {
         let (mut raw, command) = (None, format!("UID FETCH {uid} (BODY.PEEK[{section}])"));
         let keep = |response: Response<'_>| {
@@ -170,7 +171,7 @@ impl Inbox {
                 }
             }
         };
-        within(FETCH_WITHIN, self.run(&command, bytes_max + RESPONSE_BYTES_MAX, keep)).await?;
+        within(FETCH_TIMEOUT, self.run(&command, bytes_max + RESPONSE_BYTES_MAX, keep)).await?;
         Ok(raw)
     }
 
@@ -251,7 +252,7 @@ mod tests {
         let responses = "* 1 FETCH (UID 7 RFC822.SIZE 44 INTERNALDATE \" 2-Jan-1970 08:00:00 +0800\")\r\n\
             * 2 FETCH (UID 8 FLAGS (\\Seen))\r\n* XUNKNOWN\r\na1 OK 完成\r\n";
         let listed = inbox(responses).list("UID FETCH 7:*").await;
-        assert_eq!(listed, Ok([(7, Listed { bytes: 44, received_s: 86_400 })].into()));
+        assert_eq!(listed, Ok([(7, MessageInfo { bytes: 44, received_s: 86_400 })].into()));
     }
 
     #[tokio::test]

@@ -30,7 +30,7 @@ struct Cursor {
     /// Emails that arrived before this time, in seconds since 1970, are old. It restores the position when the UIDs
     /// change.
     since_s: i64,
-    /// The emails that failed for a reason of their own, such as the sender's upload limit.
+    /// The emails that failed individually, for example because of the sender's upload limit.
     retries: BTreeSet<u32>,
     retry_at_ms: u64,
 }
@@ -124,7 +124,7 @@ impl Poll<'_> {
             Err(error) => return Err(self.failed(&error)),
         };
         let mut email = NodeHost(self.app.clone()).parse(move || Incoming::read(raw.into())).await??;
-        email.unread = is_too_large.then(|| format!("it is larger than {} MiB", INBOUND_BYTES_MAX >> 20));
+        email.skip_reason = is_too_large.then(|| format!("it is larger than {} MiB", INBOUND_BYTES_MAX >> 20));
         store(self.app, self.account, email).await.map(drop)
     }
 

@@ -2,7 +2,7 @@
 //! about its visitor.
 //! Invariant: agents act only at the desk of their own site, and only on their own behalf.
 
-use super::{ask_shard, ask_target, forbidden};
+use super::{forbidden, forward_to_shard, forward_to_target};
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::connection::socket::{Socket, Who};
 use crate::connection::watch;
@@ -17,32 +17,32 @@ use std::sync::Arc;
 pub fn dispatch(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
     let Who::Agent { agent, site } = who else { return socket.error(Some(id), forbidden()) };
     let call = match *verb {
-        Verb::Accept(of) => Command::Accept { site, agent, session: of.session, offer: of.offer },
-        Verb::Decline(of) => Command::Decline { site, agent, session: of.session, offer: of.offer },
-        Verb::Take(of) => return take(socket, (agent, site), id, (of.session, of.conversation)),
+        Verb::Accept(request) => Command::Accept { site, agent, session: request.session, offer: request.offer },
+        Verb::Decline(request) => Command::Decline { site, agent, session: request.session, offer: request.offer },
+        Verb::Take(request) => return take(socket, (agent, site), id, (request.session, request.conversation)),
         Verb::Seat(seat) => Command::AgentState { agent, state: seat.state },
-        Verb::Dismiss(of) => Command::Dismiss { agent, session: of.session, seq: of.seq },
+        Verb::Dismiss(request) => Command::DismissMention { agent, session: request.session, seq: request.seq },
         Verb::Queue(request) => {
             let limit = request.limit.unwrap_or(QUEUE_LIMIT_DEFAULT) as u32;
             return call_desk(socket, id, Target::Desk(site), ShardCall::Queue { site, limit });
         }
         _ => return socket.error(Some(id), forbidden()),
     };
-    let is_own = matches!(call, Command::AgentState { .. } | Command::Dismiss { .. });
+    let is_own = matches!(call, Command::AgentState { .. } | Command::DismissMention { .. });
     let target = if is_own { Target::Agent(agent) } else { Target::Desk(site) };
     call_desk(socket, id, target, ShardCall::Propose(call));
 }
 
-fn take(socket: &Arc<Socket>, (agent, site): (AgentId, SiteId), id: u64, of: (SessionId, u64)) {
+fn take(socket: &Arc<Socket>, (agent, site): (AgentId, SiteId), id: u64, request: (SessionId, u64)) {
     let hub = socket.hub.clone();
-    ask_target(socket, id, Target::Desk(site), move |_, _| async move {
+    forward_to_target(socket, id, Target::Desk(site), move |_, _| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
-        conversation_actions::take(&node, (site, agent), of).await.map(|()| Reply::Ok)
+        conversation_actions::take(&node, (site, agent), request).await.map(|()| Reply::Ok)
     });
 }
 
 fn call_desk(socket: &Arc<Socket>, id: u64, target: Target, call: ShardCall) {
-    ask_target(socket, id, target, |router, shard| {
+    forward_to_target(socket, id, target, |router, shard| {
         let pending = router.call(shard, call);
         async move {
             match pending.await {
@@ -71,14 +71,14 @@ pub fn close(
     (session, seen, reason): (SessionId, u64, String),
 ) {
     let holder = socket.with(|state| state.subscription(session).and_then(|sub| sub.agent));
-    let may_all = watch::may(&socket.hub, agent);
-    if holder == Some(agent) || !may_all {
-        let close = Command::CloseSeen { session, by: Party::Agent(agent), seen, reason };
+    let can_manage_all = watch::can_watch(&socket.hub, agent);
+    if holder == Some(agent) || !can_manage_all {
+        let close = Command::CloseIfUnchanged { session, by: Party::Agent(agent), seen, reason };
         return call_desk(socket, id, Target::Session(session), ShardCall::Propose(close));
     }
     let hub = socket.hub.clone();
-    let actor = Actor { site, agent: Some(agent), may_all, may_overfill: false };
-    ask_target(socket, id, Target::Session(session), move |_, _| async move {
+    let actor = Actor { site, agent: Some(agent), can_manage_all, can_exceed_capacity: false };
+    forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         conversation_actions::close((&node, &hub), actor, session, seen, reason).await.map(|()| Reply::Ok)
     });
@@ -96,8 +96,9 @@ pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, request: Transfer) {
     // Without `seen`, the request refers to the conversation that the socket currently knows.
     let seen = seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
     let hub = socket.hub.clone();
-    let actor = Actor { site, agent: Some(agent), may_all: watch::may(&hub, agent), may_overfill: false };
-    ask_target(socket, id, Target::Session(session), move |_, _| async move {
+    let actor =
+        Actor { site, agent: Some(agent), can_manage_all: watch::can_watch(&hub, agent), can_exceed_capacity: false };
+    forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         conversation_actions::transfer((&node, &hub), actor, session, to, seen).await.map(|()| Reply::Ok)
     });
@@ -113,6 +114,6 @@ pub fn about(socket: &Arc<Socket>, who: Who, id: u64, request: About<'_>) {
     }
     let facts = facts.into_iter().map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
     let about = proto::model::desk::About { team: request.team, facts, channel: request.channel };
-    let command = Command::About { session: request.session, about };
-    ask_shard(socket, who, id, request.session, ShardCall::Propose(command), |_| Reply::Ok);
+    let command = Command::SetVisitorInfo { session: request.session, about };
+    forward_to_shard(socket, who, id, request.session, ShardCall::Propose(command), |_| Reply::Ok);
 }

@@ -2,7 +2,7 @@
 //! Invariant: the counts belong to the session, agent or token, so a new socket does not reset them.
 
 use crate::connection::socket::{Socket, Who};
-use crate::rate_limits::{Key, Limited};
+use crate::rate_limits::{Key, LimitExceeded};
 use node_base::rate_limit_rules::Limit;
 use node_base::shedding::{self, Work};
 use proto::client::{Content, Verb};
@@ -11,7 +11,7 @@ use proto::model::action::Act;
 /// Counts a frame.
 /// # Errors
 /// A limit is exceeded, so the frame must not be processed.
-pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), Limited> {
+pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), LimitExceeded> {
     let limits = &socket.hub.rate_limits;
     if let Verb::Typing(typing) = verb
         && typing.on

@@ -3,7 +3,7 @@
 
 use super::{admit, answer_admitted, forbidden, may_access};
 use crate::connection::moderation;
-use crate::connection::page_visit::Visited;
+use crate::connection::page_visit::VisitHistory;
 use crate::connection::socket::{Socket, Who, error_of};
 use crate::triggers::{self, NotFired};
 use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, Trigger, Visit};
@@ -21,12 +21,12 @@ pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, request: Visit<'_>) {
         |text: &str| !moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, text);
     let is_shown = !request.trail.iter().any(|page| is_blocked(&page.title) || is_blocked(&page.url));
     if is_shown {
-        let visit = Box::new(Visited::of(request));
+        let visit = Box::new(VisitHistory::of(request));
         socket.with(|state| state.visit = Some(visit));
     }
     socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
     if is_shown {
-        triggers::look(socket);
+        triggers::evaluate_triggers(socket);
     }
 }
 
