@@ -117,14 +117,15 @@ async fn administration_is_audited_while_the_audit_shard_is_down() -> anyhow::Re
 
     cluster.restart(&victims).await?;
     let (admin, token) = (cluster.node(1).admin.clone(), cluster.admin_token()?);
-    let relayed = wait::until("the audit log has both actions", HEALTHY_TIMEOUT, async || {
+    add_site(&cluster, 1, "third").await?;
+    let relayed = wait::until("the chain is readable", HEALTHY_TIMEOUT, async || {
         let page = json_of(&call(&admin, &token, "GET", "/admin/v1/audit", None).await.ok()?).ok()?;
         let entries = page["entries"].as_array()?.iter().filter(|entry| entry["route"] == "/admin/v1/sites");
-        Some(entries.cloned().collect::<Vec<Value>>()).filter(|entries| entries.len() >= 4)
+        Some(entries.cloned().collect::<Vec<Value>>())
     });
     let relayed = relayed.await?;
-    ensure!(relayed.len() == 4, "{relayed:?}");
-    for pair in relayed.chunks(2) {
+    ensure!(relayed.len() == 6, "{relayed:?}");
+    for pair in relayed.chunks(2).take(2) {
         let (begun, done) = (&pair[0], &pair[1]);
         ensure!(begun["phase"] == "begun" && done["begun"] == begun["seq"] && done["status"] == 200, "{pair:?}");
         ensure!(begun["ts_ms"].as_u64().is_some_and(|at_ms| at_ms <= answered_ms), "{begun} has the wrong time");

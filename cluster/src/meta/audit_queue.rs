@@ -13,9 +13,14 @@ use proto::peer::MetaReply;
 const QUEUED_MAX: usize = 10_000;
 
 impl MetaState {
-    /// The oldest queued entry of the first chain that has any, starting at `from`.
-    pub fn next_queued_audit(&self, from: SiteId) -> Option<(SiteId, &QueuedAuditRow)> {
-        self.audit_queue.range((from, 0)..).next().map(|((chain, _), row)| (*chain, row))
+    /// The queued entries of a chain, oldest first.
+    pub fn queued_audit(&self, chain: SiteId) -> impl Iterator<Item = &QueuedAuditRow> {
+        self.audit_queue.range((chain, 0)..=(chain, u64::MAX)).map(|(_, row)| row)
+    }
+
+    /// The chain of every queued entry, in order.
+    pub fn queued_audit_chains(&self) -> impl Iterator<Item = SiteId> {
+        self.audit_queue.keys().map(|(chain, _)| *chain)
     }
 
     pub(super) fn queue_audit(&mut self, now_ms: u64, chain: SiteId, act: AuditAction) -> MetaReply {
@@ -42,8 +47,9 @@ impl MetaState {
     }
 
     pub(super) fn dequeue_audit(&mut self, chain: SiteId, act: u128, phase: AuditPhase) -> MetaReply {
-        let oldest = self.audit_queue.range((chain, 0)..=(chain, u64::MAX)).next();
-        if let Some((&key, _)) = oldest.filter(|(_, row)| (row.act.act, row.act.phase) == (act, phase)) {
+        let last = self.queued_audit(chain).position(|row| (row.act.act, row.act.phase) == (act, phase));
+        let relayed = self.audit_queue.range((chain, 0)..).take(last.map_or(0, |last| last + 1));
+        for key in relayed.map(|(key, _)| *key).collect::<Vec<_>>() {
             self.audit_queue.remove(&key);
             self.changed(b'Q', &audit_queue_id(key));
         }
@@ -75,11 +81,14 @@ pub(crate) mod tests {
         assert_eq!(reloaded.rows(), state.rows());
         for (at_ms, phase) in [(1, AuditPhase::Begun), (3, DONE)] {
             let oldest = QueuedAuditRow { at_ms, act: entry(7, phase) };
-            assert_eq!(reloaded.next_queued_audit(OPERATORS), Some((SITE, &oldest)));
+            assert_eq!(reloaded.queued_audit(SITE).next(), Some(&oldest));
             reloaded.dequeue_audit(SITE, 7, phase);
             reloaded.dequeue_audit(SITE, 7, phase);
         }
-        assert_eq!(reloaded.next_queued_audit(OPERATORS), None);
+        assert_eq!(reloaded.queued_audit_chains().count(), 0);
+        state.queue_audit(5, SiteId(2), entry(7, DONE));
+        state.dequeue_audit(SITE, 7, DONE);
+        assert!(state.queued_audit_chains().eq([SiteId(2)]), "earlier entries of the same chain are removed too");
     }
 
     #[test]

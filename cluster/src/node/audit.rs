@@ -3,9 +3,10 @@
 
 use super::ClusterNode;
 use crate::meta::QueuedAuditRow;
+use futures_util::future::join_all;
 use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase, OPERATORS};
+use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +16,8 @@ use tokio::time::Instant;
 const QUEUED: u64 = 0;
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RELAY_INTERVAL: Duration = Duration::from_millis(500);
+/// A batch may be repeated, so it must be well below the number of entries that a chain deduplicates.
+const RELAY_BATCH: usize = chat::limits::AUDIT_SEEN_MAX / 4;
 const RELAY_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Why an entry was not written. After `Unavailable`, it may still have been written.
@@ -35,65 +38,70 @@ impl ClusterNode {
     /// Neither the chain's shard nor the meta group can store the entry now, or the shard refuses it.
     pub async fn write_audit(&self, chain: SiteId, act: AuditAction) -> Result<u64, AuditWriteError> {
         let act = Box::new(act);
-        let must_wait = matches!(act.phase, AuditPhase::Done { begun: QUEUED, .. })
-            || self.can_queue_audit() && self.is_desk_down(chain);
-        if !must_wait {
-            self.wait_for_relay(chain).await;
-            let written = self.append_audit(chain, Command::Audit { site: chain, act: act.clone() }).await;
-            if written != Err(AuditWriteError::Unavailable) || !self.can_queue_audit() {
-                return written;
-            }
+        let queue = || self.meta_propose(MetaCommand::QueueAudit { chain, act: act.clone() }, META_TIMEOUT);
+        let is_first_entry_queued = matches!(act.phase, AuditPhase::Done { begun: QUEUED, .. });
+        // Time never moves backward in a chain, so an entry that overtook queued ones would overwrite their times.
+        let should_queue = self.can_queue_audit() && (self.is_desk_down(chain) || self.has_queued_audit(chain));
+        if (is_first_entry_queued || should_queue) && queue().await == MetaReply::Done {
+            return Ok(QUEUED);
         }
-        match self.meta_propose(MetaCommand::QueueAudit { chain, act }, META_TIMEOUT).await {
-            MetaReply::Done => Ok(QUEUED),
-            reply => {
-                tracing::warn!(%chain, ?reply, "cannot queue an entry of the audit log");
-                Err(AuditWriteError::Unavailable)
-            }
+        if is_first_entry_queued || self.is_desk_down(chain) && should_queue {
+            return Err(AuditWriteError::Unavailable);
+        }
+        match self.append_audit(chain, Command::Audit { site: chain, act: act.clone() }).await {
+            ShardReply::Audited { seq } => Ok(seq),
+            ShardReply::Refused(_) => Err(AuditWriteError::Refused),
+            _ if self.can_queue_audit() && queue().await == MetaReply::Done => Ok(QUEUED),
+            _ => Err(AuditWriteError::Unavailable),
         }
     }
 
-    /// Waits for the chain's queued entries to be written first, so that they keep their original timestamps.
-    async fn wait_for_relay(&self, chain: SiteId) {
+    /// Waits briefly until a chain has no queued entries. Returns false if it is still incomplete.
+    pub async fn wait_for_queued_audit(&self, chain: SiteId) -> bool {
         let until = Instant::now() + RELAY_WAIT_MAX;
-        let first_queued = || self.with_meta(|state| Some(state.next_queued_audit(chain)?.0)).flatten();
-        while first_queued() == Some(chain) && Instant::now() < until {
+        while self.has_queued_audit(chain) && Instant::now() < until {
             tokio::time::sleep(RELAY_INTERVAL / 10).await;
         }
+        !self.has_queued_audit(chain)
+    }
+
+    fn has_queued_audit(&self, chain: SiteId) -> bool {
+        self.with_meta(|state| state.queued_audit(chain).next().is_some()) == Some(true)
     }
 
     /// On the meta leader, moves queued entries to the chains whose shards are available again.
     pub(super) async fn relay_audit_loop(self: Arc<Self>) {
         loop {
-            tokio::time::sleep(RELAY_INTERVAL).await;
-            let mut from = OPERATORS;
-            while let Some((chain, row)) = self.next_to_relay(from) {
-                let is_available = self.is_available(self.router.shard_of(Target::Desk(chain)));
-                if !is_available || !self.relay_audit(chain, row).await {
-                    from = SiteId(chain.0 + 1);
-                }
+            let mut chains: Vec<SiteId> =
+                self.with_meta(|state| state.queued_audit_chains().collect()).unwrap_or_default();
+            metrics::gauge!("chat_audit_queued_entries").set(chains.len() as f64);
+            chains.dedup();
+            let leads_meta = self.meta_group().is_some_and(|group| group.leadership().serving);
+            let mut has_relayed = false;
+            for chain in chains.into_iter().filter(|_| leads_meta) {
+                has_relayed |= self.is_available(self.router.shard_of(Target::Desk(chain))) && self.relay(chain).await;
+            }
+            if !has_relayed {
+                tokio::time::sleep(RELAY_INTERVAL).await;
             }
         }
     }
 
-    fn next_to_relay(&self, from: SiteId) -> Option<(SiteId, QueuedAuditRow)> {
-        self.meta_group().filter(|group| group.leadership().serving)?;
-        self.with_meta(|state| state.next_queued_audit(from).map(|(chain, row)| (chain, row.clone()))).flatten()
-    }
-
-    /// Returns whether the entry has left the queue.
-    async fn relay_audit(&self, chain: SiteId, QueuedAuditRow { at_ms, act }: QueuedAuditRow) -> bool {
-        let dequeue = MetaCommand::DequeueAudit { chain, act: act.act, phase: act.phase };
-        let append = Command::QueuedAudit { site: chain, act: Box::new(act), at_ms };
-        self.append_audit(chain, append).await.is_ok()
+    /// Moves a batch of a chain's oldest entries. Returns whether they have left the queue.
+    async fn relay(&self, chain: SiteId) -> bool {
+        let batch = self.with_meta(|state| state.queued_audit(chain).take(RELAY_BATCH).cloned().collect::<Vec<_>>());
+        let batch = batch.unwrap_or_default();
+        let Some(QueuedAuditRow { act: last, .. }) = batch.last() else { return false };
+        let dequeue = MetaCommand::DequeueAudit { chain, act: last.act, phase: last.phase };
+        let appends = batch.into_iter().map(|QueuedAuditRow { at_ms, act }| {
+            self.append_audit(chain, Command::QueuedAudit { site: chain, act: Box::new(act), at_ms })
+        });
+        join_all(appends).await.iter().all(|reply| matches!(reply, ShardReply::Audited { .. }))
             && self.meta_propose(dequeue, META_TIMEOUT).await == MetaReply::Done
     }
 
-    async fn append_audit(&self, chain: SiteId, command: Command) -> Result<u64, AuditWriteError> {
-        match self.router.call(self.router.shard_of(Target::Desk(chain)), ShardCall::Propose(command)).await {
-            ShardReply::Audited { seq } => Ok(seq),
-            ShardReply::Refused(_) => Err(AuditWriteError::Refused),
-            _ => Err(AuditWriteError::Unavailable),
-        }
+    /// Sends the command at once, so that commands keep the order of the calls.
+    fn append_audit(&self, chain: SiteId, command: Command) -> impl Future<Output = ShardReply> + use<> {
+        self.router.call(self.router.shard_of(Target::Desk(chain)), ShardCall::Propose(command))
     }
 }

@@ -14,6 +14,7 @@ use proto::log::command::NodeState;
 use proto::peer::backup::{BackupCall, BackupReply};
 use proto::peer::{Hello, HelloReply, MetaCall, MetaReply, Pushes};
 use proto::version::{VERSION_MIN, version_text};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 /// Implements the functions that the transport calls in this node.
@@ -146,6 +147,7 @@ impl Inbound for NodeInbound {
         }
         node.router.peer_changed(peer.node, up);
         if up {
+            node.record_incarnation(peer.node, peer.incarnation.load(Ordering::SeqCst));
             for local in node.router.locals() {
                 // Send the announcement that the other peers already got, even if the shard is not ready for calls yet.
                 let now = local.group.leadership();
@@ -164,6 +166,10 @@ impl Inbound for NodeInbound {
                 None => HelloReply::Refused { reason: "this node is stopping".into() },
             }
         })
+    }
+
+    fn is_older_copy(&self, peer: NodeId, incarnation: u64) -> bool {
+        self.node.upgrade().is_some_and(|node| node.is_older_copy(peer, incarnation))
     }
 
     fn version(&self) -> u16 {

@@ -6,7 +6,7 @@ use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
 use super::versions::{read_version_marker, write_version_marker};
-use super::{ClusterNode, Identity};
+use super::{ClusterNode, Identity, duplicates};
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
@@ -96,7 +96,7 @@ pub enum StartError {
     )]
     ExpectedByCluster,
     #[error(
-        "another process was running as this node, from a copy of this data directory: keep the directory that the cluster used last and delete the other; to use this one, delete its `duplicate` file"
+        "this data directory is a copy, and the cluster has seen this node run from another one: use that directory, or join with an empty directory and remove this node"
     )]
     Duplicate,
     #[error("{REMOVED_TEXT}")]
@@ -142,7 +142,7 @@ impl ClusterNode {
         if was_removed(&config.data_dir) {
             return Err(StartError::Removed);
         }
-        super::duplicates::check_not_marked(&config.data_dir)?;
+        duplicates::check_not_marked(&config.data_dir)?;
         let known = Identity::load(&config.data_dir)?;
         let Storage { engine, writer } = match storage {
             Some(open) => check_watermarks(known.as_ref(), open.writer.watermarks()).map(|()| open)?,
@@ -257,6 +257,7 @@ impl ClusterNode {
         self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.spawn(self.clone().relay_audit_loop());
+        self.maintenance.spawn(self.clone().save_incarnations_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().check_membership_while_unlinked(peer_address));
         self.tasks.spawn(self.shutdown_on_panic(self.clone().wake_log_writer()));
@@ -342,7 +343,7 @@ fn assemble(
     let stop = CancellationToken::new();
     let cluster = ClusterId(identity.cluster);
     let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
-    let incarnation = random_u128()? as u64;
+    let incarnation = duplicates::new_incarnation(identity.incarnation)?;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
         let transport = Transport::new(
@@ -376,6 +377,8 @@ fn assemble(
             marked: AtomicU16::new(version),
             shutdown_reason: watch::channel(None).0,
             removals: Mutex::default(),
+            peer_incarnations: Mutex::new(duplicates::load_incarnations(&config.data_dir)),
+            incarnations_changed: Default::default(),
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),

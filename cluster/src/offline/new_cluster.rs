@@ -9,8 +9,10 @@ use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
 use proto::codec;
 use proto::ids::{AgentId, ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
+use proto::log::command::MetaCommand;
 use proto::log::command::Target;
 use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
+use proto::peer::MetaReply;
 use proto::peer::{AppliedRow, LogPoint, MembershipRow, VoteRow};
 use proto::version::VERSION_MIN;
 use std::collections::BTreeMap;
@@ -176,6 +178,10 @@ impl ClusterBuilder {
         for (shard, (table, _)) in &self.filled {
             all.read(&TableRows(table)).map_err(|error| OfflineError::of(*shard, error))?;
         }
+        // Entries that were waiting come before the one for this command, so that they keep their times.
+        let queue = MetaCommand::QueueAudit { chain: OPERATORS, act: Box::new(self.act.clone()) };
+        let has_queue = self.meta.queued_audit(OPERATORS).next().is_some();
+        let is_queued = has_queue && self.meta.apply(self.at_ms, queue) == MetaReply::Done;
         let mut reconciled = Reconciled::default();
         for (shard, (table, _)) in &self.filled {
             let name = |id| self.meta.agents.get(&id).map(|row| row.name.clone());
@@ -190,7 +196,7 @@ impl ClusterBuilder {
             while changes.peek().is_some() {
                 table.checkpoint(changes.by_ref().take(WRITE_BATCH_ROWS).collect(), Vec::new())?;
             }
-            if *shard == Target::Desk(OPERATORS).shard(self.shards) {
+            if !is_queued && *shard == Target::Desk(OPERATORS).shard(self.shards) {
                 let audit_rows = chat::audit_offline(&TableRows(table), OPERATORS, self.at_ms, self.act.clone());
                 table.checkpoint(audit_rows.map_err(|error| OfflineError::of(*shard, error))?, Vec::new())?;
             }

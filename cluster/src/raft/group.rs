@@ -270,6 +270,8 @@ fn raft_config(config: &GroupConfig) -> Config {
         // A restarted leader becomes a candidate like every other replica, so serving always begins with a new term's
         // blank entry.
         enable_leader_restore: Some(false),
+        // Without this, a follower that was started from an older copy of its disk would never catch up.
+        allow_log_reversion: Some(true),
         api_channel_size: Some(4096),
         notification_channel_size: Some(4096),
         ..Config::default()

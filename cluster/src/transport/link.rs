@@ -37,8 +37,7 @@ const HANDSHAKES_MAX: usize = 64;
 const READ_BYTES: usize = 64 << 10;
 
 /// The refusal for a second process with a node's identity. Nodes match on this text, so it must never change.
-pub const DUPLICATE_TEXT: &str =
-    "another process already runs as this node: never run two copies of one data directory";
+pub const DUPLICATE_TEXT: &str = "the node runs from a copy of its data directory";
 const CONNECTED_TEXT: &str = "this node is still connected over another link";
 
 type Stream = TlsStream<BufReader<Socket>>;
@@ -48,7 +47,7 @@ type Stream = TlsStream<BufReader<Socket>>;
 pub struct TransportConfig {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// A random number that identifies this process, so that peers notice two copies of one data directory.
+    /// Identifies this process, so that peers notice two copies of one data directory.
     pub incarnation: u64,
     /// An idle link sends an empty frame at this interval.
     pub keepalive: Duration,
@@ -65,6 +64,8 @@ pub trait Inbound: Send + Sync + 'static {
     fn join(&self, hello: Hello) -> futures_util::future::BoxFuture<'static, HelloReply>;
     /// Why a node may not link to this one; `None` if it may.
     fn refusal(&self, node: NodeId) -> Option<&'static str>;
+    /// Whether a peer runs from an outdated copy of its data directory.
+    fn is_older_copy(&self, peer: NodeId, incarnation: u64) -> bool;
     /// The active version, as far as this node knows.
     fn version(&self) -> u16;
     /// A peer uses a version that this build does not support, because this node was not upgraded in time.
@@ -211,6 +212,9 @@ impl Transport {
     async fn dial(&self, peer: &Peer, address: &str) -> Result<(Stream, u64), HandshakeError> {
         let (socket, reply) = self.send_hello(peer.node, address, (self.inbound.version(), VERSION_MAX)).await?;
         match reply {
+            HelloReply::Linked { incarnation, .. } if self.inbound.is_older_copy(peer.node, incarnation) => {
+                Err(HandshakeError::Refused(DUPLICATE_TEXT.into()))
+            }
             HelloReply::Linked { incarnation, .. } => Ok((socket, incarnation)),
             HelloReply::Refused { reason } => {
                 self.inbound.refused(&reason);
@@ -315,6 +319,9 @@ impl Transport {
                 }
                 if !self.config.tls.is_certificate_of(socket.get_ref().1.peer_certificates(), *node) {
                     return refuse("the certificate does not belong to this node");
+                }
+                if self.inbound.is_older_copy(*node, *incarnation) {
+                    return refuse(DUPLICATE_TEXT);
                 }
                 if let Some(peer) = self.peer(*node) {
                     match peer.find_other_process(*incarnation).await {

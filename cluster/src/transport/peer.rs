@@ -68,7 +68,7 @@ pub struct Peer {
     /// The local and remote addresses of the last link.
     ends: Mutex<Option<(SocketAddr, SocketAddr)>>,
     /// The incarnation of the process at the other end of the last link.
-    pub(super) incarnation: AtomicU64,
+    pub(crate) incarnation: AtomicU64,
     /// Held while the start or end of a link is reported, so that the end of one link is always reported before the
     /// start of the next.
     pub(super) transition: Mutex<()>,

@@ -49,6 +49,11 @@ fn point(point: ChainPosition) -> PointView {
 async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) -> Answer<AuditView> {
     let limit = paging::limit(limit)? as u32;
     let shard = app.cluster.router.shard_of(Target::Desk(site));
+    if !app.cluster.wait_for_queued_audit(site).await {
+        return Err(Problem::unavailable(format!(
+            "entries of this log are still waiting for {shard}: try again later"
+        )));
+    }
     match call_shard(app, shard, ShardCall::Audit { site, after: after.unwrap_or(0), limit }).await {
         ShardReply::Audit(AuditPage { lines, head, cut }) => Ok(Json(AuditView {
             chain: chain_name(site),

@@ -133,6 +133,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_bot_tokens_total", Unit::Count, "LLM tokens used by bots and agent assist"),
     (Counter, "chat_assist_requests_total", Unit::Count, "Agent assist requests, by task"),
     (Counter, "chat_retention_erased_total", Unit::Count, "Erasures of expired data from sessions"),
+    (Gauge, "chat_audit_queued_entries", Unit::Count, "Audit entries that wait in the meta group for their shard"),
     (
         Counter,
         "chat_audit_untold_total",
