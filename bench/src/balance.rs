@@ -16,7 +16,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::desk::{PASSWORD, enqueue_visitors};
-use crate::figures::round;
+use crate::results::round;
 use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]

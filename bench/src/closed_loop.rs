@@ -13,7 +13,7 @@ use hdrhistogram::Histogram;
 use tokio::task::JoinSet;
 
 use crate::Load;
-use crate::figures::Level;
+use crate::results::LevelResult;
 use crate::target::Counters;
 use crate::wire::{Answer, BufferedSocket, Wire};
 
@@ -187,7 +187,7 @@ impl<W: Wire + 'static> ClosedLoop<W> {
     /// Warms up and measures without a pause.
     /// # Errors
     /// A socket broke, or the server violated the protocol.
-    pub async fn run(mut self, load: &Load, counters: impl AsyncFn() -> Counters) -> anyhow::Result<Level> {
+    pub async fn run(mut self, load: &Load, counters: impl AsyncFn() -> Counters) -> anyhow::Result<LevelResult> {
         self.start();
         self.wait(load.warmup()).await?;
         let before = counters().await;
@@ -236,11 +236,11 @@ impl<W: Wire + 'static> ClosedLoop<W> {
         Ok(self.lanes.into_iter().map(|lane| (lane.wire, lane.base - 1)).collect())
     }
 
-    /// The figures of all measured periods.
-    pub fn level(&self, before: Counters, after: Counters) -> Level {
+    /// The results of all measured periods.
+    pub fn level(&self, before: Counters, after: Counters) -> LevelResult {
         let (acked, refused, latency_us) =
             (self.totals.acked.get(), self.totals.refused.get(), self.totals.latency_us.borrow());
-        Level::new(self.in_flight, self.lanes.len(), acked, refused, self.measured, &latency_us, before, after)
+        LevelResult::new(self.in_flight, self.lanes.len(), acked, refused, self.measured, &latency_us, before, after)
     }
 
     fn start(&mut self) {

@@ -5,9 +5,9 @@ use serde_json::json;
 
 use crate::Load;
 use crate::everdesk;
-use crate::figures::Level;
 use crate::nats::{self, NatsOptions, Servers};
 use crate::ratios::{Pair, Ratios};
+use crate::results::LevelResult;
 use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]
@@ -66,9 +66,9 @@ async fn measure_both(args: &CompareArgs, in_flight: usize, everdesk_first: bool
     Ok((ours, theirs))
 }
 
-/// Returns one system's round with the median throughput. All other figures come from that same round.
-fn median(rounds: &[Pair], system: fn(&Pair) -> &Level) -> &Level {
-    let mut levels: Vec<&Level> = rounds.iter().map(system).collect();
+/// Returns one system's round with the median throughput. All other results come from that same round.
+fn median(rounds: &[Pair], system: fn(&Pair) -> &LevelResult) -> &LevelResult {
+    let mut levels: Vec<&LevelResult> = rounds.iter().map(system).collect();
     levels.sort_by(|a, b| a.acked_per_s.total_cmp(&b.acked_per_s));
     levels[levels.len() / 2]
 }

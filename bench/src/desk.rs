@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::everdesk::{EverdeskWire, connect, create_visitors};
-use crate::figures::round;
+use crate::results::round;
 use crate::target::{Target, TargetArgs};
 use crate::texts::{TextKind, Texts};
 use crate::wire::Wire;
@@ -64,7 +64,7 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
         let arrival_time = began.elapsed();
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")?;
         let per_s = drain(&agents, &assigned).await?;
-        settle(&cluster).await?;
+        wait_until_idle(&cluster).await?;
         eprintln!(
             "{queued} queued (arrived in {arrival_time:.0?}): {per_s:.0} conversations assigned and closed per second"
         );
@@ -191,7 +191,7 @@ async fn drain(agents: &[ChatClient], assigned: &Cell<u64>) -> anyhow::Result<f6
 }
 
 /// Waits until no agent has an open conversation.
-async fn settle(cluster: &Cluster) -> anyhow::Result<()> {
+async fn wait_until_idle(cluster: &Cluster) -> anyhow::Result<()> {
     let idle = wait::until("the agents have closed their conversations", TIMEOUT, async || {
         let view = desk(cluster).await.ok()?;
         view["seats"].as_array()?.iter().all(|seat| seat["open"] == 0).then_some(())
@@ -204,5 +204,5 @@ async fn empty(cluster: &Cluster, agents: &[ChatClient]) -> anyhow::Result<()> {
     wait::until("the queue is empty", TIMEOUT * 4, async || (desk(cluster).await.ok()?["queued"] == 0).then_some(()))
         .await?;
     set_state(agents, SeatState::Busy).await?;
-    settle(cluster).await
+    wait_until_idle(cluster).await
 }

@@ -13,7 +13,7 @@ use proto::ids::SessionId;
 
 use crate::Load;
 use crate::closed_loop::{ClosedLoop, Lane};
-use crate::figures::Level;
+use crate::results::LevelResult;
 use crate::target::{Target, TargetArgs};
 use crate::texts::Texts;
 use crate::wire::{Answer, BufferedSocket, Wire, find, put_number, take_number};
@@ -23,7 +23,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(50);
 /// Measures every level on the same cluster, each with new sessions.
 /// # Errors
 /// The cluster does not start, or a node violated the protocol.
-pub async fn measure(load: &Load, args: &TargetArgs) -> anyhow::Result<Vec<Level>> {
+pub async fn measure(load: &Load, args: &TargetArgs) -> anyhow::Result<Vec<LevelResult>> {
     let target = Target::open(args).await?;
     let mut levels = Vec::new();
     for in_flight in load.levels() {
@@ -37,7 +37,7 @@ pub async fn measure(load: &Load, args: &TargetArgs) -> anyhow::Result<Vec<Level
 /// Measures one level with new sessions.
 /// # Errors
 /// A node violated the protocol.
-pub async fn measure_level(target: &Target, load: &Load, in_flight: usize) -> anyhow::Result<Level> {
+pub async fn measure_level(target: &Target, load: &Load, in_flight: usize) -> anyhow::Result<LevelResult> {
     open_level(target, load, in_flight).await?.run(load, async || target.counters().await).await
 }
 

@@ -16,7 +16,7 @@ use proto::log::command::Target as Actor;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::figures::round;
+use crate::results::round;
 use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]

@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::everdesk::{connect, create_visitors, put_frame};
-use crate::figures::round;
+use crate::results::round;
 use crate::target::{Target, TargetArgs};
 use crate::wire::BufferedSocket;
 

@@ -10,12 +10,12 @@ mod nats;
 
 mod closed_loop;
 
-mod figures;
 mod flood;
 mod formats;
 mod growth;
 mod guard;
 mod ratios;
+mod results;
 
 mod compare;
 
@@ -166,7 +166,7 @@ pub struct Load {
 }
 
 const LEVELS: [usize; 4] = [1, 64, 512, 4_096];
-/// With `--json` and no level given, only this level is measured. Most of our figures are stated for it.
+/// With `--json` and no level given, only this level is measured. Most of our results are stated for it.
 const LEVEL_FOR_SCRIPTS: usize = 512;
 /// With 1 message in flight, sessions of all shards take turns, so that some leaders are on the client's node and some
 /// are not.
@@ -235,7 +235,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::Nats(args)) => {
             args.load.validate()?;
             let levels = nats::measure(&args.load, &args.nats).await?;
-            figures::print(&levels, &args.load)
+            results::print(&levels, &args.load)
         }
         Some(BenchCommand::Compare(args)) => compare::run(&args).await,
         Some(BenchCommand::Guard(args)) => guard::run(&args).await,
@@ -261,7 +261,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         None => {
             args.load.validate()?;
             let levels = everdesk::measure(&args.load, &args.target).await?;
-            figures::print(&levels, &args.load)
+            results::print(&levels, &args.load)
         }
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::Load;
 use crate::closed_loop::{ClosedLoop, Lane};
-use crate::figures::Level;
+use crate::results::LevelResult;
 use crate::target::Counters;
 use crate::texts::Texts;
 use crate::wire::{Answer, BufferedSocket, Wire, find, put_number, take_number};
@@ -47,7 +47,7 @@ pub struct Servers {
 /// Measures every level on the same three servers.
 /// # Errors
 /// The servers do not start, or a publish is refused permanently.
-pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<Level>> {
+pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<LevelResult>> {
     let servers = Servers::open(options).await?;
     let mut levels = Vec::new();
     for in_flight in load.levels() {
@@ -61,7 +61,7 @@ pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<L
 /// Measures one level with new connections.
 /// # Errors
 /// A publish is refused permanently.
-pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> anyhow::Result<Level> {
+pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> anyhow::Result<LevelResult> {
     let sockets = load.sockets(in_flight);
     let mut lanes = Vec::with_capacity(sockets);
     let mut texts = load.texts();

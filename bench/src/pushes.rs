@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use crate::Load;
 use crate::everdesk::{connect, create_visitors, next_message, put_frame};
-use crate::figures::round;
+use crate::results::round;
 use crate::target::{Target, TargetArgs};
 use crate::wire::{BufferedSocket, find, take_number};
 
@@ -61,7 +61,7 @@ pub async fn run(args: &PushArgs, target: &TargetArgs, load: &Load) -> anyhow::R
     Ok(())
 }
 
-/// Sends at a fixed rate, with new sessions. Returns the figures.
+/// Sends at a fixed rate, with new sessions. Returns the results.
 /// # Errors
 /// The cluster refuses a message, or loses one.
 pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::Result<Value> {

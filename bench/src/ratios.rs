@@ -1,15 +1,15 @@
 //! Ratios between two systems that were measured in rounds.
-//! Invariant: only figures of the same round are divided, because the speed of a shared machine changes from one minute
+//! Invariant: only results of the same round are divided, because the speed of a shared machine changes from one minute
 //! to the next.
 
 use std::fmt;
 
 use serde::Serialize;
 
-use crate::figures::{Level, round};
+use crate::results::{LevelResult, round};
 
 /// One level in one round: ours and theirs.
-pub type Pair = (Level, Level);
+pub type Pair = (LevelResult, LevelResult);
 
 /// Ours divided by theirs: the median of the rounds, and the lowest and highest.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -33,7 +33,7 @@ impl Ratios {
     /// There is no round.
     pub fn of(rounds: &[Pair]) -> Ratios {
         let ratio =
-            |figure: fn(&Level) -> f64| Ratio::of(rounds.iter().map(|(our, their)| figure(our) / figure(their)));
+            |figure: fn(&LevelResult) -> f64| Ratio::of(rounds.iter().map(|(our, their)| figure(our) / figure(their)));
         Ratios {
             acked_per_s: ratio(|level| level.acked_per_s),
             cpu_per_msg: ratio(|level| level.cpu_us_per_msg.unwrap_or(f64::NAN)),

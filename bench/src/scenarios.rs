@@ -13,8 +13,8 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::crowd::visitor::{BOT_ENTRIES, QUESTIONS_PER_CONVERSATION, Script, Visitor, think_time};
 use crate::crowd::{Outcomes, agents};
-use crate::figures::round;
 use crate::resources::Resources;
+use crate::results::round;
 use crate::target::{Counters, Target, TargetArgs};
 use crate::{bots, channels};
 

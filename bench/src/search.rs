@@ -10,8 +10,8 @@ use node_search::{Index, IndexedMessage, ParsedQuery, Progress, Search};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 
-use crate::figures::round;
 use crate::generator::TextGenerator;
+use crate::results::round;
 
 /// Arguments of the search measurement.
 #[derive(Debug, Clone, clap::Args)]

@@ -7,7 +7,7 @@ use anyhow::Context;
 use chaos_tests::cluster::{Cluster, cpu_of, steal_time};
 use chaos_tests::http;
 
-use crate::figures::round;
+use crate::results::round;
 
 /// Which nodes are measured.
 #[derive(Debug, Clone, clap::Args)]

@@ -17,7 +17,7 @@ pub mod restored;
 pub mod replicas;
 
 pub mod history;
-pub mod talk;
+pub mod recorded_workload;
 
 pub mod checkers;
 

@@ -14,9 +14,9 @@ use crate::checkers::check_all;
 use crate::checkers::verdict::{Outcome, Verdict};
 use crate::cluster::Cluster;
 use crate::history::{Body, Event, EventKind, NodeId, Record, RunKind};
+use crate::recorded_workload::read_session;
+use crate::recorded_workload::recording::name;
 use crate::replicas;
-use crate::talk::read_session;
-use crate::talk::recording::name;
 use crate::wait;
 use crate::workload::{Visitor, Workload};
 

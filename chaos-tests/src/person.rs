@@ -37,10 +37,10 @@ pub struct Received {
 }
 
 impl Received {
-    /// Returns the agent who holds the session, according to the received events.
-    pub fn holder(&self, session: SessionId) -> Option<AgentId> {
+    /// Returns the session's assigned agent, according to the received events.
+    pub fn assignee(&self, session: SessionId) -> Option<AgentId> {
         let session_events = self.events.iter().filter(|event| event.session == session);
-        let holders = session_events.filter_map(|event| match event.kind {
+        let assignees = session_events.filter_map(|event| match event.kind {
             EventKind::Assigned { agent, .. } => Some(Some(agent)),
             EventKind::Closed { .. } | EventKind::Queued { .. } => Some(None),
             EventKind::Message { .. }
@@ -49,7 +49,7 @@ impl Received {
             | EventKind::Erased { .. }
             | EventKind::Hidden => None,
         });
-        { holders }.next_back().flatten()
+        { assignees }.next_back().flatten()
     }
 
     /// Returns the agent's pending offer for a session, if any.

@@ -14,7 +14,7 @@ use crate::checkers::verdict::Outcome;
 use crate::cluster::{Cluster, SITE};
 use crate::history::{Actor, Body, Event, EventKind, NodeId, Record, Reply};
 use crate::oracle::{Histories, judge};
-use crate::talk::recording::name;
+use crate::recorded_workload::recording::name;
 use crate::wait;
 use crate::workload::{Acked, Visitor};
 

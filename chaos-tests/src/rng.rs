@@ -1,5 +1,5 @@
 //! Seeded random numbers for file damage, delays and samples.
-//! The recorded workload has its own generator in `talk`, so that its seeds keep producing the same runs.
+//! `recorded_workload` has its own generator, so that its seeds keep producing the same runs.
 
 /// A seeded random number generator.
 #[derive(Debug, Clone)]

@@ -1,5 +1,5 @@
 //! Runs the workload of the cluster tests: visitors send continuously, and agents reply to some messages. `oracle`
-//! checks the outcome. Longer runs use the workload in `talk`, which exercises every feature.
+//! checks the outcome. Longer runs use `recorded_workload`, which exercises every feature.
 //! Invariant: an operation is recorded before its request is sent.
 
 use std::collections::BTreeMap;
@@ -17,8 +17,8 @@ use tokio::task::JoinSet;
 
 use crate::cluster::{Cluster, SITE};
 use crate::history::{self, Actor, Body, ClientId, DeviceId, OpId, Recorder, Reply, Request, Seq};
-use crate::talk::node_number;
-use crate::talk::recording::{ClientRecorder, name, record_result};
+use crate::recorded_workload::node_number;
+use crate::recorded_workload::recording::{ClientRecorder, name, record_result};
 use crate::wait;
 
 /// The password of every agent.

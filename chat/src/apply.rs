@@ -364,7 +364,7 @@ impl Shard {
 
     fn check_target(&self, command: &Command) -> Result<(), ApplyError> {
         let target = command.target().map_or(self.me, |target: Target| target.shard(self.work.shards));
-        if target == self.me { Ok(()) } else { Err(ApplyError::Misrouted { here: self.me, target }) }
+        if target == self.me { Ok(()) } else { Err(ApplyError::Misrouted { local_shard: self.me, target }) }
     }
 
     /// Runs a limited number of the timers that are due according to the log's clock.
@@ -417,8 +417,8 @@ impl Shard {
         *seen = seq.max(*seen);
         self.work.journal.note(Note::Inbox, &[u64::from(from.0), seq]);
         match mail {
-            Mail::RequestAssignment { site, session, conversation, ask } => {
-                self.desk_request_assignment(rows, site, session, conversation, &ask)?;
+            Mail::RequestAssignment { site, session, conversation, request } => {
+                self.desk_request_assignment(rows, site, session, conversation, &request)?;
             }
             Mail::ConversationClosed { site, session, conversation, agent } => {
                 self.desk_conversation_closed(rows, site, session, conversation, agent)?;
@@ -437,8 +437,8 @@ impl Shard {
             Mail::AssignmentRejected { site, session, turn } => {
                 self.desk_assignment_rejected(rows, site, session, turn)?
             }
-            Mail::Requeued { site, session, conversation, part, ask } => {
-                self.desk_requeued(rows, site, session, (conversation, part), &ask)?;
+            Mail::Requeued { site, session, conversation, part, request } => {
+                self.desk_requeued(rows, site, session, (conversation, part), &request)?;
             }
             Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
             Mail::Review { site, session, question_seq, closed_seq } => {

@@ -194,13 +194,13 @@ pub enum Effect {
 pub enum ApplyError {
     #[error("state rows cannot be read: {0}")]
     Rows(#[from] RowsError),
-    #[error("the {row} row is corrupt: {why}")]
-    Corrupt { row: &'static str, why: String },
+    #[error("the {row} row is corrupt: {reason}")]
+    Corrupt { row: &'static str, reason: String },
     /// Only reads return this. Load the object and retry the read.
     #[error("the events are archived in {}", .0.name)]
     Archived(Box<ArchivedObject>),
     #[error("the cluster is at version {version}, but this build supports {supports}")]
     Version { version: u16, supports: Versions },
-    #[error("a command for shard {target} reached {here}")]
-    Misrouted { here: ShardId, target: ShardId },
+    #[error("a command for shard {target} reached {local_shard}")]
+    Misrouted { local_shard: ShardId, target: ShardId },
 }

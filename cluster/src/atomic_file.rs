@@ -19,13 +19,13 @@ pub const ENCRYPTED_FILE: &str = "tls";
 pub enum FileError {
     #[error("{what} the file `{file}` in the data directory: {cause}")]
     Io { what: &'static str, file: &'static str, cause: std::io::Error },
-    #[error("the file `{file}` in the data directory is damaged: {why}")]
-    Damaged { file: &'static str, why: String },
+    #[error("the file `{file}` in the data directory is damaged: {reason}")]
+    Damaged { file: &'static str, reason: String },
 }
 
 impl FileError {
-    pub fn damaged(file: &'static str, why: impl ToString) -> FileError {
-        FileError::Damaged { file, why: why.to_string() }
+    pub fn damaged(file: &'static str, reason: impl ToString) -> FileError {
+        FileError::Damaged { file, reason: reason.to_string() }
     }
 }
 

@@ -92,7 +92,7 @@ handlers! {
     HttpsRequest => |_| Ok(node_listeners::https::status()),
     EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
     UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
-    MetricsRequest => |_| Ok(activity.figures.all()),
+    MetricsRequest => |_| Ok(activity.recent_metrics.all()),
     LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
     AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
     LeaderHistoryRequest => |_| Ok(activity.leaders.snapshot()),

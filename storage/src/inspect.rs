@@ -133,8 +133,8 @@ impl StoppedNode {
                 }
             }
         })?;
-        if let Some(why) = broken {
-            return Ok(Err(why));
+        if let Some(reason) = broken {
+            return Ok(Err(reason));
         }
         Ok(match (stored_incarnation, record) {
             (Some(incarnation), Some(record)) => check(inner, incarnation, record, at_mark),

@@ -222,7 +222,7 @@ impl MemEngine {
     /// slot of the watermark file is stored partially.
     pub fn tear_after(&self, syncs: u64) {
         let mut disk = self.file.disk.lock();
-        (disk.syncs_left, disk.tears) = (Some(syncs), true);
+        (disk.syncs_left, disk.is_write_torn) = (Some(syncs), true);
     }
 
     /// Number of syncs of the database and the watermark file so far.

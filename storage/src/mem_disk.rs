@@ -16,7 +16,7 @@ pub(crate) struct Disk {
     pub(crate) fail_next_sync: bool,
     pub(crate) syncs: u64,
     /// True when the write during which the power fails is torn: only a part of it reaches the disk.
-    pub(crate) tears: bool,
+    pub(crate) is_write_torn: bool,
 }
 
 impl Disk {
@@ -34,8 +34,9 @@ impl Disk {
 
     /// Called before each write. The error indicates whether the power fails in the middle of this write.
     pub(crate) fn check_write(&mut self, durability: Durability) -> Result<(), PowerLoss> {
-        let is_torn = durability == Durability::Synced && self.tears;
-        self.check_power().map_err(|cause| PowerLoss { cause, is_torn: is_torn && std::mem::take(&mut self.tears) })
+        let is_torn = durability == Durability::Synced && self.is_write_torn;
+        self.check_power()
+            .map_err(|cause| PowerLoss { cause, is_torn: is_torn && std::mem::take(&mut self.is_write_torn) })
     }
 
     pub(crate) fn check_power(&self) -> Result<(), StorageError> {
@@ -66,14 +67,14 @@ impl MemFile {
 
     /// Writes and syncs. This counts toward the syncs that [`MemEngine::power_off_after`] allows.
     pub(crate) fn write_synced(&self, offset: usize, data: &[u8]) -> Result<(), StorageError> {
-        let (synced, syncs, tears) = {
+        let (synced, syncs, is_write_torn) = {
             let mut disk = self.disk.lock();
-            (disk.sync(), disk.syncs as usize, std::mem::take(&mut disk.tears))
+            (disk.sync(), disk.syncs as usize, std::mem::take(&mut disk.is_write_torn))
         };
         let data = match &synced {
             Ok(()) => data,
             // The length of the part varies like a random number, but depends only on the number of syncs so far.
-            Err(_) if tears => &data[..syncs.wrapping_mul(7919) % data.len().max(1)],
+            Err(_) if is_write_torn => &data[..syncs.wrapping_mul(7919) % data.len().max(1)],
             Err(_) => return synced,
         };
         let mut bytes = self.bytes.lock();

@@ -320,14 +320,14 @@ pub fn exit_on_fatal(error: &StorageError) -> ! {
     // Locked until the end, so that no other thread prints a line after this one.
     let _silent = std::io::stdout().lock();
     let mut stderr = std::io::stderr().lock();
-    let why = match error {
+    let reason = match error {
         StorageError::Corrupt { .. } => {
             "the database is damaged, stopping immediately; if this persists after a restart, rejoin the node with an empty data directory"
         }
         _ => "the log could not be made durable, stopping immediately to avoid acknowledging unsaved writes",
     };
     // If the line cannot be written, the exit code still indicates the reason.
-    let _ = writeln!(stderr, "everdesk: fatal: {why}: {error}");
+    let _ = writeln!(stderr, "everdesk: fatal: {reason}: {error}");
     std::process::exit(i32::from(EXIT_DISK))
 }
 

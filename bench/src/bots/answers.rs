@@ -139,7 +139,7 @@ impl Metrics {
     fn bound_ms(&self, answers: f64) -> f64 {
         let full = self.0.iter().filter(|(_, count)| **count >= answers);
         let bounds = full.filter_map(|(name, _)| name.strip_prefix("le=")?.parse::<f64>().ok());
-        crate::figures::round(bounds.fold(f64::INFINITY, f64::min) * 1e3, 2)
+        crate::results::round(bounds.fold(f64::INFINITY, f64::min) * 1e3, 2)
     }
 }
 

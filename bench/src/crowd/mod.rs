@@ -11,7 +11,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-use crate::figures::{quantile_ms, round};
+use crate::results::{quantile_ms, round};
 
 /// Errors beyond this number are counted, but not printed.
 const PRINTED_ERRORS_MAX: u64 = 20;
@@ -44,7 +44,7 @@ impl Outcomes {
     }
 
     pub fn response_times(&self) -> Value {
-        let figures = |times: &Histogram<u64>| json!({ "count": times.len(), "mean_ms": round(times.mean() / 1e3, 1), "p99_ms": quantile_ms(times, 0.99) });
-        self.times_us.borrow().iter().map(|(kind, times)| (*kind, figures(times))).collect()
+        let summarize = |times: &Histogram<u64>| json!({ "count": times.len(), "mean_ms": round(times.mean() / 1e3, 1), "p99_ms": quantile_ms(times, 0.99) });
+        self.times_us.borrow().iter().map(|(kind, times)| (*kind, summarize(times))).collect()
     }
 }

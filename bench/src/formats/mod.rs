@@ -89,7 +89,7 @@ async fn converse(cluster: &Cluster, agent: &Person, texts: &[String]) -> anyhow
     let session = visitor.session;
     for (text, author) in texts.iter().zip([&person, agent].into_iter().cycle()) {
         author.client.send(session, text).await?;
-        agent.wait("the assignment", |received| received.holder(session)).await?;
+        agent.wait("the assignment", |received| received.assignee(session)).await?;
     }
     agent.client.close(session).await?;
     Ok(Conversation { visitor, history: person.client.history(session, HistoryFrom::Latest, Some(200)).await? })

@@ -12,8 +12,8 @@ use serde_json::json;
 
 use crate::closed_loop::{ClosedLoop, Lane};
 use crate::everdesk::{EverdeskWire, connect, create_visitors};
-use crate::figures::{quantile_ms, round};
 use crate::resources::{Resources, Trend, disk_bytes};
+use crate::results::{quantile_ms, round};
 use crate::target::{Counters, Target, TargetArgs};
 use crate::texts::{TextKind, Texts};
 use read_back::Acked;

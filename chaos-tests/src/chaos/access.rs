@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::admin::Admin;
 use crate::cluster::SITE;
 use crate::history::NodeId;
-use crate::talk::{Answer, ClusterAccess, bot, node_number};
+use crate::recorded_workload::{Answer, ClusterAccess, bot, node_number};
 use crate::workload::PASSWORD;
 
 /// The machine for each node ID. A wiped machine gets a new ID.
@@ -91,7 +91,7 @@ fn answer<T>(result: Result<T, HttpError>) -> Answer<T> {
     match result {
         Ok(done) => Answer::Ok(done),
         Err(HttpError::Refused(error)) => Answer::Refused(error.code.as_str().to_owned()),
-        Err(HttpError::NoAnswer(why)) => Answer::Unknown(why),
+        Err(HttpError::NoAnswer(reason)) => Answer::Unknown(reason),
     }
 }
 

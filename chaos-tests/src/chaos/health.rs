@@ -40,7 +40,7 @@ pub struct HealthChecker {
     /// The number of healthy reports that were checked.
     pub checked: u64,
     /// The number of those that were wrong.
-    pub wrong: u64,
+    pub failures: u64,
     /// The index that each replica's own node reported last.
     applied: BTreeMap<u64, u64>,
     /// For each group, the times at which its highest applied index rose, and the new values.
@@ -71,10 +71,10 @@ impl HealthChecker {
             return None;
         }
         self.checked += 1;
-        let why =
+        let reason =
             report.shards.iter().find_map(|shard| self.find_unhealthy_reason(shard, report.requested_at, outages))?;
-        self.wrong += 1;
-        Some(format!("n{} reported HEALTHY, but {why}", report.node))
+        self.failures += 1;
+        Some(format!("n{} reported HEALTHY, but {reason}", report.node))
     }
 
     fn record(&mut self, shard: &ShardStatus, at: Instant) {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::fault_kinds::{FaultOverlap, Kind};
 use super::faults::ActiveFault;
-use crate::talk::Rng;
+use crate::recorded_workload::Rng;
 
 /// The maximum number of soft faults (links, disks and clocks) that are active at the same time.
 const SOFT_FAULTS_MAX: usize = 2;

@@ -19,7 +19,7 @@ use super::stop::Stop;
 use super::testbed::{SETTLE_TIMEOUT, Testbed};
 use super::{summary, verdict};
 use crate::history::{Applied, Body, NodeId, Recorder, RunKind, ShardId};
-use crate::talk::{RecordedWorkload, WorkloadConfig};
+use crate::recorded_workload::{RecordedWorkload, WorkloadConfig};
 
 /// The number of data shards in a cluster that `everdesk start` creates.
 pub const SHARDS: u32 = 6;

@@ -60,7 +60,7 @@ fn write(out: &mut String, testbed: &Testbed, judged: &RunEvaluation) -> std::fm
     )?;
     let bot: Vec<String> = judged.bot.iter().map(|(name, count)| format!("{name} {count}")).collect();
     writeln!(out, "bot: {}", bot.join(", "))?;
-    writeln!(out, "health: {} healthy answers checked, {} wrong", testbed.health.checked, testbed.health.wrong)?;
+    writeln!(out, "health: {} healthy answers checked, {} wrong", testbed.health.checked, testbed.health.failures)?;
     writeln!(out, "page: {}", settings.out.join("report.html").display())?;
     writeln!(out, "history: {}", testbed.history().display())?;
     writeln!(out, "again: {}", settings.command)?;

@@ -22,7 +22,7 @@ use crate::cluster::{binary, directory};
 use crate::history::{Body, FaultId, NodeId, Recorder};
 use crate::lab::net::Network;
 use crate::lab::owner;
-use crate::talk::Rng;
+use crate::recorded_workload::Rng;
 
 /// Every node accepts this token, so commands do not depend on a particular node.
 const ADMIN_TOKEN: &str = "everdesk-chaos-admin-token-00112233445566778899";
@@ -315,7 +315,7 @@ impl Testbed {
     /// usually follow immediately.
     fn check_health(&mut self) {
         for report in self.observer.take_reports() {
-            if let Some(why) = self.health.check(&report, &outages(self)).filter(|_| self.health.wrong == 1) {
+            if let Some(why) = self.health.check(&report, &outages(self)).filter(|_| self.health.failures == 1) {
                 self.add_violation(format!("at {:.1} s, {why}", self.began.elapsed().as_secs_f64()));
             }
         }

@@ -46,10 +46,10 @@ fn check_session(session: &Session<'_>, findings: &mut Findings) {
         findings.count();
         let Some(seen) = seen.get(&op.client) else { continue };
         let before = seen.partition_point(|(line, ..)| *line < op.invoked);
-        let Some((_, floor, how)) = before.checked_sub(1).map(|at| seen[at]) else { continue };
+        let Some((_, floor, evidence)) = before.checked_sub(1).map(|at| seen[at]) else { continue };
         if head < floor {
             let source = seen.partition_point(|(_, seq, _)| *seq < floor);
-            let text = format!("client {} read head {head} after {how} {floor}", op.client);
+            let text = format!("client {} read head {head} after {evidence} {floor}", op.client);
             let lines = [seen[source].0, op.invoked, line];
             findings.add_violation(session, Some(Seq(floor)), text, &lines);
         }

@@ -124,8 +124,8 @@ mod tests {
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
     fn a_process_sees_the_configured_clock_offset() -> anyhow::Result<()> {
-        if let Err(why) = NodeClock::available() {
-            crate::lab::skipped(&why);
+        if let Err(reason) = NodeClock::available() {
+            crate::lab::skipped(&reason);
             return Ok(());
         }
         let dir = crate::lab::owner::directory()?;

@@ -106,8 +106,8 @@ impl DelayGuard {
         self.child.id()
     }
 
-    fn change(&self, how: &str, rules: &[String]) -> anyhow::Result<()> {
-        let lines: String = rules.iter().map(|rule| format!("{how} {rule}\n")).collect();
+    fn change(&self, operation: &str, rules: &[String]) -> anyhow::Result<()> {
+        let lines: String = rules.iter().map(|rule| format!("{operation} {rule}\n")).collect();
         let text = format!("*mangle\n{lines}COMMIT\n");
         run_in(&self.prefix, "iptables-restore", &["--noflush", "--wait"], &text).context("send packets to the delayer")
     }

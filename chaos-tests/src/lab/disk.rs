@@ -261,8 +261,8 @@ mod tests {
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
     fn a_power_failure_keeps_only_synced_data() -> anyhow::Result<()> {
-        if let Err(why) = PowerDisk::available() {
-            crate::lab::skipped(&why);
+        if let Err(reason) = PowerDisk::available() {
+            crate::lab::skipped(&reason);
             return Ok(());
         }
         // Another program that calls `sync` in between would save the unsynced data, so one attempt is not enough.
@@ -298,8 +298,8 @@ mod tests {
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
     fn a_small_disk_can_be_filled_and_freed() -> anyhow::Result<()> {
-        if let Err(why) = SmallDisk::available() {
-            crate::lab::skipped(&why);
+        if let Err(reason) = SmallDisk::available() {
+            crate::lab::skipped(&reason);
             return Ok(());
         }
         let disk = SmallDisk::new(8)?;

@@ -107,9 +107,9 @@ impl DiskFaults {
     /// Makes the next `count` writes fail.
     /// # Errors
     /// Same as `fail_syncs`.
-    pub fn fail_writes(&self, count: u64, how: WriteError) -> anyhow::Result<()> {
+    pub fn fail_writes(&self, count: u64, write_error: WriteError) -> anyhow::Result<()> {
         // EIO and ENOSPC on Linux.
-        let errno = if how == WriteError::Io { 5 } else { 28 };
+        let errno = if write_error == WriteError::Io { 5 } else { 28 };
         // The error must be set before the count, which activates the fault.
         self.set(Field::WriteErrno, errno)?;
         self.set(Field::WriteFail, count)
@@ -221,8 +221,8 @@ mod tests {
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
     fn faults_affect_only_the_next_calls_under_the_directory() -> anyhow::Result<()> {
-        if let Err(why) = DiskFaults::available() {
-            crate::lab::skipped(&why);
+        if let Err(reason) = DiskFaults::available() {
+            crate::lab::skipped(&reason);
             return Ok(());
         }
         let dir = crate::lab::owner::directory()?;

@@ -13,8 +13,8 @@ const SYSTEM_DIRS: [&str; 4] = ["/usr/sbin", "/sbin", "/usr/bin", "/bin"];
 pub type RequiredTool = (&'static str, &'static str);
 
 /// Prints that a test was skipped, and why.
-pub fn skipped(why: &str) {
-    println!("SKIPPED: {why}");
+pub fn skipped(reason: &str) {
+    println!("SKIPPED: {reason}");
 }
 
 /// Checks that this process is root and that these programs exist.

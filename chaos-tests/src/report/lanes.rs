@@ -23,8 +23,8 @@ const GAP_SLOTS: u64 = 150;
 const GAPS_PER_SLOT_MAX: usize = 4;
 const GAP_DRAWN_US_MIN: u64 = 100_000;
 const GAPS_PX: usize = 116;
-/// The number of colours for nodes in the style sheet.
-const COLOURS: usize = 8;
+/// The number of colors for nodes in the style sheet.
+const COLORS: usize = 8;
 
 /// The kinds of faults, in the order in which they first occurred.
 pub fn kinds(faults: &[Fault]) -> Vec<&str> {
@@ -42,8 +42,8 @@ pub fn node_list(nodes: &[u64]) -> String {
     nodes.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }
 
-fn colour(nodes: &[u64], node: u64) -> usize {
-    nodes.iter().position(|known| *known == node).unwrap_or_default() % COLOURS
+fn color(nodes: &[u64], node: u64) -> usize {
+    nodes.iter().position(|known| *known == node).unwrap_or_default() % COLORS
 }
 
 fn at(from_us: u64, to_us: u64, end_us: u64) -> String {
@@ -155,8 +155,8 @@ pub fn leaders(run: &Run, leaders: Leaders) -> Panel {
     }
     let mut keys: Vec<Html> = nodes
         .iter()
-        .take(COLOURS * 2)
-        .map(|node| key(&format!("n{}", colour(&nodes, *node)), &format!("node {node}")))
+        .take(COLORS * 2)
+        .map(|node| key(&format!("n{}", color(&nodes, *node)), &format!("node {node}")))
         .collect();
     keys.push(key("nobody", "nobody leads"));
     if leaders.merged_below_us > 0 {
@@ -171,7 +171,7 @@ pub fn leaders(run: &Run, leaders: Leaders) -> Panel {
 fn period_bar(run: &Run, nodes: &[u64], shard: u64, period: &LeaderPeriod) -> Html {
     let epoch = period.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
     let (class, who, number) = match period.node {
-        Some(node) => (format!("n{}", colour(nodes, node)), format!("node {node} leads{epoch}"), node.to_string()),
+        Some(node) => (format!("n{}", color(nodes, node)), format!("node {node} leads{epoch}"), node.to_string()),
         None => ("nobody".to_owned(), "nobody leads".to_owned(), String::new()),
     };
     Html::raw(format!(

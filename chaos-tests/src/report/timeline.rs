@@ -38,7 +38,7 @@ impl Row {
     }
 }
 
-/// Rows under one heading, with a legend for their colours.
+/// Rows under one heading, with a legend for their colors.
 pub struct Panel {
     pub title: &'static str,
     pub key: Html,
@@ -56,7 +56,7 @@ impl Panel {
     }
 }
 
-/// An entry of the legend: a colour and its meaning.
+/// An entry of the legend: a color and its meaning.
 pub fn key(class: &str, meaning: &str) -> Html {
     Html::raw(format!("<span><i class=\"swatch {class}\"></i>{}</span> ", Html::text(meaning)))
 }

@@ -75,7 +75,7 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
         let created = json_of(&call(addr, &founder, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
         tokens.insert(role, created["token"].as_str().context("no token")?.to_owned());
     }
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     let mut checked = 0;
     for route in table() {
         let rank = |name: &str| roles.iter().position(|role| *role == name);
@@ -96,12 +96,12 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
             };
             checked += 1;
             if !is_expected {
-                wrong.push(format!("{} as {caller}: {status}", route.words));
+                failures.push(format!("{} as {caller}: {status}", route.words));
             }
         }
     }
     println!("{checked} pairs of route and role");
-    ensure!(wrong.is_empty(), "{wrong:#?}");
+    ensure!(failures.is_empty(), "{failures:#?}");
     call(addr, &founder, "DELETE", "/admin/v1/api-tokens/test-admin", None).await?;
     let revoked = call(addr, &tokens["admin"], "GET", "/admin/v1/cluster", None).await?;
     ensure!(revoked.status == 401, "a revoked token gets {}", revoked.status);

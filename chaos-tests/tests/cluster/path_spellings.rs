@@ -33,7 +33,7 @@ fn spellings(pattern: &str) -> Vec<(String, bool)> {
 /// Requests every spelling of the routes, and returns the responses that are neither `refusal` nor an unknown path.
 async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u16) -> anyhow::Result<Vec<String>> {
     ensure!(routes.len() > 20, "only {} routes", routes.len());
-    let (bearer, mut wrong) = (format!("Bearer {token}"), Vec::new());
+    let (bearer, mut failures) = (format!("Bearer {token}"), Vec::new());
     let mut connection = Connection::open(addr).await?;
     for route in routes {
         for (path, must_match) in spellings(route.path) {
@@ -41,11 +41,11 @@ async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u
             let is_unknown =
                 response.status == 405 || response.status == 404 && response.text().contains("no such path");
             if response.status != refusal && (must_match || !is_unknown) {
-                wrong.push(format!("{} {path}: {}", route.method.name(), response.status));
+                failures.push(format!("{} {path}: {}", route.method.name(), response.status));
             }
         }
     }
-    Ok(wrong)
+    Ok(failures)
 }
 
 #[tokio::test]
@@ -64,10 +64,10 @@ async fn admin_path_variants_cannot_bypass_roles_or_the_audit_log() -> anyhow::R
     });
     logged.await?;
     let mut routes = node_admin::api::table();
-    let mut wrong = not_refused(addr, "", &routes, 401).await?;
+    let mut failures = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| route.access > Role::Monitor);
-    wrong.extend(not_refused(addr, monitor, &routes, 403).await?);
-    ensure!(wrong.is_empty(), "{wrong:#?}");
+    failures.extend(not_refused(addr, monitor, &routes, 403).await?);
+    ensure!(failures.is_empty(), "{failures:#?}");
     Ok(())
 }
 
@@ -79,9 +79,9 @@ async fn site_path_variants_cannot_bypass_scopes() -> anyhow::Result<()> {
     let narrow = create_key(addr, &owner, "mail", &["mail:receive"]).await?;
     let who = Who::Key { name: "mail".into(), scopes: vec!["mail:receive".into()] };
     let mut routes = node_api::table();
-    let mut wrong = not_refused(addr, "", &routes, 401).await?;
+    let mut failures = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| !route.access.allows(&who));
-    wrong.extend(not_refused(addr, &narrow, &routes, 403).await?);
-    ensure!(wrong.is_empty(), "{wrong:#?}");
+    failures.extend(not_refused(addr, &narrow, &routes, 403).await?);
+    ensure!(failures.is_empty(), "{failures:#?}");
     Ok(())
 }

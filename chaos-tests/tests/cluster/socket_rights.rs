@@ -18,7 +18,7 @@ async fn leader_authorizes_cursors_for_unfollowed_sessions() -> anyhow::Result<(
     let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "hello").await?;
-    ann.wait("the conversation", |received| received.holder(new.session)).await?;
+    ann.wait("the conversation", |received| received.assignee(new.session)).await?;
     // A new socket is not subscribed to a closed conversation, but the last agent may still mark it as read.
     ann.client.close_because(new.session, "solved").await?;
     let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });

@@ -104,7 +104,7 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
     let (roaming, other) = (tab(cluster, &[1, 2, 3], &visitor), tab(cluster, &[2], &visitor));
     roaming.client.send(visitor.session, "hello").await?;
     for person in [&roaming, &other, &ann] {
-        person.wait("the agent is assigned", |received| received.holder(visitor.session)).await?;
+        person.wait("the agent is assigned", |received| received.assignee(visitor.session)).await?;
     }
     let idle = tab(cluster, &[1, 3], &quiet);
     wait_for_sockets(cluster, 1, 3, SLACK).await?;

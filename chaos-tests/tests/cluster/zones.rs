@@ -162,7 +162,7 @@ async fn an_agent_connects_and_searches_while_a_shard_is_down() -> anyhow::Resul
         }
         let visitor = Person::start(Config::new(vec![addr.clone()], new.token, Party::Visitor(new.visitor)));
         visitor.client.send(new.session, QUESTION).await?;
-        before.wait("the assignment", |received| received.holder(new.session)).await?;
+        before.wait("the assignment", |received| received.assignee(new.session)).await?;
         let seq = before.client.send(new.session, ANSWER).await?.seq;
         resume.push(ResumePoint { session: new.session, seq, last_n: 0 });
         visitors.push((new.session, visitor));
@@ -306,7 +306,7 @@ async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str
     let login = add_agent(cluster, number, addr, site).await?;
     let agent = Person::start(Config::new(vec![addr.to_owned()], login.token, Party::Agent(login.agent)));
     let (visitor, person) = new_visitor_writes(addr, site, DEFAULT_TIMEOUT).await?;
-    agent.wait("the assignment", |received| received.holder(visitor.session)).await?;
+    agent.wait("the assignment", |received| received.assignee(visitor.session)).await?;
     timeout(DEFAULT_TIMEOUT, agent.client.send(visitor.session, ANSWER)).await.context("the answer timed out")??;
     let is_answer = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text, .. } if text == ANSWER);
     person

@@ -340,11 +340,11 @@ impl Attachments {
         self.local.droppable(uses);
     }
 
-    pub(crate) fn drop_unused(&mut self, used: u64) {
-        self.metadata.drop_unused(used, |_| ());
-        self.days.drop_unused(used, |_| ());
-        self.usage.drop_unused(used, |_| ());
-        self.local.drop_unused(used, |_| ());
+    pub(crate) fn drop_unused(&mut self, last_used: u64) {
+        self.metadata.drop_unused(last_used, |_| ());
+        self.days.drop_unused(last_used, |_| ());
+        self.usage.drop_unused(last_used, |_| ());
+        self.local.drop_unused(last_used, |_| ());
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {

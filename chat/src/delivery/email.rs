@@ -38,7 +38,7 @@ pub struct EmailProgress {
 
 impl MemorySize for EmailRow {
     fn bytes(&self) -> usize {
-        size_of::<EmailRow>() + self.email.to.len() + self.email.why.len()
+        size_of::<EmailRow>() + self.email.to.len() + self.email.reason.len()
     }
 }
 
@@ -187,8 +187,8 @@ impl Emails {
         self.settings.droppable(uses);
     }
 
-    pub(crate) fn drop_unused(&mut self, used: u64) {
-        self.settings.drop_unused(used, |_| ());
+    pub(crate) fn drop_unused(&mut self, last_used: u64) {
+        self.settings.drop_unused(last_used, |_| ());
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -302,16 +302,16 @@ impl Shard {
         match result.delivery_outcome {
             EmailOutcome::Finished => self.remove_email(key),
             EmailOutcome::Postponed { due_ms } => self.put_email(Email { due_ms, ..email }),
-            EmailOutcome::Failed { why, due_ms } => {
-                self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), ..email });
+            EmailOutcome::Failed { reason, due_ms } => {
+                self.put_email(Email { due_ms, since_ms, tries, reason: sanitize(reason), ..email });
             }
-            EmailOutcome::Dead { why, due_ms } => {
+            EmailOutcome::Dead { reason, due_ms } => {
                 let stage = EmailStage::Dead;
-                self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), stage, ..email });
+                self.put_email(Email { due_ms, since_ms, tries, reason: sanitize(reason), stage, ..email });
             }
             EmailOutcome::ConfirmationRequested { due_ms } => {
-                let (stage, why) = (EmailStage::Collecting, AWAITING_CONFIRMATION_TEXT.to_owned());
-                self.put_email(Email { stage, due_ms, why, ..email });
+                let (stage, reason) = (EmailStage::Collecting, AWAITING_CONFIRMATION_TEXT.to_owned());
+                self.put_email(Email { stage, due_ms, reason, ..email });
             }
             EmailOutcome::Sealed { secret } => {
                 self.offer_email_key(rows, result.session, secret)?;
@@ -372,10 +372,10 @@ impl Shard {
         if !self.is_email_signature(rows, session, address, proof)? {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
-        let awaiting = self.emails.for_session(session).filter(|email| email.why == AWAITING_CONFIRMATION_TEXT);
+        let awaiting = self.emails.for_session(session).filter(|email| email.reason == AWAITING_CONFIRMATION_TEXT);
         let due_ms = self.work.clock_ms;
         for email in awaiting.cloned().collect::<Vec<_>>() {
-            self.put_email(Email { due_ms, why: String::new(), ..email });
+            self.put_email(Email { due_ms, reason: String::new(), ..email });
         }
         Ok(Reply::Done)
     }
@@ -433,16 +433,16 @@ impl Shard {
 }
 
 fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, upto): (u64, u64)) -> Email {
-    let (to, why, stage) = (String::new(), String::new(), EmailStage::Sealed);
-    Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, why, stage }
+    let (to, reason, stage) = (String::new(), String::new(), EmailStage::Sealed);
+    Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, reason, stage }
 }
 
-fn sanitize_reason(mut why: String) -> String {
-    why.retain(|c| !c.is_control());
-    let mut end = why.len().min(EMAIL_ERROR_BYTES_MAX);
-    while !why.is_char_boundary(end) {
+fn sanitize_reason(mut reason: String) -> String {
+    reason.retain(|c| !c.is_control());
+    let mut end = reason.len().min(EMAIL_ERROR_BYTES_MAX);
+    while !reason.is_char_boundary(end) {
         end -= 1;
     }
-    why.truncate(end);
-    why
+    reason.truncate(end);
+    reason
 }

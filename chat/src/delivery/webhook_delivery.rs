@@ -49,7 +49,7 @@ pub struct DeliveryResult {
     pub next: u64,
     pub upto: u64,
     /// The reason why `next` failed. `None` means that nothing failed, although time may have run out for the rest.
-    pub why: Option<String>,
+    pub reason: Option<String>,
     /// The retry delay that the receiver requested, in milliseconds.
     pub wait_ms: u64,
 }
@@ -141,8 +141,8 @@ impl DeliveryQueue {
         for result in results {
             match result.source {
                 // Time ran out before this attempt, so it will be retried.
-                BatchSource::Dead(_) if result.why.is_none() && result.next <= result.upto => {}
-                BatchSource::Dead(number) => again.push((number, result.why.map(sanitize_reason))),
+                BatchSource::Dead(_) if result.reason.is_none() && result.next <= result.upto => {}
+                BatchSource::Dead(number) => again.push((number, result.reason.map(sanitize_reason))),
                 BatchSource::New | BatchSource::Late => given_up.extend(self.record_result(result, now_ms)),
             }
         }
@@ -159,7 +159,7 @@ impl DeliveryQueue {
     }
 
     fn record_result(&mut self, result: DeliveryResult, now_ms: u64) -> Option<AbandonedDelivery> {
-        let DeliveryResult { session, next, upto, why, wait_ms, .. } = result;
+        let DeliveryResult { session, next, upto, reason, wait_ms, .. } = result;
         let at = match find(&self.lags, session) {
             Ok(at) => at,
             Err(_) if next > upto => return None,
@@ -174,14 +174,14 @@ impl DeliveryQueue {
         }
         let mut given_up = None;
         self.due.remove(&session);
-        if let Some(why) = why.map(sanitize_reason) {
+        if let Some(reason) = reason.map(sanitize_reason) {
             lag.tries = lag.tries.saturating_add(1);
             lag.since_ms = if lag.since_ms == 0 { now_ms } else { lag.since_ms };
             if now_ms.saturating_sub(lag.since_ms) >= self.give_up_ms {
-                given_up = Some(AbandonedDelivery { session, seq: lag.next, why });
+                given_up = Some(AbandonedDelivery { session, seq: lag.next, reason });
                 *lag = new_backlog(session, lag.next + 1, lag.upto);
             } else {
-                lag.why = why;
+                lag.reason = reason;
                 self.due.insert(session, now_ms + wait_ms.max(pause_ms(lag)));
             }
         }
@@ -194,7 +194,7 @@ impl DeliveryQueue {
 }
 
 fn new_backlog(session: SessionId, next: u64, upto: u64) -> SessionBacklog {
-    SessionBacklog { session, next, upto, tries: 0, since_ms: 0, why: String::new() }
+    SessionBacklog { session, next, upto, tries: 0, since_ms: 0, reason: String::new() }
 }
 
 fn find(lags: &[SessionBacklog], session: SessionId) -> Result<usize, usize> {
@@ -208,12 +208,12 @@ fn pause_ms(lag: &SessionBacklog) -> u64 {
     pause + pause / 4 * (lag.session.0 % 16) as u64 / 16
 }
 
-fn sanitize_reason(mut why: String) -> String {
-    why.retain(|c| !c.is_control());
-    let mut end = why.len().min(WEBHOOK_ERROR_BYTES_MAX);
-    while !why.is_char_boundary(end) {
+fn sanitize_reason(mut reason: String) -> String {
+    reason.retain(|c| !c.is_control());
+    let mut end = reason.len().min(WEBHOOK_ERROR_BYTES_MAX);
+    while !reason.is_char_boundary(end) {
         end -= 1;
     }
-    why.truncate(end);
-    why
+    reason.truncate(end);
+    reason
 }

@@ -15,9 +15,10 @@ use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookSt
 
 impl MemorySize for WebhookRow {
     fn bytes(&self) -> usize {
-        let backlog_bytes: usize = self.state.lags.iter().map(|lag| size_of::<SessionBacklog>() + lag.why.len()).sum();
+        let backlog_bytes: usize =
+            self.state.lags.iter().map(|lag| size_of::<SessionBacklog>() + lag.reason.len()).sum();
         let dead_letter_bytes: usize =
-            self.state.dead.iter().map(|letter| size_of::<DeadLetter>() + letter.why.len()).sum();
+            self.state.dead.iter().map(|letter| size_of::<DeadLetter>() + letter.reason.len()).sum();
         size_of::<WebhookRow>() + backlog_bytes + dead_letter_bytes
     }
 }
@@ -121,17 +122,17 @@ fn check_step(step: &WebhookStep, state: &WebhookState, head: u64) -> Option<Rej
     if step.version != state.version {
         return Some(Rejection::Changed);
     }
-    let is_text = |why: &str| why.len() <= WEBHOOK_ERROR_BYTES_MAX && !why.chars().any(char::is_control);
+    let is_text = |reason: &str| reason.len() <= WEBHOOK_ERROR_BYTES_MAX && !reason.chars().any(char::is_control);
     let is_strictly_ascending = step.lags.windows(2).all(|pair| pair[0].session < pair[1].session);
-    let is_lag = |lag: &SessionBacklog| (1..=lag.upto).contains(&lag.next) && is_text(&lag.why);
+    let is_lag = |lag: &SessionBacklog| (1..=lag.upto).contains(&lag.next) && is_text(&lag.reason);
     let is_well_formed = (state.after..=head).contains(&step.after)
         && is_strictly_ascending
         && step.lags.len() <= WEBHOOK_BACKLOGS_MAX
         && step.lags.iter().all(is_lag)
         && step.given_up.len() <= WEBHOOK_BACKLOGS_MAX
-        && step.given_up.iter().all(|one| is_text(&one.why))
+        && step.given_up.iter().all(|one| is_text(&one.reason))
         && step.missed <= head
-        && step.again.iter().flat_map(|(_, why)| why).all(|why| is_text(why));
+        && step.again.iter().flat_map(|(_, reason)| reason).all(|reason| is_text(reason));
     (!is_well_formed).then_some(Rejection::RulesInvalid("a webhook change"))
 }
 
@@ -143,17 +144,17 @@ fn apply_step(state: &mut WebhookState, step: WebhookStep, now_ms: u64) {
     for (number, failed) in again {
         match failed {
             None => state.dead.retain(|letter| letter.number != number),
-            Some(why) => {
+            Some(reason) => {
                 for letter in state.dead.iter_mut().filter(|letter| letter.number == number) {
-                    (letter.again, letter.why) = (false, why.clone());
+                    (letter.again, letter.reason) = (false, reason.clone());
                 }
             }
         }
     }
     for one in given_up {
         state.letters += 1;
-        let (number, session, seq, why) = (state.letters, one.session, one.seq, one.why);
-        state.dead.push(DeadLetter { number, session, seq, at_ms: now_ms, why, again: false });
+        let (number, session, seq, reason) = (state.letters, one.session, one.seq, one.reason);
+        state.dead.push(DeadLetter { number, session, seq, at_ms: now_ms, reason, again: false });
     }
     let excess = state.dead.len().saturating_sub(WEBHOOK_DEAD_LETTERS_MAX);
     state.dead.drain(..excess);

@@ -65,7 +65,7 @@ impl Shard {
         let request = ctx.find(session)?.filter(|request| request.conversation == conversation);
         let Some(request) = request else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
         let offer = match request.place {
-            RequestStateRow::Assigned { agent: holder, .. } if holder == agent => return Ok(Reply::Done),
+            RequestStateRow::Assigned { agent: assignee, .. } if assignee == agent => return Ok(Reply::Done),
             RequestStateRow::Offered { agent: offered_to, offer, .. } if offered_to == agent => offer,
             RequestStateRow::Assigned { .. } | RequestStateRow::Offered { .. } => {
                 return Ok(Reply::Rejected(Rejection::OfferGone));

@@ -23,7 +23,7 @@ impl Shard {
     /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn inbox_line(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
+    pub fn inbox_summary(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line =
             |session: &Session| session.inbox_row().map(|row| line(&self.work, rows, id, session, row)).transpose();
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
@@ -33,7 +33,12 @@ impl Shard {
     /// session does not exist or was merged into another one.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn line_of(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
+    pub fn session_summary(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        id: SessionId,
+    ) -> Result<Option<InboxLine>, ApplyError> {
         let line = |session: &Session| {
             let is_visible = session.site == site && session.merged_into.is_none();
             is_visible.then(|| line(&self.work, rows, id, session, session.current_row())).transpose()

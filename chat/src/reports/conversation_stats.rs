@@ -118,7 +118,7 @@ impl Session {
         Scope::of(self.site, agent.and(self.stats.row.team), agent).in_channel(self.about.channel)
     }
 
-    pub(crate) fn holder(&self) -> Option<AgentId> {
+    pub(crate) fn assignee(&self) -> Option<AgentId> {
         self.open.and_then(|open| open.agent)
     }
 
@@ -151,7 +151,7 @@ impl Session {
     /// Counts a message. If the message opened a conversation, the opening was already counted.
     pub(crate) fn count_message(&mut self, work: &mut Work, from: Party) {
         let now_ms = work.clock_ms;
-        let holder = self.holder();
+        let assignee = self.assignee();
         match from {
             Party::System | Party::Bot(_) => work.tally(self.scope(None), Tally::FromSystem),
             Party::Visitor => {
@@ -161,7 +161,7 @@ impl Session {
                 if stats.unanswered_since_ms == 0 {
                     stats.unanswered_since_ms = now_ms;
                 }
-                work.tally(self.scope(holder), Tally::FromVisitors(1));
+                work.tally(self.scope(assignee), Tally::FromVisitors(1));
             }
             Party::Agent(agent) => {
                 self.count_sla_reply(work, agent);
@@ -336,8 +336,14 @@ impl Session {
 impl Work {
     /// Notifies a new conversation of the team that the desk chose, unless it requested that team. SLA targets, reports
     /// and lists need the team while the conversation waits.
-    pub(crate) fn report_route(&mut self, session: SessionId, conversation: u64, ask: &RoutingRequest, team: TeamId) {
-        if self.version >= SLA_SINCE && team != ask.team.unwrap_or(ALL_AGENTS) {
+    pub(crate) fn report_route(
+        &mut self,
+        session: SessionId,
+        conversation: u64,
+        request: &RoutingRequest,
+        team: TeamId,
+    ) {
+        if self.version >= SLA_SINCE && team != request.team.unwrap_or(ALL_AGENTS) {
             self.mail(Mail::Routed { session, conversation, team });
         }
     }

@@ -105,13 +105,13 @@ impl BotRow {
 
 impl Session {
     /// Gives a conversation that has just opened to the first matching bot. Returns false if there is none.
-    pub(crate) fn start_bot(&mut self, work: &mut Work, ask: &RoutingRequest, bots: &[BotCandidate]) -> bool {
+    pub(crate) fn start_bot(&mut self, work: &mut Work, request: &RoutingRequest, bots: &[BotCandidate]) -> bool {
         let is_in_cooldown =
             |bot: &BotCandidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
-        let found = bots.iter().find(|bot| matches_all(&bot.when, ask, work.version));
+        let found = bots.iter().find(|bot| matches_all(&bot.when, request, work.version));
         // A visitor who answers an agent's invitation expects that agent.
         let Some(BotCandidate { terms, .. }) =
-            found.filter(|bot| ask.preferred_agent.is_none() && !is_in_cooldown(bot))
+            found.filter(|bot| request.preferred_agent.is_none() && !is_in_cooldown(bot))
         else {
             return false;
         };
@@ -120,7 +120,7 @@ impl Session {
         let row = BotRow {
             terms: terms.clone(),
             is_active: true,
-            team: ask.team,
+            team: request.team,
             asked_seq: before,
             answered_seq: before,
             due_ms: 0,
@@ -180,8 +180,11 @@ impl Session {
         self.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         self.open = Some(OpenRow { first_seq, is_requeued: true, team, ..open });
         self.count_handed_off(work);
-        let ask = Box::new(RoutingRequest { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
-        work.mail(Mail::RequestAssignment { site, session: id, conversation, ask });
+        let request = Box::new(RoutingRequest {
+            team,
+            ..self.base_routing_request(self.last_agent.map(|agent| (agent, self.closed_ms)))
+        });
+        work.mail(Mail::RequestAssignment { site, session: id, conversation, request });
         work.effect(Effect::Bot { session: id });
     }
 

@@ -123,7 +123,7 @@ impl Session {
         let Some(link) = self.link.change() else { return work.event(site, id, event) };
         work.event(site, id, event.clone());
         if matches!(event.body, EventBody::Message { from: Party::Visitor, .. }) {
-            (link.inbound_ms, link.used, link.choices) = (event.ts_ms, 0, Vec::new());
+            (link.inbound_ms, link.quota_used, link.choices) = (event.ts_ms, 0, Vec::new());
         } else if is_outbound(&event.body) {
             link.queue.push(QueuedSend { seq: event.seq, attempt: 0, parts_sent: 0, since_ms: event.ts_ms });
             if link.queue.len() > CHANNEL_QUEUE_MAX {
@@ -173,7 +173,7 @@ impl Session {
 
     fn record_sent(&mut self, id: SessionId, work: &mut Work, completes: u32, platform_id: Option<String>) {
         let Some(link) = self.link.change() else { return };
-        link.used = link.used.saturating_add(u32::from(platform_id.is_some()));
+        link.quota_used = link.quota_used.saturating_add(u32::from(platform_id.is_some()));
         link.queue[0].parts_sent += 1;
         let done: Vec<QueuedSend> = link.queue.drain(..link.queue.len().min(completes as usize)).collect();
         let Some(platform_id) = platform_id else { return };
@@ -249,7 +249,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         }
         match change {
-            ChannelChange::Amend { of, cid, text } => self.amend(rows, id, (&of, cid), text),
+            ChannelChange::Amend { target, cid, text } => self.amend(rows, id, (&target, cid), text),
             ChannelChange::Receipt { seq, is_read } => {
                 self.cursor(rows, id, Party::Visitor, seq, if is_read { seq } else { 0 })
             }
@@ -293,10 +293,10 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
-        (of, cid): (&str, String),
+        (target, cid): (&str, String),
         text: Option<String>,
     ) -> Result<Reply, ApplyError> {
-        let find = |device| self.find_sent(rows, id, Party::Visitor, device, 0, of);
+        let find = |device| self.find_sent(rows, id, Party::Visitor, device, 0, target);
         let Some((seq, _)) = find(DEVICE)?.or(find(DEVICE_WITHOUT_BOTS)?) else {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         };
@@ -312,11 +312,15 @@ impl Shard {
         let Some(link) = session.link.change() else { return Ok(Reply::Done) };
         let mut refusal = None;
         match change {
-            ChannelChange::Defer(file) if link.downloads.iter().any(|known| known.cid == file.cid) => {}
-            ChannelChange::Defer(_) if link.downloads.len() >= PENDING_MAX => refusal = Some(Rejection::TooOften),
-            ChannelChange::Defer(file) => link.downloads.push(file),
+            ChannelChange::QueueDownload(file) if link.downloads.iter().any(|known| known.cid == file.cid) => {}
+            ChannelChange::QueueDownload(_) if link.downloads.len() >= PENDING_MAX => {
+                refusal = Some(Rejection::TooOften)
+            }
+            ChannelChange::QueueDownload(file) => link.downloads.push(file),
             ChannelChange::Downloaded { cid } => link.downloads.retain(|known| known.cid != cid),
-            ChannelChange::Sent { of, completes, platform_id, choices } if link.queue.first() == Some(&of) => {
+            ChannelChange::Sent { queued_send, completes, platform_id, choices }
+                if link.queue.first() == Some(&queued_send) =>
+            {
                 link.choices = choices;
                 session.record_sent(id, work, completes, platform_id);
             }

@@ -37,7 +37,7 @@ pub(crate) struct Device {
     full: BTreeMap<u64, (Vec<SentRow>, DirtyState)>,
     cids: BTreeMap<String, (SentRow, DirtyState)>,
     mark: DirtyState,
-    used: u64,
+    last_used: u64,
 }
 
 /// The result of looking up a send in memory.
@@ -111,7 +111,7 @@ impl Devices {
     fn record_numbered(&mut self, at: usize, tick: u64, sent: SentRow) {
         let device = &mut self.cached[at];
         device.mark.touch();
-        device.used = tick;
+        device.last_used = tick;
         device.last_n += 1;
         device.page.push(sent);
         if device.last_n.is_multiple_of(SENDS_PER_PAGE) {
@@ -125,7 +125,7 @@ impl Devices {
     fn record_cid(&mut self, at: usize, tick: u64, cid: &str, sent: SentRow) {
         let device = &mut self.cached[at];
         device.mark.touch();
-        device.used = tick;
+        device.last_used = tick;
         device.cid_total += 1;
         device.cids.insert(cid.to_owned(), (sent, DirtyState::Dirty));
         self.bytes += CID_BYTES + cid.len();
@@ -147,12 +147,12 @@ impl Devices {
             return;
         }
         let mut uses: Vec<u64> =
-            self.cached.iter().filter(|device| device.is_clean()).map(|device| device.used).collect();
+            self.cached.iter().filter(|device| device.is_clean()).map(|device| device.last_used).collect();
         uses.sort_unstable();
         let Some(oldest) = uses.get(surplus.min(uses.len()).saturating_sub(1)).copied() else { return };
         let bytes = &mut self.bytes;
         self.cached.retain(|device| {
-            let keep = !device.is_clean() || device.used > oldest;
+            let keep = !device.is_clean() || device.last_used > oldest;
             if !keep {
                 *bytes -= device.bytes();
             }
@@ -172,7 +172,7 @@ impl Device {
             full: BTreeMap::new(),
             cids: BTreeMap::new(),
             mark: DirtyState::Clean,
-            used: 0,
+            last_used: 0,
         }
     }
 

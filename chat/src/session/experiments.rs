@@ -174,7 +174,7 @@ impl Shard {
                 return self.send_opening(rows, id, (device, n, cid), (text, reply_to, attachments), opening);
             }
             ExperimentStep::Enroll(assignment) => {
-                if !matches_all(&assignment.when, &session.ask(None), work.version) {
+                if !matches_all(&assignment.when, &session.base_routing_request(None), work.version) {
                     return Ok(Reply::Rejected(Rejection::TargetInvalid));
                 }
                 if assignment.label.is_some() {

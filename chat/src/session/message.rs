@@ -216,15 +216,15 @@ impl Session {
         self.attributes.retain(|row| row.whose == Whose::Visitor);
         let conversation = self.conversations;
         let last = self.last_agent.map(|agent| (agent, self.closed_ms));
-        let mut ask = Box::new(self.ask(last));
-        let answered = if by.is_none() { self.answer_outreach(work, &mut ask) } else { None };
-        ask.preferred_agent = by.or(ask.preferred_agent);
+        let mut request = Box::new(self.base_routing_request(last));
+        let answered = if by.is_none() { self.answer_outreach(work, &mut request) } else { None };
+        request.preferred_agent = by.or(request.preferred_agent);
         let assignments =
-            opening.assignments.iter().filter(|assignment| matches_all(&assignment.when, &ask, work.version));
+            opening.assignments.iter().filter(|assignment| matches_all(&assignment.when, &request, work.version));
         let assignments: Vec<_> = assignments.collect();
         let bots = assignments.iter().find_map(|assignment| assignment.bots.as_ref()).unwrap_or(&opening.bots);
-        let team = assignments.iter().find_map(|assignment| assignment.team).filter(|_| ask.team.is_none());
-        ask.team = ask.team.or(team);
+        let team = assignments.iter().find_map(|assignment| assignment.team).filter(|_| request.team.is_none());
+        request.team = request.team.or(team);
         let open = OpenRow {
             number: conversation,
             // The agent also sees the prompt or invitation that the visitor answers.
@@ -237,8 +237,8 @@ impl Session {
         };
         self.open = Some(open);
         self.count_opened(work, by);
-        if !self.start_bot(work, &ask, bots) {
-            work.mail(Mail::RequestAssignment { site: self.site, session: id, conversation, ask });
+        if !self.start_bot(work, &request, bots) {
+            work.mail(Mail::RequestAssignment { site: self.site, session: id, conversation, request });
         }
         self.start_experiments(id, work, &assignments);
     }

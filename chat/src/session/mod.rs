@@ -237,12 +237,12 @@ impl Session {
     }
 
     /// Builds the conversation's routing request. It includes the visitor's attributes, so that routes can match them.
-    pub(crate) fn ask(&self, last: Option<(AgentId, u64)>) -> RoutingRequest {
-        let mut ask = RoutingRequest::of(&self.about, last);
+    pub(crate) fn base_routing_request(&self, last: Option<(AgentId, u64)>) -> RoutingRequest {
+        let mut request = RoutingRequest::of(&self.about, last);
         let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        ask.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
-        ask.facts.sort();
-        ask
+        request.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
+        request.facts.sort();
+        request
     }
 
     pub(crate) fn standing(&self) -> Standing {
@@ -410,8 +410,8 @@ impl Shard {
         if session.unsnooze(id, work, &mut self.timers).is_some() {
             // The desk dropped the conversation when it was snoozed. Queue it again, so that the reassignment finds it.
             // If the desk assigns it in between, that assignment is outdated and gets rejected.
-            let ask = Box::new(session.routing_request(&open));
-            work.mail(Mail::Requeued { site, session: id, conversation, part: open.part, ask });
+            let request = Box::new(session.routing_request(&open));
+            work.mail(Mail::Requeued { site, session: id, conversation, part: open.part, request });
         }
         session.assign_to(work, id, open, agent, part);
         work.mail(Mail::Reassigned { site, session: id, conversation, part, agent });
@@ -479,10 +479,11 @@ impl Shard {
         let named = team.or(open.team);
         session.open =
             Some(OpenRow { agent: None, first_seq: event.seq, is_requeued: true, part, team: named, ..open });
-        let ask = Box::new(RoutingRequest { team, avoid_agent: Some(before), ..session.ask(None) });
+        let request =
+            Box::new(RoutingRequest { team, avoid_agent: Some(before), ..session.base_routing_request(None) });
         work.event(session.site, id, event);
         work.mail(Mail::Unassigned { agent: before, session: id, conversation });
-        work.mail(Mail::Requeued { site, session: id, conversation, part, ask });
+        work.mail(Mail::Requeued { site, session: id, conversation, part, request });
         Ok(Reply::Done)
     }
 }

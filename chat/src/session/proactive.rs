@@ -186,17 +186,17 @@ impl Session {
 
     /// Routes a conversation that the visitor has just opened to the inviting agent or to the trigger's team. Returns
     /// the seq of the invitation or prompt that the visitor answers.
-    pub(crate) fn answer_outreach(&mut self, work: &mut Work, ask: &mut RoutingRequest) -> Option<u64> {
+    pub(crate) fn answer_outreach(&mut self, work: &mut Work, request: &mut RoutingRequest) -> Option<u64> {
         let invite = self.outreach.open_invite(work.clock_ms);
         let last_prompt = self.outreach.row().last_prompt.clone();
         self.outreach.close();
         if let Some(InviteRow { agent, seq, .. }) = invite {
-            ask.preferred_agent = Some(agent);
+            request.preferred_agent = Some(agent);
             return Some(seq);
         }
         let LastPromptRow { trigger, seq, team, .. } =
             last_prompt.filter(|last_prompt| work.clock_ms.saturating_sub(last_prompt.ms) < PROMPT_ANSWER_MS)?;
-        ask.team = ask.team.or(team);
+        request.team = request.team.or(team);
         work.mail(Mail::Prompted { site: self.site, trigger, answered: true });
         Some(seq)
     }

@@ -79,7 +79,7 @@ const ROW_BYTES: usize = 256;
 struct Slot<V> {
     value: V,
     mark: DirtyState,
-    used: u64,
+    last_used: u64,
 }
 
 /// Cached values by key. Lists of changed keys make the cost of a checkpoint depend on the changes, not on the size of
@@ -177,10 +177,10 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
             Entry::Vacant(entry) => {
                 let Some(value) = load()? else { return Ok(None) };
                 self.tracker.bytes += SLOT_BYTES + value.bytes();
-                entry.insert(Slot { value, mark: DirtyState::Clean, used: tick })
+                entry.insert(Slot { value, mark: DirtyState::Clean, last_used: tick })
             }
         };
-        slot.used = tick;
+        slot.last_used = tick;
         let before = slot.value.bytes();
         Ok(Some(EntryGuard { key, slot, tracker: &mut self.tracker, before }))
     }
@@ -197,10 +197,10 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
             }
             Entry::Vacant(entry) => {
                 self.tracker.bytes += SLOT_BYTES;
-                entry.insert(Slot { value, mark: DirtyState::Clean, used: tick })
+                entry.insert(Slot { value, mark: DirtyState::Clean, last_used: tick })
             }
         };
-        slot.used = tick;
+        slot.last_used = tick;
         if slot.mark.touch() {
             self.tracker.dirty.push(key);
             self.tracker.dirty_bytes += ROW_BYTES;
@@ -211,7 +211,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     pub(crate) fn fill(&mut self, key: K, tick: u64, value: V) {
         self.slots.entry(key).or_insert_with(|| {
             self.tracker.bytes += SLOT_BYTES + value.bytes();
-            Slot { value, mark: DirtyState::Clean, used: tick }
+            Slot { value, mark: DirtyState::Clean, last_used: tick }
         });
     }
 
@@ -252,14 +252,14 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     /// Appends the last use and the size of every evictable value to `uses`.
     pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
         let clean = self.slots.values().filter(|slot| slot.mark.is_clean());
-        uses.extend(clean.map(|slot| (slot.used, SLOT_BYTES + slot.value.bytes())));
+        uses.extend(clean.map(|slot| (slot.last_used, SLOT_BYTES + slot.value.bytes())));
     }
 
-    /// Drops clean values that were last used at `used` or before.
-    pub(crate) fn drop_unused(&mut self, used: u64, mut dropped: impl FnMut(K)) {
+    /// Drops clean values that were last used at `last_used` or before.
+    pub(crate) fn drop_unused(&mut self, last_used: u64, mut dropped: impl FnMut(K)) {
         let bytes = &mut self.tracker.bytes;
         self.slots.retain(|key, slot| {
-            let keep = !slot.mark.is_clean() || slot.used > used;
+            let keep = !slot.mark.is_clean() || slot.last_used > last_used;
             if !keep {
                 *bytes = bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 dropped(*key);

@@ -127,15 +127,15 @@ impl Shard {
         let excess = self.cached_bytes() - (bytes_max - bytes_max / 8);
         let mut freed = 0;
         let mut newest = None;
-        for (used, bytes) in uses {
-            if freed >= excess && newest != Some(used) {
+        for (last_used, bytes) in uses {
+            if freed >= excess && newest != Some(last_used) {
                 break;
             }
             freed += bytes;
-            newest = Some(used);
+            newest = Some(last_used);
         }
-        if let Some(used) = newest {
-            self.evict_unused(used);
+        if let Some(last_used) = newest {
+            self.evict_unused(last_used);
         }
     }
 
@@ -144,24 +144,24 @@ impl Shard {
         self.work.tick
     }
 
-    /// Evicts all objects that no command has used since the tick `used`. Changed objects are kept.
-    pub fn evict_unused(&mut self, used: u64) {
-        self.sessions.drop_unused(used, |_| ());
-        self.agents.drop_unused(used, |_| ());
-        self.desks.drop_unused(used, |_| ());
-        self.requests.drop_unused(used, |_| ());
-        self.webhooks.drop_unused(used, |_| ());
-        self.items.drop_unused(used, |_| ());
-        self.resource_usage.drop_unused(used, |_| ());
-        self.chains.drop_unused(used, |_| ());
-        self.audits.drop_unused(used, |_| ());
-        self.attachments.drop_unused(used);
-        self.rollups.drop_unused(used, |_| ());
-        self.agent_times.drop_unused(used, |_| ());
-        self.objects.drop_unused(used, |_| ());
-        self.emails.drop_unused(used);
+    /// Evicts all objects that no command has used since the tick `last_used`. Changed objects are kept.
+    pub fn evict_unused(&mut self, last_used: u64) {
+        self.sessions.drop_unused(last_used, |_| ());
+        self.agents.drop_unused(last_used, |_| ());
+        self.desks.drop_unused(last_used, |_| ());
+        self.requests.drop_unused(last_used, |_| ());
+        self.webhooks.drop_unused(last_used, |_| ());
+        self.items.drop_unused(last_used, |_| ());
+        self.resource_usage.drop_unused(last_used, |_| ());
+        self.chains.drop_unused(last_used, |_| ());
+        self.audits.drop_unused(last_used, |_| ());
+        self.attachments.drop_unused(last_used);
+        self.rollups.drop_unused(last_used, |_| ());
+        self.agent_times.drop_unused(last_used, |_| ());
+        self.objects.drop_unused(last_used, |_| ());
+        self.emails.drop_unused(last_used);
         let desks = &mut self.desks;
-        self.queue.drop_unused(used, |(site, lane, ticket)| {
+        self.queue.drop_unused(last_used, |(site, lane, ticket)| {
             if let Some(lane) = desks.peek_mut(&site).and_then(|desk| desk.lanes.get_mut(&lane)) {
                 lane.waiting.gap.widen(ticket);
             }

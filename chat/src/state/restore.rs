@@ -262,9 +262,9 @@ impl Reconciliation {
         for active in self.conversations.get(&site).into_iter().flatten() {
             let known = self.requests.get(&(site, active.session, active.number)).cloned();
             // The desk's backup may be older than the session's request for an agent.
-            let ask = || RoutingRequest::of(&active.about, None);
-            let (ticket, since_ms, need) =
-                known.unwrap_or_else(|| (u64::MAX, active.since_ms, desk.need(&ask(), active.session, version)));
+            let routing_request = || RoutingRequest::of(&active.about, None);
+            let (ticket, since_ms, need) = known
+                .unwrap_or_else(|| (u64::MAX, active.since_ms, desk.need(&routing_request(), active.session, version)));
             let Some(agent) = active.agent else {
                 queue.push((ticket, since_ms, active.session, (active.number, active.part), need));
                 continue;

@@ -487,8 +487,8 @@ pub(crate) fn check_counters(row: &'static str, counters: &[u64]) -> Result<(), 
     }
 }
 
-pub(crate) fn corrupt(row: &'static str, why: impl Into<String>) -> ApplyError {
-    ApplyError::Corrupt { row, why: why.into() }
+pub(crate) fn corrupt(row: &'static str, reason: impl Into<String>) -> ApplyError {
+    ApplyError::Corrupt { row, reason: reason.into() }
 }
 
 /// The rows that a checkpoint changes; `None` deletes a row.

@@ -144,12 +144,12 @@ impl Journal {
     pub(crate) fn note_mail(&mut self, to: ShardId, seq: u64, mail: &Mail) {
         self.note(Note::Mail, &[u64::from(to.0), seq]);
         match mail {
-            Mail::RequestAssignment { site, session, conversation, ask } => {
+            Mail::RequestAssignment { site, session, conversation, request } => {
                 self.bytes.push(0);
                 self.session(*session);
                 self.number(u64::from(site.0));
                 self.number(*conversation);
-                self.text(&proto::codec::encode_bare(ask.as_ref()));
+                self.text(&proto::codec::encode_bare(request.as_ref()));
             }
             Mail::ConversationClosed { site, session, conversation, agent } => {
                 self.bytes.push(1);
@@ -251,13 +251,13 @@ impl Journal {
                 self.number(u64::from(site.0));
                 self.number(*turn);
             }
-            Mail::Requeued { site, session, conversation, part, ask } => {
+            Mail::Requeued { site, session, conversation, part, request } => {
                 self.bytes.push(11);
                 self.number(*part);
                 self.session(*session);
                 self.number(u64::from(site.0));
                 self.number(*conversation);
-                self.text(&proto::codec::encode_bare(ask.as_ref()));
+                self.text(&proto::codec::encode_bare(request.as_ref()));
             }
             Mail::Transferred { session, conversation, part, from, agent, turn } => {
                 self.agent_mail(12, *session, *conversation, *agent);

@@ -17,11 +17,11 @@ const BOB: Party = Party::Agent(AgentId(5));
 
 /// Agent Ada has the conversation of session 1. The visitor's message has seq 1.
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [open(1), login(4), login(5), presence(4, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -64,7 +64,7 @@ impl World {
         self.events().iter().filter_map(text).collect()
     }
 
-    fn holder(&self) -> Option<AgentId> {
+    fn assignee(&self) -> Option<AgentId> {
         self.shard.session(&self.rows, session(1)).unwrap().unwrap().open.and_then(|open| open.agent)
     }
 }
@@ -106,7 +106,7 @@ fn acts_and_messages_share_the_device_counter() {
 fn notes_are_limited_to_the_site_and_notify_mentioned_agents() {
     let mut world = with_conversation();
     world.act(BOB, note("she called yesterday", &[4, 5, 77]));
-    world.settle();
+    world.deliver_all();
     let mentions = |world: &World, id| world.shard.agent(&world.rows, AgentId(id)).unwrap().unwrap().mentions;
     assert_eq!(mentions(&world, 4), [(session(1), 3)]);
     assert_eq!(mentions(&world, 5), [(session(1), 3)]);
@@ -125,7 +125,7 @@ fn notes_are_limited_to_the_site_and_notify_mentioned_agents() {
     for _ in 0..MENTIONS_PER_AGENT_MAX + 3 {
         world.act(ADA, note("again", &[5]));
     }
-    world.settle();
+    world.deliver_all();
     assert_eq!(mentions(&world, 5).len(), MENTIONS_PER_AGENT_MAX);
     // Notes also work when no conversation is open. The site's integrations can write them too, but cannot reopen a
     // conversation.
@@ -253,7 +253,7 @@ fn labels_belong_to_the_conversation() {
 fn snooze(world: &mut World, ms: u64) -> Reply {
     let until_ms = world.now_ms + ms;
     let reply = world.act(ADA, Act::Snooze { conversation: 1, until_ms }).reply;
-    world.settle();
+    world.deliver_all();
     reply
 }
 
@@ -263,14 +263,14 @@ fn snooze_frees_the_seat_and_wakes_on_time() {
     assert!(matches!(snooze(&mut world, 60_000), Reply::Sent { seq: 3, .. }));
     let seat = |world: &World| world.shard.desk(&world.rows, SITE).unwrap().seats[0].open;
     let open = |world: &World| world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap().open;
-    assert_eq!((world.holder(), seat(&world), open(&world)), (None, 0, Vec::new()));
+    assert_eq!((world.assignee(), seat(&world), open(&world)), (None, 0, Vec::new()));
     world.checkpoint_and_evict();
     world.apply(Command::Tick);
-    assert_eq!(world.holder(), None);
+    assert_eq!(world.assignee(), None);
     world.now_ms += 60_000;
     world.apply(Command::Tick);
-    world.settle();
-    assert_eq!((world.holder(), seat(&world), open(&world)), (Some(AgentId(4)), 1, vec![(session(1), 1)]));
+    world.deliver_all();
+    assert_eq!((world.assignee(), seat(&world), open(&world)), (Some(AgentId(4)), 1, vec![(session(1), 1)]));
     let kinds: Vec<bool> = world.events().iter().map(|event| event.body.is_internal()).collect();
     assert_eq!(kinds, [false, false, true, false, false]);
     // The snooze timer is gone. The next timer is the one that deletes old rollups.
@@ -281,18 +281,18 @@ fn snooze_frees_the_seat_and_wakes_on_time() {
 fn visitor_message_returns_a_snoozed_conversation_to_its_agent() {
     let mut world = with_conversation();
     world.apply(presence(5, true));
-    world.settle();
+    world.deliver_all();
     snooze(&mut world, 60_000);
     // The event that queues the conversation again comes first, so the agent who gets it also sees the visitor's
     // message.
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "one more thing")), Reply::Sent { seq: 5, .. }));
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(4)), "it must not go to Bob, although he has been idle longer");
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(4)), "it must not go to Bob, although he has been idle longer");
     let open = world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.unwrap();
     assert_eq!((open.number, open.first_seq, open.snoozed), (1, 5, None));
     world.now_ms += 60_000;
     world.apply(Command::Tick);
-    assert_eq!(world.holder(), Some(AgentId(4)));
+    assert_eq!(world.assignee(), Some(AgentId(4)));
 }
 
 #[test]
@@ -310,8 +310,8 @@ fn only_the_assignee_can_snooze_but_an_operator_can_reassign() {
     }
     snooze(&mut world, 60_000);
     world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
     let open = world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.unwrap();
     let assigned_seq = world.events().last().unwrap().seq;
     assert_eq!(open.first_seq, assigned_seq, "an earlier event would end Bob's subscription");
@@ -319,19 +319,19 @@ fn only_the_assignee_can_snooze_but_an_operator_can_reassign() {
     let open: Vec<(u64, u32)> = seats.iter().map(|seat| (seat.agent.0, seat.open)).collect();
     assert_eq!(open, [(4, 0), (5, 1)]);
     world.apply(close(1, BOB));
-    world.settle();
+    world.deliver_all();
     world.apply(say(1, Party::Visitor, 2, "again"));
-    world.settle();
+    world.deliver_all();
     let until_ms = world.now_ms + 60_000;
     world.act(ADA, Act::Snooze { conversation: 2, until_ms });
     assert_eq!(world.reply(close(1, BOB)), Reply::Rejected(Rejection::NotYours));
     assert!(matches!(world.reply(close(1, ADA)), Reply::Closed { seq: Some(_) }));
-    world.settle();
+    world.deliver_all();
     let events = world.events().len();
     world.now_ms += 60_000;
     world.apply(Command::Tick);
-    world.settle();
-    assert_eq!((world.holder(), world.events().len()), (None, events), "a closed conversation must not wake");
+    world.deliver_all();
+    assert_eq!((world.assignee(), world.events().len()), (None, events), "a closed conversation must not wake");
 }
 
 #[test]
@@ -339,23 +339,23 @@ fn reopened_conversation_goes_to_the_agent_who_reopened_it() {
     let mut world = with_conversation();
     world.apply(presence(5, true));
     world.apply(close(1, Party::Visitor));
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.refusal(Party::Visitor, Act::Reopen { conversation: 1 }), Rejection::NotYours);
     assert_eq!(world.refusal(BOB, Act::Reopen { conversation: 2 }), Rejection::Changed);
     assert!(matches!(world.act(BOB, Act::Reopen { conversation: 1 }).reply, Reply::Sent { .. }));
     assert_eq!(world.refusal(ADA, Act::Reopen { conversation: 1 }), Rejection::Changed);
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
     assert!(matches!(world.reply(say(1, BOB, 1, "I forgot something")), Reply::Sent { .. }));
     // A late retry of the first close does not close the reopened conversation.
     let late = Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen: 2, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    assert_eq!(world.assignee(), Some(AgentId(5)));
 }
 
 #[test]
-fn an_agent_opens_the_first_conversation_since_version_3() {
-    let mut world = World::alone();
+fn agent_can_open_the_first_conversation_if_format_version_is_at_least_3() {
+    let mut world = World::single_shard();
     for command in [open(1), login(4), login(5), presence(4, true), presence(5, true)] {
         world.apply(command);
     }
@@ -367,17 +367,17 @@ fn an_agent_opens_the_first_conversation_since_version_3() {
     assert_eq!(world.refusal(Party::Visitor, begin()), Rejection::NotYours);
     assert!(matches!(world.act(BOB, begin()).reply, Reply::Sent { seq: 1, .. }));
     assert_eq!(world.refusal(ADA, begin()), Rejection::Changed, "a conversation is already open");
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
     assert!(matches!(world.reply(say(1, BOB, 1, "your parcel is here")), Reply::Sent { .. }));
     world.checkpoint_and_evict();
     world.apply(say(1, Party::Visitor, 1, "thank you"));
-    world.settle();
+    world.deliver_all();
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     let open = view.open.map(|open| (open.number, open.first_seq, open.agent));
     assert_eq!((view.conversations, open), (1, Some((1, 1, Some(AgentId(5))))));
     world.apply(close(1, BOB));
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.refusal(BOB, begin()), Rejection::Changed, "0 is valid only before the first conversation");
     assert!(matches!(world.act(BOB, Act::Reopen { conversation: 1 }).reply, Reply::Sent { .. }));
 }
@@ -398,7 +398,7 @@ fn close_records_its_reason_and_later_notes_open_nothing() {
     // The visitor saw the note, and that no conversation was open. Their late close must not end a later one.
     let late = Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen: 4, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
-    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 2, ask: Box::default() };
+    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 2, request: Box::default() };
     let is_expected_request = |mail: &Mail| matches!((mail, &request), (Mail::RequestAssignment { conversation: a, .. }, Mail::RequestAssignment { conversation: b, .. }) if a == b);
     assert!(waiting_mails(&world, ONE).iter().any(is_expected_request));
 }
@@ -406,7 +406,7 @@ fn close_records_its_reason_and_later_notes_open_nothing() {
 #[test]
 fn late_close_leaves_the_next_conversation_open_after_many_acts() {
     // A note comes before the first message.
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(login(4));
     world.act(ADA, note("a regular of the shop", &[]));
@@ -432,34 +432,34 @@ fn snoozed_conversation_returns_to_its_transferred_team() {
     world.apply(presence(5, true));
     let release = Command::Release { session: session(1), by: ADA, seen: u64::MAX, team: Some(TeamId(2)) };
     world.apply(release);
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     assert_eq!(view.team, Some(TeamId(2)));
     let until_ms = world.now_ms + 60_000;
     world.act(BOB, Act::Snooze { conversation: 1, until_ms });
     world.apply(presence(5, false));
-    world.settle();
+    world.deliver_all();
     world.now_ms += 60_000;
     world.apply(Command::Tick);
-    world.settle();
-    assert_eq!(world.holder(), None, "Ada is online, but not in that team");
+    world.deliver_all();
+    assert_eq!(world.assignee(), None, "Ada is online, but not in that team");
     world.apply(presence(5, true));
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
 }
 
 #[test]
 fn offline_agent_loses_a_conversation_assigned_by_an_operator() {
     let mut world = with_conversation();
     world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(5)));
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(5)));
     world.apply(Command::Tick);
     world.now_ms += crate::limits::REQUEUE_MS + 1;
     world.apply(Command::Tick);
-    world.settle();
-    assert_eq!(world.holder(), Some(AgentId(4)), "Bob never came online");
+    world.deliver_all();
+    assert_eq!(world.assignee(), Some(AgentId(4)), "Bob never came online");
 }
 
 #[test]

@@ -23,19 +23,19 @@ fn agent(world: &World, id: AgentId) -> AgentView {
     world.shard.agent(&world.rows, id).unwrap().unwrap()
 }
 
-fn holder(world: &World, id: u128) -> Option<AgentId> {
+fn assignee(world: &World, id: u128) -> Option<AgentId> {
     world.shard.session(&world.rows, session(id)).unwrap().unwrap().open.unwrap().agent
 }
 
 /// Ann is online and has the conversation of session 1.
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 2 });
     for command in [open(1), log_in(ANN, 1), presence(ANN.0, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
     }
-    world.settle();
-    assert_eq!(holder(&world, 1), Some(ANN));
+    world.deliver_all();
+    assert_eq!(assignee(&world, 1), Some(ANN));
     world
 }
 
@@ -46,8 +46,8 @@ fn barred_agent_loses_conversations_with_an_explanatory_note() {
         world.apply(command);
     }
     world.checkpoint_and_evict();
-    world.settle();
-    assert_eq!(holder(&world, 1), Some(BOB));
+    world.deliver_all();
+    assert_eq!(assignee(&world, 1), Some(BOB));
     assert!(agent(&world, ANN).open.is_empty() && agent(&world, ANN).is_access_revoked);
     let page = world.shard.history(&world.rows, session(1), HistoryRange::After(0), usize::MAX, usize::MAX);
     let bodies: Vec<EventBody> = page.unwrap().unwrap().events.iter().map(|event| event.body.clone()).collect();
@@ -58,11 +58,11 @@ fn barred_agent_loses_conversations_with_an_explanatory_note() {
     world.apply(presence(BOB.0, false));
     world.apply(open(2));
     world.apply(say(2, Party::Visitor, 1, "anybody?"));
-    world.settle();
-    assert_eq!(holder(&world, 2), None);
+    world.deliver_all();
+    assert_eq!(assignee(&world, 2), None);
     world.apply(change(ANN, AgentChange::Barred { barred: false }));
-    world.settle();
-    assert_eq!(holder(&world, 2), Some(ANN), "Ann is no longer barred");
+    world.deliver_all();
+    assert_eq!(assignee(&world, 2), Some(ANN), "Ann is no longer barred");
 }
 
 #[test]
@@ -71,19 +71,19 @@ fn unreachable_agent_keeps_conversations_but_gets_no_new_ones() {
     world.apply(change(ANN, AgentChange::Unreachable));
     world.apply(open(2));
     world.apply(say(2, Party::Visitor, 1, "anybody?"));
-    world.settle();
-    assert_eq!((holder(&world, 1), holder(&world, 2)), (Some(ANN), None));
+    world.deliver_all();
+    assert_eq!((assignee(&world, 1), assignee(&world, 2)), (Some(ANN), None));
     assert!(agent(&world, ANN).online, "presence must not flicker for colleagues and visitors");
     for command in [log_in(BOB, 2), presence(BOB.0, true)] {
         world.apply(command);
     }
-    world.settle();
-    assert_eq!(holder(&world, 2), Some(BOB));
+    world.deliver_all();
+    assert_eq!(assignee(&world, 2), Some(BOB));
     world.apply(presence(ANN.0, true));
     world.apply(open(3));
     world.apply(say(3, Party::Visitor, 1, "me too"));
-    world.settle();
-    assert_eq!(holder(&world, 3), Some(ANN), "Ann is back, and is less busy or has been idle longer");
+    world.deliver_all();
+    assert_eq!(assignee(&world, 3), Some(ANN), "Ann is back, and is less busy or has been idle longer");
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn seventeenth_login_revokes_the_first_and_emits_an_effect() {
 
 #[test]
 fn legacy_login_is_recorded_on_first_use_and_updated_hourly() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(login(4));
     world.apply(Command::SetShardVersion { version: 2 });
     assert!(agent(&world, ANN).logins.is_empty());
@@ -143,11 +143,11 @@ fn only_the_snoozing_agent_can_wake_a_conversation_early() {
     };
     let snooze = Act::Snooze { conversation: 1, until_ms: 3_600_000 };
     assert!(matches!(world.reply(act(Party::Agent(ANN), 1, snooze)), Reply::Sent { .. }));
-    world.settle();
-    assert_eq!(holder(&world, 1), None);
+    world.deliver_all();
+    assert_eq!(assignee(&world, 1), None);
     let wake = || Act::Reopen { conversation: 1 };
     assert_eq!(world.reply(act(Party::Agent(BOB), 1, wake())), Reply::Rejected(Rejection::NotYours));
     assert!(matches!(world.reply(act(Party::Agent(ANN), 2, wake())), Reply::Sent { .. }));
-    world.settle();
-    assert_eq!(holder(&world, 1), Some(ANN));
+    world.deliver_all();
+    assert_eq!(assignee(&world, 1), Some(ANN));
 }

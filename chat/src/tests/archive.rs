@@ -17,7 +17,7 @@ type Objects = BTreeMap<String, Archived>;
 
 /// A closed conversation with this many messages.
 fn with_conversation(messages: u64) -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [open(1), login(4), presence(4, true)] {
         world.apply(command);
     }
@@ -27,9 +27,9 @@ fn with_conversation(messages: u64) -> World {
             world.checkpoint();
         }
     }
-    world.settle();
+    world.deliver_all();
     world.apply(close(1, ADA));
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -148,7 +148,7 @@ fn session_continues_after_archiving_without_loading_objects() {
     assert!(
         matches!(world.reply(say(1, Party::Visitor, 7, "message 7")), Reply::Sent { seq, dup: true, .. } if seq < 20)
     );
-    world.settle();
+    world.deliver_all();
     let act = |act| Command::Act {
         session: session(1),
         site: None,
@@ -180,7 +180,7 @@ fn session_continues_after_archiving_without_loading_objects() {
     assert_eq!(page(&world, &Objects::new(), ahead, 100).unwrap(), now[before.len()..], "new events need no object");
     // After the new conversation is closed, it can be archived too.
     world.apply(close(1, ADA));
-    world.settle();
+    world.deliver_all();
     let now = all(&world, &objects);
     assert_eq!(archive(&mut world, &mut objects, 64), Reply::Done);
     world.checkpoint_and_evict();
@@ -216,7 +216,7 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
         "the session has more events than the limit"
     );
     world.apply(say(1, Party::Visitor, 11, "wait"));
-    world.settle();
+    world.deliver_all();
     assert!(world.shard.archivable_page(&world.rows, session(1), archivable, 3, 1).unwrap().is_none());
     assert_eq!(world.reply(moved(std::slice::from_ref(&range))), Reply::Rejected(Rejection::Changed));
     assert!(
@@ -224,7 +224,7 @@ fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
         "a conversation is open"
     );
     world.apply(close(1, ADA));
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.reply(change(ArchiveChange::Dropped { object: "a".into() })), Reply::Done);
     world.checkpoint_and_evict();
     assert_eq!(orphans(&world), dropped(&["a"]));
@@ -346,7 +346,7 @@ fn retention_erases_whole_objects_and_splits_partly_old_ones() {
 
 #[test]
 fn move_survives_a_concurrent_or_failed_checkpoint() {
-    for (is_concurrent, fails) in [(true, false), (true, true), (false, true)] {
+    for (is_concurrent, should_fail) in [(true, false), (true, true), (false, true)] {
         let mut world = with_conversation(70);
         let mut objects = Objects::new();
         let before = all(&world, &objects);
@@ -354,12 +354,12 @@ fn move_survives_a_concurrent_or_failed_checkpoint() {
         archive(&mut world, &mut objects, 50);
         assert_eq!(all(&world, &objects), before);
         if let Some(first) = first {
-            if !fails {
+            if !should_fail {
                 world.rows.write(first);
             }
-            world.shard.end_checkpoint(!fails);
+            world.shard.end_checkpoint(!should_fail);
         }
-        if fails {
+        if should_fail {
             drop(world.shard.begin_checkpoint());
             world.shard.end_checkpoint(false);
         }

@@ -66,7 +66,7 @@ pub(crate) fn upload_small(world: &mut World, session_id: u128, id: u128, by: Pa
 }
 
 pub(crate) fn with_session() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(open(2));
     world
@@ -200,7 +200,7 @@ fn message_can_attach_only_the_senders_finished_unsent_uploads() {
     world.apply(login(4));
     world.apply(presence(4, true));
     world.apply(say(1, Party::Visitor, 1, "hello"));
-    world.settle();
+    world.deliver_all();
     upload_small(&mut world, 1, 7, Party::Visitor);
     upload_small(&mut world, 1, 8, Party::Visitor);
     upload_small(&mut world, 1, 9, ada);

@@ -84,7 +84,7 @@ fn check(page: &AuditPage, chain: &str, mut before: ChainPosition, mut ts_ms: u6
 
 #[test]
 fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for n in 1..=60_u64 {
         let id = u128::from(n);
         assert_eq!(world.reply(begun(SITE, id)), Reply::Audited { seq: 2 * n - 1 });
@@ -127,7 +127,7 @@ fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
 
 #[test]
 fn queued_result_is_linked_to_its_own_first_entry() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let queued = |id, phase| Command::QueuedAudit { site: SITE, act: Box::new(act(id, phase)), at_ms: 5 };
     let last = AUDIT_DEDUP_MAX as u64 + 10;
     (1..=last).for_each(|id| drop(world.apply(queued(u128::from(id), AuditPhase::Begun))));
@@ -143,7 +143,7 @@ fn queued_result_is_linked_to_its_own_first_entry() {
 
 #[test]
 fn retried_act_keeps_its_seq() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     assert_eq!(world.reply(begun(SITE, 1)), Reply::Audited { seq: 1 });
     let done = || audit(SITE, act(1, AuditPhase::Done { begun: 1, status: 200 }));
     assert_eq!(world.reply(done()), Reply::Audited { seq: 2 });
@@ -163,7 +163,7 @@ fn retried_act_keeps_its_seq() {
 
 #[test]
 fn oversized_acts_and_results_without_a_start_are_rejected() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let invalid = Reply::Rejected(Rejection::RulesInvalid("an audit entry"));
     let long = AuditAction { target: "x".repeat(AUDIT_TARGET_BYTES_MAX + 1), ..act(1, AuditPhase::Begun) };
     assert_eq!(world.reply(audit(SITE, long)), invalid);
@@ -192,7 +192,7 @@ fn oversized_acts_and_results_without_a_start_are_rejected() {
 
 #[test]
 fn truncated_chain_verifies_from_the_truncation_point() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=3 {
         world.apply(begun(SITE, id));
     }
@@ -220,7 +220,7 @@ fn truncated_chain_verifies_from_the_truncation_point() {
 
 #[test]
 fn offline_acts_are_appended_to_the_same_chain() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(begun(OPERATORS, 1));
     world.checkpoint();
     let recovered = AuditAction { node: String::new(), ..act(2, AuditPhase::Single { status: 200 }) };
@@ -235,7 +235,7 @@ fn offline_acts_are_appended_to_the_same_chain() {
 
 #[test]
 fn chain_that_does_not_match_its_entries_is_corrupt() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=2 {
         world.apply(begun(SITE, id));
     }

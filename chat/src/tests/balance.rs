@@ -79,7 +79,7 @@ struct Desk {
 
 impl Desk {
     fn new(day: &Day) -> Desk {
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         for (agent, worker) in day.workers.iter().enumerate() {
             let rules = SeatRules { capacity: worker.capacity, ..SEAT_DEFAULT };
             world.apply(Command::PutSeat { site: SITE, agent: AgentId(agent as u64), rules });
@@ -109,8 +109,8 @@ impl Balancer for Desk {
     }
 
     fn chat_opened(&mut self, chat: usize, now: u64) {
-        let (session, ask) = (SessionId(chat as u128), Box::new(RoutingRequest::default()));
-        self.send_mail(now, Mail::RequestAssignment { site: SITE, session, conversation: 1, ask });
+        let (session, request) = (SessionId(chat as u128), Box::new(RoutingRequest::default()));
+        self.send_mail(now, Mail::RequestAssignment { site: SITE, session, conversation: 1, request });
     }
 
     fn chat_closed(&mut self, chat: usize, _: usize, now: u64) {

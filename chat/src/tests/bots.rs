@@ -64,11 +64,11 @@ pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
 
 /// A shard with an agent who is online, and a visitor whose first message has seq 1 and is with the bot.
 fn with_question() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     [Command::SetShardVersion { version: 4 }, open(1), login(1), presence(1, true), ask(1, "q1")]
         .into_iter()
         .for_each(|command| drop(world.apply(command)));
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -95,7 +95,7 @@ fn event_summary(world: &World) -> String {
 fn wait(world: &mut World, ms: u32) {
     world.now_ms += u64::from(ms);
     world.apply(Command::Tick);
-    world.settle();
+    world.deliver_all();
 }
 
 fn metrics(world: &World, kind: ReportKind) -> Metrics {
@@ -179,9 +179,8 @@ fn answer_with_actions_and_a_handoff_is_atomic() {
         (event_summary(&world).as_str(), view(&world).labels),
         ("question answer act queued entry", vec!["damage".into()])
     );
-    assert!(
-        matches!(&waiting_mails(&world, ONE)[..], [Mail::RequestAssignment { ask, .. }] if ask.team == Some(TeamId(3)))
-    );
+    assert!(matches!(&waiting_mails(&world, ONE)[..], [Mail::RequestAssignment { request, .. }]
+            if request.team == Some(TeamId(3))));
     let entry = metrics(&world, ReportKind::Entry);
     assert_eq!((entry.from_system, entry.requeued), (1, 1));
 }
@@ -190,7 +189,7 @@ fn answer_with_actions_and_a_handoff_is_atomic() {
 fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
     let mut world = with_question();
     world.apply(handoff(1, 1));
-    world.settle();
+    world.deliver_all();
     let facts = vec![("page".to_owned(), "/cart".to_owned())];
     world.apply(Command::SetVisitorInfo { session: session(1), about: About { facts, ..About::default() } });
     let on_page = |bot, page: &str| BotCandidate {
@@ -201,7 +200,7 @@ fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
         world.apply(close(1, Party::Visitor));
         wait(&mut world, after_ms);
         world.apply(ask_with(1, cid, vec![on_page(1, "/help"), on_page(2, "/cart"), candidate(BOT)]));
-        world.settle();
+        world.deliver_all();
         // A late request from the first conversation.
         world.apply(handoff(1, 1));
         view(&world).bot.map(|bot| bot.bot)
@@ -218,7 +217,7 @@ fn invited_visitor_gets_the_agent() {
     let (from, device, cid) = (Party::Agent(ANN), "d".into(), "i".into());
     world.apply(Command::Act { session: session(1), site: Some(SITE), from, device, n: 0, cid, act });
     world.apply(ask(1, "q2"));
-    world.settle();
+    world.deliver_all();
     assert_eq!(view(&world).open.unwrap().agent, Some(ANN));
 }
 
@@ -228,13 +227,13 @@ fn missed_question_is_reviewed_only_after_an_agents_reply() {
         let mut world = with_question();
         world.apply(answer_with(1, 1, Step::Suggestions, |answer| answer.choices = vec!["Talk to a person".into()]));
         world.apply(handoff(1, 3));
-        world.settle();
+        world.deliver_all();
         if has_reply {
             world.apply(say(1, Party::Agent(ANN), 1, "Like this."));
         }
         world.checkpoint_and_evict();
         world.apply(close(1, Party::Agent(ANN)));
-        world.settle();
+        world.deliver_all();
         let items = world.shard.items(&world.rows, SITE, ItemKind::Review).unwrap();
         let found: Vec<_> = items
             .into_iter()

@@ -40,7 +40,7 @@ fn download() -> Download {
 
 /// Session 1 is linked. The visitor's message has seq 1, and a reply with seq 2 is queued.
 fn world() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let messages = [from_platform(Party::Visitor, "m1", "hi"), send_with_cid(1, Party::System, "r1", "hello")];
     for command in [Command::SetShardVersion { version: 4 }, Command::Tick, link(1)].into_iter().chain(messages) {
         assert!(!matches!(world.reply(command), Reply::Rejected(_)));
@@ -53,8 +53,9 @@ fn link_of(world: &World) -> Option<ChannelLink> {
 }
 
 fn accept(world: &World, completes: u32, choices: &[&str]) -> Command {
-    let (of, choices) = (link_of(world).unwrap().queue[0], choices.iter().map(|one| (*one).to_owned()).collect());
-    change(1, ChannelChange::Sent { of, completes, platform_id: Some("p".into()), choices })
+    let (queued_send, choices) =
+        (link_of(world).unwrap().queue[0], choices.iter().map(|one| (*one).to_owned()).collect());
+    change(1, ChannelChange::Sent { queued_send, completes, platform_id: Some("p".into()), choices })
 }
 
 fn bodies(world: &World) -> Vec<EventBody> {
@@ -78,12 +79,12 @@ fn queue_survives_a_restart_and_counts_each_part_once() {
         let sent = accept(&world, completes, &[]);
         assert_eq!([world.reply(sent.clone()), world.reply(sent)], [Reply::Done, Reply::Done]);
     }
-    assert_eq!((states(&world), link_of(&world).unwrap().used), (vec![(2, DeliveryState::Sent)], 2));
+    assert_eq!((states(&world), link_of(&world).unwrap().quota_used), (vec![(2, DeliveryState::Sent)], 2));
     assert_eq!(world.shard.channel_tasks(), []);
     world.apply(from_platform(Party::Visitor, "m1", "hi"));
-    assert_eq!(link_of(&world).unwrap().used, 2, "a duplicate does not reset the quota");
+    assert_eq!(link_of(&world).unwrap().quota_used, 2, "a duplicate does not reset the quota");
     world.apply(from_platform(Party::Visitor, "m2", "more"));
-    assert_eq!(link_of(&world).unwrap().used, 0);
+    assert_eq!(link_of(&world).unwrap().quota_used, 0);
 }
 
 #[test]
@@ -122,7 +123,9 @@ fn late_failure_counts_once_and_not_against_a_resend() {
 fn platform_can_edit_after_the_time_limit() {
     let mut world = world();
     world.now_ms += 2 * EDIT_WINDOW_MS;
-    let edit = |of: &str| change(1, ChannelChange::Amend { of: of.into(), cid: "e".into(), text: Some("hey".into()) });
+    let edit = |target: &str| {
+        change(1, ChannelChange::Amend { target: target.into(), cid: "e".into(), text: Some("hey".into()) })
+    };
     assert_eq!(world.reply(edit("unknown")), Reply::Rejected(Rejection::TargetInvalid));
     assert!(matches!(world.reply(edit("m1")), Reply::Sent { seq: 3, dup: false, .. }));
     assert!(matches!(bodies(&world)[2], EventBody::Act { act: Act::Edit { seq: 1, .. }, .. }));
@@ -164,7 +167,7 @@ fn a_full_queue_fails_new_messages() {
 #[test]
 fn erasure_removes_the_address_and_the_waiting_work() {
     let mut world = world();
-    world.apply(change(1, ChannelChange::Defer(download())));
+    world.apply(change(1, ChannelChange::QueueDownload(download())));
     assert_eq!(world.shard.channel_tasks().len(), 2);
     world.checkpoint_and_evict();
     world.apply(close(1, Party::System));
@@ -184,7 +187,7 @@ pub(super) fn commands() -> impl Strategy<Value = Command> {
         (party, 0..9_u8).prop_map(|(from, cid)| send_with_cid(LINKED, from, &cid.to_string(), "hi")),
         (0..5_u64, 0..2_u32).prop_map(|(seq, attempt)| failed(LINKED, seq, attempt)),
         (0..5_u64).prop_map(|seq| change(LINKED, ChannelChange::Resend { seq })),
-        Just(change(LINKED, ChannelChange::Defer(download()))),
+        Just(change(LINKED, ChannelChange::QueueDownload(download()))),
     ]
 }
 
@@ -193,7 +196,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         account: "shop".into(),
         to: ReplyAddress { address: "o1".into(), thread: "t".into(), is_verified: true },
         inbound_ms: 1_763_700_000_000,
-        used: 4,
+        quota_used: 4,
         choices: vec!["Yes".into()],
         queue: vec![QueuedSend { seq: 5, attempt: 1, parts_sent: 2, since_ms: 300 }],
         failures: vec![FailedSend { seq: 5, attempt: 0, is_resent: true }],

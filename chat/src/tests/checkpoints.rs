@@ -25,7 +25,8 @@ enum Step {
         session: u128,
         party: u8,
         device: u8,
-        back: u64,
+        /// How far before the next send number this one is. 0 is a new message, and 79 skips a number.
+        rewind: u64,
         text: usize,
     },
     SendCid {
@@ -42,16 +43,16 @@ enum Step {
     Close(u128, u8),
     Login(u64, u8),
     Presence(u64, bool),
-    Foreign(u128, u64),
+    MailFromOtherShard(u128, u64),
     /// An act, with a new `cid` or an earlier one.
     Act(u128, u8, u64, Act),
     /// A command for the desk, or one that changes an agent's state.
     Desk(Command),
     Wait(u64),
     Deliver,
-    Settle,
-    Begin,
-    End(bool),
+    DeliverAll,
+    BeginCheckpoint,
+    EndCheckpoint(bool),
     Evict(usize),
     EvictUnused(u64),
     Restart,
@@ -64,7 +65,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     let send = (session(), 0..4_u8, 0..3_u8, prop_oneof![4 => Just(0_u64), 1 => 1..80_u64], 0..3_000_usize);
     let step = prop_oneof![
         2 => (session(), 0..20_u8).prop_map(|(s, t)| Step::Open(s, t)),
-        10 => send.prop_map(|(session, party, device, back, text)| Step::Send { session, party, device, back, text }),
+        10 => send
+            .prop_map(|(session, party, device, rewind, text)| Step::Send { session, party, device, rewind, text }),
         6 => (session(), 0..4_u8, 0..2_u8, 0..40_u8)
             .prop_map(|(session, party, device, cid)| Step::SendCid { session, party, device, cid }),
         2 => (session(), 1..150_u64).prop_map(|(session, count)| Step::Burst { session, count }),
@@ -72,7 +74,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => (session(), 0..4_u8).prop_map(|(s, p)| Step::Close(s, p)),
         2 => (0..AGENTS, 0..20_u8).prop_map(|(a, t)| Step::Login(a, t)),
         3 => (0..AGENTS, any::<bool>()).prop_map(|(a, on)| Step::Presence(a, on)),
-        2 => (0..9_u128, 0..4_u64).prop_map(|(s, c)| Step::Foreign(s, c)),
+        2 => (0..9_u128, 0..4_u64).prop_map(|(s, c)| Step::MailFromOtherShard(s, c)),
         8 => (session(), 0..4_u8, 0..40_u64, act()).prop_map(|(s, p, cid, act)| Step::Act(s, p, cid, act)),
         6 => desk_command().prop_map(Step::Desk),
         3 => visitor_command().prop_map(Step::Desk),
@@ -82,9 +84,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         6 => attachment_command().prop_map(Step::Desk),
         2 => prop_oneof![Just(5), Just(900), Just(21_000), Just(ATTACHMENT_UNSENT_MS)].prop_map(Step::Wait),
         6 => Just(Step::Deliver),
-        1 => Just(Step::Settle),
-        6 => Just(Step::Begin),
-        6 => prop::bool::weighted(0.7).prop_map(Step::End),
+        1 => Just(Step::DeliverAll),
+        6 => Just(Step::BeginCheckpoint),
+        6 => prop::bool::weighted(0.7).prop_map(Step::EndCheckpoint),
         4 => prop_oneof![Just(0), 1..40_000_usize].prop_map(Step::Evict),
         2 => (0..20_u64).prop_map(Step::EvictUnused),
         1 => Just(Step::Restart),
@@ -146,9 +148,9 @@ fn desk_command() -> impl Strategy<Value = Command> {
     let team = team.prop_map(|(exists, accept_ms, helps, hashed)| {
         exists.then(|| TeamRules { name: "team".into(), accept_ms, helps, hashed })
     });
-    let answer = (0..3_u8, 0..AGENTS, 0..SESSIONS, 1..9_u64).prop_map(move |(how, agent, session, conversation)| {
+    let answer = (0..3_u8, 0..AGENTS, 0..SESSIONS, 1..9_u64).prop_map(move |(choice, agent, session, conversation)| {
         let (agent, session) = (AgentId(agent), SessionId(session));
-        match how {
+        match choice {
             0 => Command::Accept { site, agent, session, offer: conversation },
             1 => Command::Decline { site, agent, session, offer: conversation },
             _ => Command::Take { site, agent, session, conversation },
@@ -168,10 +170,10 @@ fn desk_command() -> impl Strategy<Value = Command> {
 
 fn attachment_command() -> impl Strategy<Value = Command> {
     let file = (0..SESSIONS, 0..4_u128, 0..2_u8, 1..3_000_usize);
-    (file, 0..4_u8, 0..40_u8).prop_map(|((session_id, id, by, len), how, cid)| {
+    (file, 0..4_u8, 0..40_u8).prop_map(|((session_id, id, by, len), choice, cid)| {
         let (id, by) = (session_id * 10 + id, party(by));
         // Only the first of these chunks has the length that `done` declares.
-        match how {
+        match choice {
             0 => attachments::chunk(session_id, id, by, 0, vec![7; 900]),
             1 => attachments::chunk(session_id, id, by, cid.into(), vec![cid; len]),
             2 => attachments::done(session_id, id, by, 900),
@@ -201,7 +203,13 @@ struct Pair {
 
 impl Pair {
     fn new() -> Pair {
-        Pair { model: World::alone(), real: World::alone(), in_progress: None, log: Vec::new(), written: 0 }
+        Pair {
+            model: World::single_shard(),
+            real: World::single_shard(),
+            in_progress: None,
+            log: Vec::new(),
+            written: 0,
+        }
     }
 
     fn apply(&mut self, command: Command) -> Outcome {
@@ -231,7 +239,7 @@ impl Pair {
         (1..).find(|n| sent(*n).is_none()).unwrap()
     }
 
-    fn end(&mut self, written: bool) {
+    fn end_checkpoint(&mut self, written: bool) {
         let Some((changes, count)) = self.in_progress.take() else { return };
         if written {
             self.real.rows.write(changes);
@@ -251,11 +259,11 @@ impl Pair {
     }
 
     /// Delivers a mail from another shard.
-    fn foreign(&mut self, id: u128, conversation: u64) {
+    fn deliver_from_other_shard(&mut self, id: u128, conversation: u64) {
         let message = match id % 3 {
             0 => {
                 let (session, conversation) = (SessionId(100 + id), conversation + 1);
-                Mail::RequestAssignment { site: SITE, session, conversation, ask: Box::default() }
+                Mail::RequestAssignment { site: SITE, session, conversation, request: Box::default() }
             }
             1 => Mail::ConversationClosed { site: SITE, session: SessionId(99 + id), conversation, agent: None },
             _ => {
@@ -273,10 +281,10 @@ impl Pair {
                 let (session, visitor) = (SessionId(id), VisitorId(id));
                 self.apply(Command::OpenSession { session, site: SITE, visitor, token: [token; 32] });
             }
-            Step::Send { session, party: from, device, back, text } => {
+            Step::Send { session, party: from, device, rewind, text } => {
                 let (from, device) = (party(from), format!("d{device}"));
                 let next = self.next_n(session, from, &device);
-                let n = if back == 79 { next + 1 } else { next.saturating_sub(back).max(1) };
+                let n = if rewind == 79 { next + 1 } else { next.saturating_sub(rewind).max(1) };
                 let (session, cid, text) = (SessionId(session), format!("n{n}").into(), "x".repeat(text).into());
                 let (reply_to, attachments) = (None, Vec::new());
                 self.apply(Command::Send { session, from, device: device.into(), n, cid, text, reply_to, attachments });
@@ -302,7 +310,7 @@ impl Pair {
                 self.apply(Command::AgentLogin { agent, site: SITE, name, token: [token; 32] });
             }
             Step::Presence(id, online) => drop(self.apply(presence(id, online))),
-            Step::Foreign(id, conversation) => self.foreign(id, conversation),
+            Step::MailFromOtherShard(id, conversation) => self.deliver_from_other_shard(id, conversation),
             Step::Act(session, who, cid, act) => {
                 let (session, from, device) = (SessionId(session), party(who), "d0".into());
                 let site = matches!(from, Party::Agent(_)).then_some(SITE);
@@ -315,12 +323,12 @@ impl Pair {
                 self.apply(Command::Tick);
             }
             Step::Deliver => drop(self.deliver()),
-            Step::Settle => while self.deliver() {},
-            Step::Begin if self.in_progress.is_none() => {
+            Step::DeliverAll => while self.deliver() {},
+            Step::BeginCheckpoint if self.in_progress.is_none() => {
                 self.in_progress = Some((self.real.shard.begin_checkpoint(), self.log.len()));
             }
-            Step::Begin => {}
-            Step::End(written) => self.end(written),
+            Step::BeginCheckpoint => {}
+            Step::EndCheckpoint(written) => self.end_checkpoint(written),
             Step::Evict(bytes) => self.real.shard.evict(bytes),
             Step::EvictUnused(ticks) => {
                 let shard = &mut self.real.shard;
@@ -337,8 +345,8 @@ impl Pair {
         for id in (0..SESSIONS).map(SessionId) {
             let view = model.shard.session(&model.rows, id).unwrap();
             assert_eq!(real.shard.session(&real.rows, id).unwrap(), view);
-            let line = model.shard.inbox_line(&model.rows, id).unwrap();
-            assert_eq!(real.shard.inbox_line(&real.rows, id).unwrap(), line);
+            let line = model.shard.inbox_summary(&model.rows, id).unwrap();
+            assert_eq!(real.shard.inbox_summary(&real.rows, id).unwrap(), line);
             let head = view.map_or(0, |view| view.head);
             for file in (0..4).map(|file| AttachmentId(id.0 * 10 + file)) {
                 let find = |world: &World| world.shard.attachment(&world.rows, id, file).unwrap();
@@ -410,7 +418,7 @@ proptest! {
         }
         pair.compare();
         pair.step(Step::Upgrade(3));
-        pair.end(true);
+        pair.end_checkpoint(true);
         pair.real.checkpoint_and_evict();
         assert_eq!(pair.real.shard.dirty_bytes(), 0);
         pair.compare();

@@ -10,7 +10,7 @@ use proto::model::customer::CustomerChange;
 use proto::model::desk::About;
 
 fn world(version: u16) -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version });
     world
 }
@@ -110,7 +110,7 @@ fn merge_copies_missing_details_and_rejects_open_or_verified_sources() {
         assert_eq!(world.reply(refused), Reply::Rejected(Rejection::Changed));
     }
     assert_eq!([world.reply(merge(1, 2)), world.reply(merge(1, 2))], [Reply::Done, Reply::Done]);
-    world.settle();
+    world.deliver_all();
     let kept = customer(&world, 2).unwrap();
     assert_eq!((kept.name.as_deref(), kept.email.as_deref()), (Some("Mia"), Some("mia@home.example")));
     assert_eq!(contacts(&world), [2]);
@@ -122,7 +122,7 @@ fn one_customer_remains_when_two_are_merged_into_each_other() {
     for command in [set(1, &[("name", Some("Mia"))]), set(2, &[("phone", Some("123"))]), merge(1, 2), merge(2, 1)] {
         assert_eq!(world.reply(command), Reply::Done);
     }
-    world.settle();
+    world.deliver_all();
     assert_eq!(contacts(&world), [1]);
     assert_eq!(customer(&world, 1).unwrap().phone.as_deref(), Some("123"));
 }

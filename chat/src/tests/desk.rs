@@ -16,7 +16,7 @@ fn send_mail(world: &mut World, message: Mail) -> crate::Outcome {
 }
 
 fn request_agent(id: u128, conversation: u64) -> Mail {
-    Mail::RequestAssignment { site: SITE, session: session(id), conversation, ask: Box::default() }
+    Mail::RequestAssignment { site: SITE, session: session(id), conversation, request: Box::default() }
 }
 
 fn conversation_closed(id: u128, conversation: u64, agent: Option<u64>) -> Mail {
@@ -47,7 +47,7 @@ fn counts(world: &World) -> (Vec<(u64, u32)>, u64) {
 
 #[test]
 fn least_loaded_agent_is_chosen_and_ties_go_round_robin() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for agent in [3, 1, 2] {
         send_mail(&mut world, state(agent, true));
     }
@@ -65,7 +65,7 @@ fn least_loaded_agent_is_chosen_and_ties_go_round_robin() {
 
 #[test]
 fn offline_agent_keeps_conversations_but_gets_no_new_ones() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     send_mail(&mut world, state(1, true));
     send_mail(&mut world, request_agent(1, 1));
     send_mail(&mut world, state(1, false));
@@ -78,7 +78,7 @@ fn offline_agent_keeps_conversations_but_gets_no_new_ones() {
 
 #[test]
 fn queue_stays_first_in_first_out_after_eviction() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=700 {
         send_mail(&mut world, request_agent(id, 1));
         if id % 100 == 50 {
@@ -113,7 +113,7 @@ fn queue_stays_first_in_first_out_after_eviction() {
 
 #[test]
 fn duplicate_assignment_and_close_mails_count_once() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     send_mail(&mut world, state(1, true));
     for _ in 0..3 {
         send_mail(&mut world, request_agent(1, 1));
@@ -134,7 +134,7 @@ fn duplicate_assignment_and_close_mails_count_once() {
 
 #[test]
 fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let count = 100_000_u64;
     for id in 1..=count {
         send_mail(&mut world, request_agent(id.into(), 1));
@@ -162,13 +162,13 @@ fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
     assert_eq!((world.rows.count(b'Q'), world.rows.count(b'O')), (60_000, 0));
     // All agents are full. The next one takes the rest, up to their own limit.
     send_mail(&mut world, state(5, true));
-    world.settle();
+    world.deliver_all();
     assert_eq!(counts(&world).1, 50_000);
 }
 
 #[test]
 fn reopened_shard_keeps_only_unacknowledged_outbox_mails() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     for n in 1..=9 {
         world.apply(say(1, Party::Visitor, n, "a"));
@@ -195,7 +195,7 @@ fn reopened_shard_keeps_only_unacknowledged_outbox_mails() {
 
 #[test]
 fn reassignment_frees_the_previous_queue_entry_or_seat() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let moved = |id, conversation, agent| Mail::Reassigned {
         site: SITE,
         session: session(id),

@@ -16,8 +16,8 @@ fn random_subset<T: Copy>(rng: &mut Rng, items: &[T]) -> Vec<T> {
     items.iter().copied().filter(|_| rng.bool()).collect()
 }
 
-fn dry_run(desk: &Desk, ask: &RoutingRequest) -> DryRun {
-    desk.world.shard.dry_run(&desk.world.rows, SITE, ask).unwrap()
+fn dry_run(desk: &Desk, request: &RoutingRequest) -> DryRun {
+    desk.world.shard.dry_run(&desk.world.rows, SITE, request).unwrap()
 }
 
 fn request_with_language(language: &str) -> RoutingRequest {
@@ -52,10 +52,10 @@ fn dry_run_predicts_the_assigned_agent() {
             desk.seat(agent, rng.u32(1..4), &teams, &skills);
         }
         for id in 1..=12 {
-            let ask = request_with_language(SKILLS[rng.usize(..3)]);
-            let found = dry_run(&desk, &ask);
-            assert_eq!(found, dry_run(&desk, &ask), "a dry run changes nothing");
-            desk.want(id, ask);
+            let request = request_with_language(SKILLS[rng.usize(..3)]);
+            let found = dry_run(&desk, &request);
+            assert_eq!(found, dry_run(&desk, &request), "a dry run changes nothing");
+            desk.want(id, request);
             let predicts = |agent: Option<u64>| found.teams.iter().any(|one| one.agent == agent.map(AgentId));
             match desk.assignments()[..] {
                 [(_, agent, _)] => {

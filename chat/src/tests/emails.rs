@@ -37,7 +37,7 @@ fn report(email: &Email, delivery_outcome: EmailOutcome) -> EmailChange {
 }
 
 fn with_messages() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=2 {
         world.apply(open(id));
         world.apply(say(id, Party::Visitor, 1, "hello"));
@@ -105,14 +105,14 @@ fn failed_email_can_be_retried_and_stale_results_are_ignored() {
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 50)]);
     let first = all(&mut world).remove(0);
     change(&mut world, report(&first, sealed()));
-    let why = "4\r\n52 later".to_owned();
-    change(&mut world, report(&first, EmailOutcome::Failed { why: why.clone(), due_ms: 900 }));
+    let reason = "4\r\n52 later".to_owned();
+    change(&mut world, report(&first, EmailOutcome::Failed { reason: reason.clone(), due_ms: 900 }));
     let second = all(&mut world).remove(0);
-    assert_eq!((second.tries, second.due_ms, second.why.as_str()), (1, 900, "452 later"));
+    assert_eq!((second.tries, second.due_ms, second.reason.as_str()), (1, 900, "452 later"));
     // A deposed leader repeats an outdated result.
     change(&mut world, report(&first, EmailOutcome::Finished));
     assert_eq!(all(&mut world), std::slice::from_ref(&second));
-    change(&mut world, report(&second, EmailOutcome::Dead { why, due_ms: 9_000 }));
+    change(&mut world, report(&second, EmailOutcome::Dead { reason, due_ms: 9_000 }));
     let dead = all(&mut world).remove(0);
     assert_eq!((dead.stage, dead.tries, world.shard.emails_count(&world.rows).unwrap()), (EmailStage::Dead, 2, (0, 1)));
     let (session, number) = (dead.session, dead.number);
@@ -127,7 +127,7 @@ fn failed_email_can_be_retried_and_stale_results_are_ignored() {
         "discarding an email that is not dead does nothing"
     );
     assert_eq!(all(&mut world).len(), 1);
-    change(&mut world, report(&again, EmailOutcome::Dead { why: String::new(), due_ms: 9_000 }));
+    change(&mut world, report(&again, EmailOutcome::Dead { reason: String::new(), due_ms: 9_000 }));
     change(&mut world, EmailChange::Discard { session, number });
     assert!(all(&mut world).is_empty());
 }
@@ -192,7 +192,7 @@ fn batched_email_is_due_once_the_address_is_confirmed() {
     assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "a proof is valid only for its own address");
     assert_eq!(change(&mut world, confirm("a@b.example", "a@b.example")), Reply::Done);
     let confirmed = all(&mut world).remove(0);
-    assert!(confirmed.due_ms <= world.now_ms && confirmed.why.is_empty(), "{confirmed:?}");
+    assert!(confirmed.due_ms <= world.now_ms && confirmed.reason.is_empty(), "{confirmed:?}");
 }
 
 #[test]
@@ -320,7 +320,7 @@ fn erasing_a_visitor_deletes_their_emails_and_settings() {
     change(&mut world, ask);
     world.checkpoint();
     world.apply(close(1, Party::Visitor));
-    world.settle();
+    world.deliver_all();
     world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
     world.checkpoint();
     let left: Vec<SessionId> = all(&mut world).iter().map(|email| email.session).collect();

@@ -34,13 +34,13 @@ fn accepted(world: &mut World, command: Command) -> u64 {
 
 /// Ada has an encrypted conversation, which is read back from rows.
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 4 });
     let open = Command::OpenSession { session: session(1), site: SITE, visitor: VisitorId(1), token: TOKEN };
     for command in [open, login(4), presence(4, true), encrypted(VISITOR, "first")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world.checkpoint_and_evict();
     world
 }
@@ -91,6 +91,6 @@ fn a_conversation_stays_encrypted_after_a_merge() {
     let mut world = with_conversation();
     world.apply(open(2));
     world.apply(Command::Merge { session: session(1), token: TOKEN, into: session(2) });
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.reply(send_with_cid(2, ADA, "a", "plain")), PLAIN_TEXT);
 }

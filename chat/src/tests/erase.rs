@@ -11,11 +11,11 @@ use proto::model::desk::About;
 const ADA: Party = Party::Agent(AgentId(4));
 
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [open(1), login(4), presence(4, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -99,11 +99,13 @@ fn visitor_attributes_persist_and_conversation_attributes_do_not() {
     assert_eq!(full, Reply::Rejected(Rejection::ActInvalid));
     // The request to the desk includes the visitor's attributes.
     world.apply(close(1, ADA));
-    world.settle();
+    world.deliver_all();
     world.apply(say(1, Party::Visitor, 2, "again"));
     let mails: Vec<Mail> = waiting_mails(&world, ONE);
-    let Some(Mail::RequestAssignment { ask, .. }) = mails.first() else { panic!("no agent was requested: {mails:?}") };
-    assert!(ask.facts.contains(&("attribute.plan".into(), "pro".into())));
+    let Some(Mail::RequestAssignment { request, .. }) = mails.first() else {
+        panic!("no agent was requested: {mails:?}")
+    };
+    assert!(request.facts.contains(&("attribute.plan".into(), "pro".into())));
     world.checkpoint_and_evict();
     assert!(known(&world).contains(&plan) && known(&world).iter().all(|(whose, ..)| *whose == Whose::Visitor));
 }
@@ -216,7 +218,7 @@ fn long_session_is_erased_in_batches_up_to_the_cutoff() {
 
 #[test]
 fn identity_proof_is_single_use_except_for_quick_retries() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let identify = |token: u8, proof: u8, until_ms| {
         let (token, proof) = ([token; 32], [proof; 32]);
         Command::Identify { session: session(1), site: SITE, visitor: VisitorId(1), token, proof, until_ms }

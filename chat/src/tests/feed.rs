@@ -37,7 +37,7 @@ fn all(world: &World, site: SiteId) -> Vec<(SessionId, u64)> {
 
 #[test]
 fn feed_returns_each_event_of_a_site_once_and_in_order() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=6 {
         let site = if id % 3 == 0 { OTHER } else { SITE };
         let (session, visitor) = (SessionId(id), VisitorId(id));
@@ -88,7 +88,7 @@ fn feed_returns_each_event_of_a_site_once_and_in_order() {
 #[test]
 fn events_of_a_long_session_are_read_in_batches() {
     let reads = |sessions: u128, events: u64| {
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         for id in 1..=sessions {
             world.apply(open(id));
             for n in 1..=events {
@@ -106,7 +106,7 @@ fn events_of_a_long_session_are_read_in_batches() {
 
 #[test]
 fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=2 {
         world.apply(open(id));
     }
@@ -129,7 +129,7 @@ fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
 
 #[test]
 fn feed_of_all_sites_returns_events_in_their_current_form() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for (id, site) in [(1, SITE), (2, OTHER)] {
         let (session, visitor) = (SessionId(id), VisitorId(id));
         world.apply(Command::OpenSession { session, site, visitor, token: [7; 32] });
@@ -157,7 +157,7 @@ fn feed_of_all_sites_returns_events_in_their_current_form() {
 
 #[test]
 fn old_entries_are_dropped_and_lagging_readers_can_detect_it() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "x"));
     world.checkpoint_and_evict();
@@ -184,7 +184,7 @@ fn old_entries_are_dropped_and_lagging_readers_can_detect_it() {
 
 #[test]
 fn feed_that_does_not_match_its_header_is_corrupt() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "x"));
     world.checkpoint();

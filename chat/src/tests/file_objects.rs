@@ -219,9 +219,9 @@ fn recall_or_erasure_marks_the_file_object_for_deletion() {
     let mut erased = with_moved();
     erased.apply(login(4));
     erased.apply(presence(4, true));
-    erased.settle();
+    erased.deliver_all();
     erased.apply(close(1, Party::System));
-    erased.settle();
+    erased.deliver_all();
     assert!(matches!(erased.reply(Command::Erase { session: session(1), upto: 9, forget: true }), Reply::Sent { .. }));
     for mut world in [recalled, erased] {
         for _ in 0..2 {

@@ -213,12 +213,12 @@ fn rows_are_stored_as_the_golden_bytes() {
 
 #[test]
 fn the_state_hash_of_a_known_history_stays_the_same() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let agent = Party::Agent(AgentId(4));
     for command in [open(1), open(2), login(4), presence(4, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     let cursor = Command::Cursor { session: session(1), party: Party::Visitor, received: 2, read: 1 };
     let unassigned = send_with_cid(2, Party::Visitor, "c", "wait for me");
     for command in
@@ -231,10 +231,10 @@ fn the_state_hash_of_a_known_history_stays_the_same() {
     let site = Some(SITE);
     world.apply(Command::Act { session: session(1), site, from: agent, device, n: 0, cid, act });
     world.apply(presence(4, false));
-    world.settle();
+    world.deliver_all();
     world.apply(say(2, Party::System, 1, "bot"));
     assert!(matches!(world.reply(close(1, Party::Visitor)), Reply::Closed { seq: Some(5) }));
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.shard.state_hash(), 0x4f0d_d607_aa57_d016, "{:#x}", world.shard.state_hash());
 }
 

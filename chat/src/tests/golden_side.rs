@@ -128,9 +128,9 @@ pub(super) fn archive_lines() -> Vec<(&'static str, Vec<u8>)> {
 /// A sample email with a distinct value in each numeric field.
 pub(super) fn email() -> Email {
     let (kind, stage) = (EmailKind::Form, EmailStage::Dead);
-    let (to, why) = ("a@b.example".to_owned(), "550".to_owned());
+    let (to, reason) = ("a@b.example".to_owned(), "550".to_owned());
     let (number, first, upto, due_ms, since_ms, tries) = (300, 250, 251, 252, 253, 2);
-    Email { site: SiteId(7), session: SESSION, kind, number, first, upto, to, due_ms, since_ms, tries, why, stage }
+    Email { site: SiteId(7), session: SESSION, kind, number, first, upto, to, due_ms, since_ms, tries, reason, stage }
 }
 
 pub(super) fn email_preferences() -> EmailPreferencesRow {
@@ -187,9 +187,9 @@ pub(super) fn report_lines() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 pub(super) fn webhook_state() -> WebhookState {
-    let why = String::from("status 500");
-    let lag = SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: 9, why: why.clone() };
-    let letter = DeadLetter { number: 9, session: SESSION, seq: 248, at_ms: 10, why, again: true };
+    let reason = String::from("status 500");
+    let lag = SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: 9, reason: reason.clone() };
+    let letter = DeadLetter { number: 9, session: SESSION, seq: 248, at_ms: 10, reason, again: true };
     let (version, after, letters, dropped, missed) = (8, 70_000, 9, 2, 250);
     WebhookState { version, after, lags: vec![lag], dead: vec![letter], letters, dropped, missed }
 }

@@ -42,7 +42,7 @@ pub(super) fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit
 }
 
 fn line(world: &World, id: u128) -> Option<InboxLine> {
-    world.shard.inbox_line(&world.rows, SessionId(id)).unwrap()
+    world.shard.inbox_summary(&world.rows, SessionId(id)).unwrap()
 }
 
 /// Builds the same list by scanning every session.
@@ -90,7 +90,7 @@ pub(super) fn check(world: &World, sessions: u128) {
 
 /// A shard with version 2 active.
 fn world() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 2 });
     world.checkpoint();
     assert!(world.shard.has_inbox());
@@ -102,7 +102,7 @@ fn send_messages(world: &mut World, id: u128, texts: &[&str]) {
     for (text, n) in texts.iter().zip(1..) {
         world.apply(say(id, Party::Visitor, n, text));
     }
-    world.settle();
+    world.deliver_all();
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn silent_visitors_are_not_listed_and_recalled_text_is_hidden() {
     let mut world = world();
     world.apply(open(1));
     assert_eq!(line(&world, 1), None);
-    let line_in = |site| world.shard.line_of(&world.rows, site, SessionId(1)).unwrap();
+    let line_in = |site| world.shard.session_summary(&world.rows, site, SessionId(1)).unwrap();
     assert_eq!(
         line_in(SITE).map(|line| (line.state, line.conversation, line.text)),
         Some((Standing::Closed, 0, "".into()))
@@ -229,12 +229,12 @@ fn customers_are_found_by_part_of_a_name_an_address_or_an_attribute() {
 
 #[test]
 fn version_1_sessions_are_indexed_once_version_2_is_active() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 0..6 {
         send_messages(&mut world, id, &["hello"]);
     }
     (0..3).for_each(|id| drop(world.apply(close(id, Party::System))));
-    world.settle();
+    world.deliver_all();
     world.checkpoint_and_evict();
     // One session is in memory only, and one has changed after it was written.
     world.apply(Command::Cursor { session: SessionId(4), party: Party::Visitor, received: 1, read: 1 });

@@ -100,7 +100,7 @@ impl Cluster {
                 let agent = AgentId(agent);
                 self.apply(Command::AgentState { agent, state });
             }
-            Step::Answer(id, agent, how) => self.answer(SessionId(id), AgentId(agent), how),
+            Step::Answer(id, agent, choice) => self.answer(SessionId(id), AgentId(agent), choice),
             Step::Wait(ms) => {
                 for world in self.worlds.values_mut() {
                     world.now_ms += ms;
@@ -190,14 +190,14 @@ impl Cluster {
         assert!(again.effects.is_empty(), "the retry had an effect: {first:?} {again:?}");
     }
 
-    fn answer(&mut self, session: SessionId, agent: AgentId, how: u8) {
+    fn answer(&mut self, session: SessionId, agent: AgentId, choice: u8) {
         let site = site_of(agent.0);
         let conversation = self.open().keys().find(|(id, _)| *id == session).map_or(1, |(_, number)| *number);
         // The newest offer that the agent knows of, or one that never existed.
         let world = self.at(Target::Agent(agent));
         let offers = world.shard.agent(&world.rows, agent).unwrap().unwrap().offers;
         let offer = offers.iter().rev().find(|offer| offer.0 == session).map_or(1, |offer| offer.1);
-        let command = match how {
+        let command = match choice {
             0 | 1 => Command::Accept { site, agent, session, offer },
             2 => Command::Decline { site, agent, session, offer },
             _ => Command::Take { site, agent, session, conversation },
@@ -226,7 +226,7 @@ impl Cluster {
     }
 
     /// Delivers mail until every outbox is drained.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn deliver_all(&mut self) {
         loop {
             let pairs = (1..=SHARDS).flat_map(|from| (1..=SHARDS).map(move |to| (from, to)));
             if pairs.map(|(from, to)| self.deliver(from, to, 99, 1)).sum::<usize>() == 0 {
@@ -244,7 +244,7 @@ impl Cluster {
                 assert_eq!(self.apply(Command::Accept { site, agent, session, offer }).reply, Reply::Done);
             }
         }
-        self.settle();
+        self.deliver_all();
     }
 
     /// Returns the agent of each conversation according to the agents' rows.
@@ -356,7 +356,7 @@ proptest! {
             cluster.step(step);
             cluster.assignments_by_agents();
         }
-        cluster.settle();
+        cluster.deliver_all();
         assert_eq!(cluster.check_histories(), 0);
         check_everyone_is_served(cluster);
     }
@@ -367,7 +367,7 @@ proptest! {
         for step in steps {
             cluster.step(step);
         }
-        cluster.settle();
+        cluster.deliver_all();
         cluster.check_histories();
         check_everyone_is_served_by_the_rules(cluster);
     }
@@ -380,7 +380,7 @@ proptest! {
         for step in steps {
             cluster.step(step);
         }
-        cluster.settle();
+        cluster.deliver_all();
         cluster.check_histories();
         check_everyone_is_served(cluster);
     }
@@ -392,7 +392,7 @@ pub(super) fn check_everyone_is_served(mut cluster: Cluster) {
     for agent in 0..AGENTS {
         cluster.step(Step::Presence(agent, true));
     }
-    cluster.settle();
+    cluster.deliver_all();
     cluster.check_settled();
     assert!(cluster.open().values().all(|(_, agent)| agent.is_some()), "everyone is served in the end");
 }
@@ -404,7 +404,7 @@ pub(super) fn check_everyone_is_served_by_the_rules(mut cluster: Cluster) {
     // Declined conversations are offered again. Offers that nobody accepts wait until an agent changes their state.
     for _ in 0..3 {
         cluster.step(Step::Wait(31_000));
-        cluster.settle();
+        cluster.deliver_all();
     }
     cluster.check_settled();
     for agent in 0..AGENTS {
@@ -413,7 +413,7 @@ pub(super) fn check_everyone_is_served_by_the_rules(mut cluster: Cluster) {
         cluster.step(Step::SetState(agent, SeatState::Online));
     }
     (1..3).for_each(|team| cluster.step(Step::Team(team, None)));
-    cluster.settle();
+    cluster.deliver_all();
     cluster.check_settled();
     cluster.accept_all();
     cluster.check_settled();

@@ -32,7 +32,7 @@ fn bodies(world: &World, id: u128) -> Vec<EventBody> {
 
 /// Session 1 belongs to an anonymous visitor who is chatting with Ada. Session 2 is verified.
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in [1, 3] {
         let (site, visitor) = (SITE, VisitorId(id));
         world.apply(Command::OpenSession { session: session(id), site, visitor, token: TOKEN });
@@ -40,7 +40,7 @@ fn with_conversation() -> World {
     for command in [login(4), presence(4, true), say(1, Party::Visitor, 1, "hello"), identify(2)] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -64,7 +64,7 @@ fn open_conversation_continues_with_the_same_agent_after_a_merge() {
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     world.checkpoint_and_evict();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "a retry succeeds");
-    world.settle();
+    world.deliver_all();
     let (before, own) = (view(&world, 1), view(&world, 2));
     assert_eq!((before.open, before.merged_into, before.head), (None, Some(OWN), head + 1));
     assert_eq!((own.merged.as_slice(), own.open.unwrap().agent), (&[session(1)][..], Some(AgentId(4))));
@@ -92,7 +92,7 @@ fn merge_does_not_copy_the_email_address() {
         about: About { facts: facts.clone(), ..About::default() },
     });
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
-    world.settle();
+    world.deliver_all();
     let own = view(&world, 2);
     assert_eq!((own.attributes.as_slice(), own.facts.as_slice()), (&[][..], &facts[1..]));
     assert_eq!(view(&world, 1).attributes.len(), 1, "the earlier session keeps it");
@@ -115,7 +115,7 @@ fn merge_needs_the_anonymous_sessions_token_and_happens_once() {
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     let again = Command::Merge { session: session(1), token: TOKEN, into: other };
     assert_eq!(world.reply(again), Reply::Rejected(Rejection::Changed));
-    world.settle();
+    world.deliver_all();
     assert_eq!(view(&world, 2).merged, [session(1)]);
     // In version 1, a tab that did not learn of the merge can still write in the old session.
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "still here")), Reply::Sent { .. }));
@@ -130,17 +130,17 @@ fn queued_conversation_joins_the_one_open_in_the_verified_session() {
     let mut world = with_conversation();
     world.apply(close(1, ADA));
     world.apply(presence(4, false));
-    world.settle();
+    world.deliver_all();
     world.apply(say(1, Party::Visitor, 2, "anybody?"));
     world.apply(say(2, Party::Visitor, 1, "it is me"));
-    world.settle();
+    world.deliver_all();
     world.apply(merge(TOKEN));
-    world.settle();
+    world.deliver_all();
     let own = view(&world, 2);
     assert_eq!((own.conversations, own.open.map(|open| open.number)), (1, Some(1)), "no second conversation is opened");
     assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 1);
     world.apply(presence(4, true));
-    world.settle();
+    world.deliver_all();
     assert_eq!(view(&world, 2).open.unwrap().agent, Some(AgentId(4)));
 }
 
@@ -149,7 +149,7 @@ fn block_carries_over_to_the_verified_session() {
     let mut world = with_conversation();
     world.apply(Command::Block { session: session(1), until_ms: Some(1_000_000) });
     world.apply(merge(TOKEN));
-    world.settle();
+    world.deliver_all();
     let own = view(&world, 2);
     assert_eq!((own.blocked_ms, own.open), (Some(1_000_000), None));
     assert_eq!(world.reply(say(2, Party::Visitor, 1, "me again")), Reply::Rejected(Rejection::Blocked));
@@ -162,7 +162,7 @@ fn merge_revokes_the_old_token_and_can_be_retried() {
     let outcome = world.apply(merge(TOKEN));
     assert!(outcome.effects.contains(&Effect::LoggedOut { session: session(1), gone: vec![TOKEN] }));
     assert!(view(&world, 1).tokens.is_empty());
-    world.settle();
+    world.deliver_all();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "a retry succeeds");
     assert_eq!(view(&world, 2).merged, [session(1)]);
     let elsewhere = Command::Merge { session: session(1), token: TOKEN, into: SessionId(3) };

@@ -9,7 +9,7 @@ use proto::log::command::{Command, EventBody, Mail, Party};
 const VISITOR: Party = Party::Visitor;
 
 fn with_session() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world
 }
@@ -20,7 +20,7 @@ fn first_message_opens_a_conversation_and_requests_an_agent() {
     let outcome = world.apply(say(1, VISITOR, 1, "hello"));
     assert_eq!(outcome.reply, sent(1, 1_002, false));
     assert_eq!(event_count(&outcome.effects), 1);
-    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 1, ask: Box::default() };
+    let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 1, request: Box::default() };
     assert_eq!(waiting_mails(&world, ONE), [request]);
     world.apply(say(1, VISITOR, 2, "anyone?"));
     assert_eq!(waiting_mails(&world, ONE).len(), 1);
@@ -138,7 +138,7 @@ fn agent_can_write_only_in_their_own_conversation() {
     world.apply(presence(4, true));
     world.apply(say(1, VISITOR, 1, "x"));
     assert_eq!(world.reply(say(1, agent, 2, "x")), Reply::Rejected(Rejection::NotYours));
-    world.settle();
+    world.deliver_all();
     let first = world.reply(say(1, agent, 3, "x"));
     assert!(matches!(first, Reply::Sent { seq: 3, dup: false, .. }));
     assert_eq!(world.reply(say(1, Party::Agent(AgentId(5)), 1, "x")), Reply::Rejected(Rejection::NotYours));
@@ -232,7 +232,7 @@ fn send_to_a_cached_session_reads_no_rows() {
 #[test]
 fn rejected_send_consumes_its_number_and_stays_rejected() {
     for cold in [false, true] {
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         world.apply(open(1));
         world.apply(say(1, Party::Visitor, 1, "hello"));
         let agent = Party::Agent(AgentId(5));
@@ -255,7 +255,7 @@ fn rejected_send_consumes_its_number_and_stays_rejected() {
 
 #[test]
 fn a_follower_has_the_same_state_and_keeps_no_effects() {
-    let (mut leader, mut follower) = (World::alone(), World::alone());
+    let (mut leader, mut follower) = (World::single_shard(), World::single_shard());
     for command in [open(1), say(1, VISITOR, 1, "hello"), say(1, VISITOR, 1, "hello"), say(1, VISITOR, 5, "gap")] {
         leader.apply(command.clone());
         follower.now_ms += 1;

@@ -21,7 +21,7 @@ fn edit(from: Party, text: &str) -> Command {
 
 /// A closed conversation. Its third event is Ada's note.
 fn with_note(version: u16, note: Command) -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let upload = [chunk(1, 7, ADA, 0, b"scan".into()), done(1, 7, ADA, 4)];
     let setup =
         [Command::SetShardVersion { version }, open(1), say(1, Party::Visitor, 1, "hello"), close(1, Party::System)];
@@ -94,7 +94,7 @@ fn the_file_of_a_note_cannot_be_sent_to_the_visitor_and_is_erased_with_it() {
     for command in [login(4), presence(4, true), say(1, Party::Visitor, 2, "again")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     let reply = super::attachments::send(1, ADA, "m", "", &[7]);
     assert_eq!(world.reply(reply), Reply::Rejected(Rejection::AttachmentInvalid));
     world.apply(close(1, ADA));

@@ -38,11 +38,11 @@ fn head(world: &World) -> u64 {
 
 /// Agents 4 and 5 are online.
 fn with_agents() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [open(1), login(4), presence(4, true), login(5), presence(5, true)] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world
 }
 
@@ -72,19 +72,19 @@ fn prompt_is_appended_without_opening_a_conversation() {
     };
     let expected = Act::Prompt { trigger: "shoes".into(), name: Some("Ada".into()), text: "May I help?".into() };
     assert!(matches!(&event.body, EventBody::Act { from: Party::System, act, .. } if *act == expected));
-    world.settle();
+    world.deliver_all();
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     assert_eq!((view.head, view.open, view.conversations), (1, None, 0));
     assert_eq!(world.shard.waiting(&world.rows, SITE, 9).unwrap().1, 0);
     // The visitor's answer opens a conversation as usual, but its agent also sees the prompt.
     assert!(matches!(world.reply(visitor_message("c1")), Reply::Sent { seq: 2, .. }));
-    world.settle();
+    world.deliver_all();
     assert!(agent(&world).is_some());
     assert_eq!(first_seq(&world), Some(1));
     // The next conversation is not a reply to the prompt.
     world.apply(close(1, Party::Visitor));
     world.apply(visitor_message("c2"));
-    world.settle();
+    world.deliver_all();
     assert_eq!(first_seq(&world), Some(5));
 }
 
@@ -149,21 +149,21 @@ fn prompts_and_their_answers_are_counted_per_trigger() {
         items.into_iter().map(|item| item.text).collect::<Vec<_>>()
     };
     world.apply(fire("shoes", RepeatPolicy::NextVisit, 1));
-    world.settle();
+    world.deliver_all();
     assert!(counts(&world).is_empty(), "there is no such trigger");
     world.apply(put_resource(Some("{}")));
     for visit in 2..5 {
         world.now_ms += PROMPT_PAUSE_MS;
         world.apply(fire("shoes", RepeatPolicy::NextVisit, visit));
         world.apply(fire("shoes", RepeatPolicy::NextVisit, visit));
-        world.settle();
+        world.deliver_all();
     }
     assert_eq!(counts(&world), ["[3,0]"]);
     world.apply(visitor_message("c1"));
     world.apply(visitor_message("c2"));
     world.apply(close(1, Party::Visitor));
     world.apply(visitor_message("c3"));
-    world.settle();
+    world.deliver_all();
     assert_eq!(counts(&world), ["[3,1]"]);
     // A message a day later does not count as an answer.
     world.apply(close(1, Party::Visitor));
@@ -171,7 +171,7 @@ fn prompts_and_their_answers_are_counted_per_trigger() {
     world.apply(fire("shoes", RepeatPolicy::NextVisit, 5));
     world.now_ms += PROMPT_ANSWER_MS;
     world.apply(visitor_message("c4"));
-    world.settle();
+    world.deliver_all();
     world.checkpoint_and_evict();
     assert_eq!(counts(&world), ["[4,1]"]);
 }
@@ -185,7 +185,7 @@ fn reply_to_a_prompt_is_routed_to_the_triggers_team() {
     world.apply(Command::PutSeat { site: SITE, agent: AgentId(5), rules });
     world.apply(fire("shoes", RepeatPolicy::Never, 1));
     world.apply(visitor_message("c1"));
-    world.settle();
+    world.deliver_all();
     assert_eq!(agent(&world), Some(5));
 }
 
@@ -200,10 +200,10 @@ fn first_inviting_agent_wins_and_gets_the_reply() {
     assert!(matches!(world.reply(first), Reply::Sent { seq: 1, dup: true, .. }));
     assert_eq!(world.reply(second.clone()), refused(Rejection::AlreadyInvited));
     assert_eq!(world.reply(fire("shoes", RepeatPolicy::Never, 1)), refused(Rejection::AlreadyInvited));
-    world.settle();
+    world.deliver_all();
     assert_eq!((agent(&world), head(&world)), (None, 1));
     world.apply(visitor_message("c1"));
-    world.settle();
+    world.deliver_all();
     assert_eq!(agent(&world), Some(5));
     assert_eq!(world.reply(invite(&world, 4, "i4b")), refused(Rejection::AlreadyInConversation));
     // A refused invitation stays refused, even when it would be allowed.
@@ -219,17 +219,17 @@ fn reply_is_routed_normally_if_late_or_the_inviter_is_offline() {
         world.apply(open(2));
         let to_five = Command::Reassign { session: session(2), agent: AgentId(5) };
         world.apply(send_with_cid(2, Party::Visitor, "c", "hello"));
-        world.settle();
+        world.deliver_all();
         world.apply(to_five);
-        world.settle();
+        world.deliver_all();
         world.apply(invite(&world, 5, "i5"));
         if is_offline {
             world.apply(presence(5, false));
-            world.settle();
+            world.deliver_all();
         }
         world.now_ms += late_ms;
         world.apply(visitor_message("c1"));
-        world.settle();
+        world.deliver_all();
         assert_eq!(agent(&world), Some(4), "offline: {is_offline}");
     }
 }
@@ -271,17 +271,17 @@ fn prompt_before_a_reopen_is_not_answered_by_a_later_message() {
     for by_agent in [true, false] {
         let mut world = with_agents();
         world.apply(visitor_message("c1"));
-        world.settle();
+        world.deliver_all();
         world.apply(close(1, Party::Visitor));
         let first = if by_agent { invite(&world, 5, "i5") } else { fire("shoes", RepeatPolicy::Never, 1) };
         world.apply(first);
         let reopened = act(Party::Agent(AgentId(4)), "r", Act::Reopen { conversation: 1 });
         assert!(matches!(world.reply(reopened), Reply::Sent { .. }));
-        world.settle();
+        world.deliver_all();
         world.apply(close(1, Party::Visitor));
         let seq = head(&world) + 1;
         world.apply(visitor_message("c2"));
-        world.settle();
+        world.deliver_all();
         assert_eq!(first_seq(&world), Some(seq), "by an agent: {by_agent}");
     }
 }

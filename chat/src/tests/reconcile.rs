@@ -101,7 +101,7 @@ proptest! {
             restored.step(step);
             restored.assignments_by_agents();
         }
-        restored.settle();
+        restored.deliver_all();
         restored.check_histories();
         check_everyone_is_served(restored);
     }
@@ -118,7 +118,7 @@ proptest! {
             restored.step(step);
             restored.lowered = (0..AGENTS).map(AgentId).collect();
         }
-        restored.settle();
+        restored.deliver_all();
         restored.check_histories();
         check_everyone_is_served_by_the_rules(restored);
     }
@@ -161,7 +161,7 @@ fn mail_missing_from_both_backups_is_recovered_from_the_rows() {
     let (id, home, desk) = session_with_remote_desk(&cluster);
     let mut backups = BTreeMap::from([(ShardId(desk), backup(&mut cluster, desk))]);
     cluster.say(id, Party::Visitor);
-    cluster.settle();
+    cluster.deliver_all();
     cluster.step(Step::Acknowledge { from: home, to: desk });
     for shard in (1..=SHARDS).filter(|shard| *shard != desk) {
         backups.insert(ShardId(shard), backup(&mut cluster, shard));
@@ -171,7 +171,7 @@ fn mail_missing_from_both_backups_is_recovered_from_the_rows() {
     assert!(waiting.iter().all(|(to, _, _)| to.0 != desk), "the mail must be in neither backup: {waiting:?}");
     let mut restored = restore(backups);
     (0..AGENTS).for_each(|agent| restored.step(Step::Presence(agent, true)));
-    restored.settle();
+    restored.deliver_all();
     restored.check_settled();
     assert!(restored.open()[&(SessionId(id), 1)].1.is_some(), "the visitor would wait forever");
 }
@@ -185,17 +185,17 @@ fn mail_is_accepted_from_a_sender_with_an_older_backup() {
         backups.insert(ShardId(shard), backup(&mut cluster, shard));
     }
     cluster.say(id, Party::Visitor);
-    cluster.settle();
+    cluster.deliver_all();
     backups.insert(ShardId(desk), backup(&mut cluster, desk));
     let mut restored = restore(backups);
     restored.say(id, Party::Visitor);
     let site = restored.open()[&(SessionId(id), 1)].0;
-    let mail = Mail::RequestAssignment { site, session: SessionId(id), conversation: 1, ask: Box::default() };
+    let mail = Mail::RequestAssignment { site, session: SessionId(id), conversation: 1, request: Box::default() };
     assert_eq!(restored.mails(home, desk, 0), [(1, mail.clone())], "mail seqs restart at 1");
     let world = restored.worlds.get_mut(&ShardId(desk)).unwrap();
     assert_eq!(world.reply(Command::DeliverMail { from: ShardId(home), seq: 1, message: mail }), Reply::Done);
     (0..AGENTS).for_each(|agent| restored.step(Step::Presence(agent, true)));
-    restored.settle();
+    restored.deliver_all();
     restored.check_settled();
     assert!(restored.open()[&(SessionId(id), 1)].1.is_some());
 }
@@ -209,11 +209,11 @@ fn agent_missing_from_the_backup_keeps_conversations() {
     let world = cluster.worlds.get_mut(&home).unwrap();
     world.apply(Command::AgentLogin { agent, site, name: "late".into(), token: [1; 32] });
     world.apply(presence(agent.0, true));
-    cluster.settle();
+    cluster.deliver_all();
     for id in 0..SESSIONS {
         cluster.say(id, Party::Visitor);
     }
-    cluster.settle();
+    cluster.deliver_all();
     for shard in (1..=SHARDS).filter(|shard| ShardId(*shard) != home) {
         backups.insert(ShardId(shard), backup(&mut cluster, shard));
     }

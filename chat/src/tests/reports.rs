@@ -90,7 +90,7 @@ impl World {
 
 /// A scripted morning, with times in minutes after 9:00. One visitor is served and transferred, and another one leaves.
 fn morning(cold: bool) -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let nine = 9 * HOUR_MS;
     let rules = Some(TeamRules { name: "sales".into(), ..TeamRules::default() });
     let mut steps = vec![
@@ -193,7 +193,7 @@ fn agent_time_is_split_by_hour_and_includes_ongoing_time() {
 
 #[test]
 fn team_report_counts_its_queue_and_its_agents_work() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let about = proto::model::desk::About { team: Some(TeamId(7)), ..Default::default() };
     let rules = Some(TeamRules { name: "sales".into(), ..TeamRules::default() });
     let seat = proto::model::desk::SeatRules { teams: vec![TeamId(7)], ..crate::desk::SEAT_DEFAULT };
@@ -222,7 +222,7 @@ fn team_report_counts_its_queue_and_its_agents_work() {
 
 #[test]
 fn reopened_conversation_counts_a_new_wait_and_resolution() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let steps = [
         (0, open(1)),
         (0, login(ANN)),
@@ -248,7 +248,7 @@ fn reopened_conversation_counts_a_new_wait_and_resolution() {
 
 #[test]
 fn agent_initiated_conversation_counts_no_wait() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let steps = [
         (0, Command::SetShardVersion { version: 3 }),
         (0, open(1)),
@@ -273,7 +273,7 @@ fn agent_initiated_conversation_counts_no_wait() {
 
 #[test]
 fn a_repeated_command_counts_once() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     for _ in 0..5 {
         world.apply(say(1, VISITOR, 1, "hello"));
@@ -289,7 +289,7 @@ fn a_repeated_command_counts_once() {
 fn day_can_start_at_any_quarter_hour_from_version_3() {
     for cold in [false, true] {
         let evening = |version: u16| {
-            let mut world = World::alone();
+            let mut world = World::single_shard();
             let six = 18 * 60;
             let steps = [
                 (0, Command::SetShardVersion { version }),
@@ -330,7 +330,7 @@ fn day_can_start_at_any_quarter_hour_from_version_3() {
 
 #[test]
 fn messages_of_one_hour_share_one_rollup_row() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(say(1, VISITOR, 1, "hello"));
     world.checkpoint();
@@ -346,7 +346,7 @@ fn messages_of_one_hour_share_one_rollup_row() {
 #[test]
 fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
     for cold in [false, true] {
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         let many = ROLLUP_LABELS_MAX as u128 + 40;
         for id in 1..=many {
             world.apply(open(id));
@@ -368,7 +368,7 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
 #[test]
 fn rollups_older_than_400_days_are_deleted_in_batches() {
     for cold in [false, true] {
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         let many = ROLLUP_SWEEP_MAX as u64 + 100;
         world.apply(open(1));
         world.apply(say(1, VISITOR, 1, "hello"));
@@ -381,7 +381,7 @@ fn rollups_older_than_400_days_are_deleted_in_batches() {
                 world.checkpoint_and_evict();
             }
         }
-        world.settle();
+        world.deliver_all();
         let rows = |world: &World| hourly_sums(world, ReportKind::Agent).len() as u64;
         assert_eq!(rows(&world), many);
         world.now_ms = u64::from(ROLLUP_RETENTION_HOURS) * HOUR_MS;
@@ -414,7 +414,7 @@ fn rollups_older_than_400_days_are_deleted_in_batches() {
 
 #[test]
 fn always_online_agent_is_counted_in_bounded_steps() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(login(ANN));
     world.at(HOUR_MS, presence(ANN, true));
     for week in 1..=3 {

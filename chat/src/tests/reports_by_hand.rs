@@ -26,7 +26,7 @@ enum Step {
     State(u64, SeatState),
     Wait(u64),
     Deliver,
-    Settle,
+    DeliverAll,
     Tick,
     Evict,
 }
@@ -51,7 +51,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => (0..AGENTS, states).prop_map(|(agent, state)| Step::State(agent, state)),
         5 => prop_oneof![Just(1), 1..900_000_u64, Just(HOUR_MS), Just(3 * HOUR_MS + 1)].prop_map(Step::Wait),
         5 => Just(Step::Deliver),
-        5 => Just(Step::Settle),
+        5 => Just(Step::DeliverAll),
         2 => Just(Step::Tick),
         3 => Just(Step::Evict),
     ];
@@ -122,7 +122,7 @@ struct Conversation {
     first_ms: Option<u64>,
     unanswered_since_ms: Option<u64>,
     waiting_since_ms: Option<u64>,
-    holder: Option<AgentId>,
+    assignee: Option<AgentId>,
     snoozed: Option<AgentId>,
     /// True if an agent had it, or if it was reopened.
     is_served: bool,
@@ -139,11 +139,11 @@ impl Conversation {
         match &event.body {
             EventBody::Message { from, .. } => self.message(model, now, *from),
             EventBody::Assigned { agent, .. } => {
-                if let Some(before) = self.holder {
+                if let Some(before) = self.assignee {
                     model.add(now, Some(before), |metrics| metrics.transferred += 1);
                 }
                 let waited = self.waiting_since_ms.take().map(|since| now - since);
-                (self.holder, self.last, self.is_served, self.snoozed) = (Some(*agent), Some(*agent), true, None);
+                (self.assignee, self.last, self.is_served, self.snoozed) = (Some(*agent), Some(*agent), true, None);
                 model.add(now, Some(*agent), |metrics| {
                     metrics.assigned += 1;
                     waited.into_iter().for_each(|ms| metrics.wait.add(ms));
@@ -151,7 +151,7 @@ impl Conversation {
                 waited.into_iter().for_each(|ms| self.for_labels.wait.add_sum(1, ms, ms));
             }
             EventBody::Queued { .. } => {
-                if let Some(before) = self.holder.take() {
+                if let Some(before) = self.assignee.take() {
                     model.add(now, Some(before), |metrics| metrics.requeued += 1);
                 }
                 (self.snoozed, self.waiting_since_ms) = (None, Some(now));
@@ -182,7 +182,7 @@ impl Conversation {
                     };
                     model.add(now, None, |metrics| metrics.opened += 1);
                 }
-                model.add(now, self.holder, |metrics| metrics.from_visitors += 1);
+                model.add(now, self.assignee, |metrics| metrics.from_visitors += 1);
                 self.for_labels.from_visitors += 1;
                 self.unanswered_since_ms.get_or_insert(now);
             }
@@ -190,7 +190,7 @@ impl Conversation {
                 let (first_response_ms, response_ms) = (self.first_ms.take(), self.unanswered_since_ms.take());
                 let (first_response_ms, response_ms) =
                     (first_response_ms.map(|since| now - since), response_ms.map(|since| now - since));
-                model.add(now, self.holder, |metrics| {
+                model.add(now, self.assignee, |metrics| {
                     metrics.from_agents += 1;
                     first_response_ms.into_iter().for_each(|ms| metrics.first_response.add(ms));
                     response_ms.into_iter().for_each(|ms| metrics.response.add(ms));
@@ -203,7 +203,7 @@ impl Conversation {
     }
 
     fn closed(&mut self, model: &mut Model, now: u64) {
-        let assignee = self.holder.take().or(self.snoozed.take());
+        let assignee = self.assignee.take().or(self.snoozed.take());
         let (lasted, is_abandoned) = (now - self.opened_ms, !self.is_served);
         let is_unanswered = !is_abandoned && self.first_ms.is_some();
         let add = |metrics: &mut Metrics| {
@@ -235,7 +235,7 @@ impl Conversation {
                 model.add_to_labels(now, &BTreeSet::from([label.clone()]), |metrics| metrics.labelled += 1);
             }
             Act::Label { label, on: false } => drop(self.labels.remove(label)),
-            Act::Snooze { .. } => self.snoozed = self.holder.take(),
+            Act::Snooze { .. } => self.snoozed = self.assignee.take(),
             Act::Reopen { conversation: 0 } => {
                 *self = Conversation { is_open: true, opened_ms: now, ..Conversation::default() };
                 model.add(now, None, |metrics| metrics.opened += 1);
@@ -308,7 +308,7 @@ impl Day {
             Step::State(id, state) => self.apply(Command::AgentState { agent: AgentId(id), state }),
             Step::Wait(ms) => self.world.now_ms += ms,
             Step::Deliver => drop(self.deliver()),
-            Step::Settle => while self.deliver() {},
+            Step::DeliverAll => while self.deliver() {},
             Step::Tick => self.apply(Command::Tick),
             Step::Evict => self.world.checkpoint_and_evict(),
         }
@@ -338,7 +338,7 @@ proptest! {
     fn rollups_match_an_independent_count_of_the_events(
         steps in steps(), version in prop_oneof![Just(1_u16), Just(3)],
     ) {
-        let mut day = Day { world: World::alone(), model: Model::default(), count: 0 };
+        let mut day = Day { world: World::single_shard(), model: Model::default(), count: 0 };
         day.apply(Command::SetShardVersion { version });
         (0..SESSIONS).for_each(|id| day.apply(open(id)));
         (0..AGENTS).for_each(|id| day.apply(login(id)));

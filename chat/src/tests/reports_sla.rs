@@ -49,7 +49,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
 
 /// A shard with three sessions and an agent who is offline.
 pub(super) fn site(version: u16) -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [Command::SetShardVersion { version }, open(1), open(2), open(3), login(ANN)] {
         world.apply(command);
     }
@@ -70,7 +70,7 @@ impl World {
     }
 
     pub(super) fn row_of(&self, id: u128) -> InboxLine {
-        self.shard.inbox_line(&self.rows, session(id)).unwrap().unwrap()
+        self.shard.inbox_summary(&self.rows, session(id)).unwrap().unwrap()
     }
 }
 

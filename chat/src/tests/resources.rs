@@ -17,7 +17,7 @@ fn names(world: &World, site: SiteId, kind: ItemKind) -> Vec<String> {
 
 #[test]
 fn resources_are_stored_by_site_kind_and_name_across_evictions() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let kept = [("b", "1"), ("a", "2"), ("ü", "3")];
     for (name, text) in kept {
         assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, name, Some(text))), Reply::Done);
@@ -43,7 +43,7 @@ fn resources_are_stored_by_site_kind_and_name_across_evictions() {
 
 #[test]
 fn resource_limits_are_enforced_and_deleting_frees_space() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let invalid = Reply::Rejected(Rejection::RulesInvalid("a site resource"));
     let long = "x".repeat(RESOURCE_ITEM_BYTES_MAX + 1);
     for (name, text) in [("", "x"), ("a\n", "x"), (&"n".repeat(RESOURCE_NAME_BYTES_MAX + 1), "x"), ("a", &long)] {
@@ -71,7 +71,7 @@ fn resource_limits_are_enforced_and_deleting_frees_space() {
 
 #[test]
 fn pictures_have_a_larger_size_limit_and_are_read_by_name() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let picture = "x".repeat(crate::limits::RESOURCE_PICTURE_BYTES_MAX);
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Picture, "a4", Some(&picture))), Reply::Done);
     let longer = format!("{picture}x");
@@ -89,7 +89,7 @@ fn pictures_have_a_larger_size_limit_and_are_read_by_name() {
 
 #[test]
 fn personal_resources_leave_room_for_others_from_version_4() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let text = "x".repeat(8_000);
     let put = |world: &mut World, name: &str, text: &str| {
         world.reply(put_resource(SITE, ItemKind::Canned, name, Some(text))) == Reply::Done

@@ -25,7 +25,7 @@ pub(super) struct Desk {
 
 impl Desk {
     pub(super) fn new() -> Desk {
-        Desk { world: World::alone(), read: 0, offers: BTreeMap::new() }
+        Desk { world: World::single_shard(), read: 0, offers: BTreeMap::new() }
     }
 
     fn send_mail(&mut self, message: Mail) {
@@ -33,12 +33,12 @@ impl Desk {
         self.world.apply(Command::DeliverMail { from: OTHER_SHARD, seq, message });
     }
 
-    pub(super) fn want(&mut self, id: u128, ask: RoutingRequest) {
+    pub(super) fn want(&mut self, id: u128, request: RoutingRequest) {
         self.send_mail(Mail::RequestAssignment {
             site: SITE,
             session: session(id),
             conversation: 1,
-            ask: Box::new(ask),
+            request: Box::new(request),
         });
     }
 
@@ -67,9 +67,9 @@ impl Desk {
         assert_eq!(self.world.reply(Command::PutSeat { site: SITE, agent, rules }), Reply::Done);
     }
 
-    fn answer(&mut self, how: impl Fn(AgentId, SessionId, u64) -> Command, agent: u64, id: u128) -> Reply {
+    fn answer(&mut self, make_command: impl Fn(AgentId, SessionId, u64) -> Command, agent: u64, id: u128) -> Reply {
         let offer = self.offers.get(&id).copied().unwrap_or(0);
-        self.world.reply(how(AgentId(agent), session(id), offer))
+        self.world.reply(make_command(AgentId(agent), session(id), offer))
     }
 
     pub(super) fn wait(&mut self, ms: u64) {
@@ -186,7 +186,7 @@ fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
             site: SITE,
             session: session(id),
             conversation: 2,
-            ask: Box::default(),
+            request: Box::default(),
         });
     }
     assert_eq!(desk.assignments(), first);
@@ -351,7 +351,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     assert_eq!(desk.assignments(), []);
     desk.wait(1_000);
     assert_eq!(desk.assignments(), [(2, 2, false)]);
-    let late = |how: fn(AgentId, SessionId, u64) -> Command| how(AgentId(2), session(2), stale);
+    let late = |make_command: fn(AgentId, SessionId, u64) -> Command| make_command(AgentId(2), session(2), stale);
     assert_eq!(desk.world.reply(late(accept)), Reply::Rejected(Rejection::OfferGone), "the offer is outdated");
     assert_eq!((desk.world.reply(late(decline)), desk.assignments()), (Reply::Done, vec![]));
     desk.want(4, of(SALES));
@@ -442,7 +442,7 @@ fn conversations_that_arrive_during_a_long_drain_are_served() {
         desk.want(id, RoutingRequest { priority: 9, ..RoutingRequest::default() });
         desk.world.deliver_one();
     }
-    desk.world.settle();
+    desk.world.deliver_all();
     assert_eq!(desk.queued(), 0);
     desk.world.shard.check_desk(SITE, &std::collections::BTreeSet::new());
 }

@@ -15,17 +15,17 @@ fn cursor(party: Party, received: u64, read: u64) -> Command {
 }
 
 fn with_conversation() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for command in [open(1), login(4), presence(4, true), say(1, Party::Visitor, 1, "a")] {
         world.apply(command);
     }
-    world.settle();
+    world.deliver_all();
     world
 }
 
 #[test]
 fn opening_is_idempotent_and_new_tokens_evict_the_oldest() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(open(1));
     let tokens = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().tokens;
@@ -85,13 +85,13 @@ fn open_conversations_of_an_agent_match_the_sessions() {
     assert_eq!((view(&world).open, view(&world).version, view(&world).online), (vec![(session(1), 1)], 1, true));
     world.apply(close(1, Party::System));
     world.checkpoint_and_evict();
-    world.settle();
+    world.deliver_all();
     assert_eq!((view(&world).open, view(&world).version), (vec![], 2));
 }
 
 #[test]
 fn presence_notifies_the_desk_only_on_a_change() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     assert_eq!(world.reply(presence(4, true)), Reply::Rejected(Rejection::UnknownAgent));
     assert_eq!(world.reply(login(4)), Reply::LoggedIn);
     assert_eq!(world.apply(presence(4, false)).effects, []);
@@ -103,7 +103,7 @@ fn presence_notifies_the_desk_only_on_a_change() {
 
 #[test]
 fn online_agents_are_read_from_rows_and_memory() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in [300, 2, 7, 40] {
         world.apply(login(id));
         world.apply(presence(id, id != 40));
@@ -134,7 +134,7 @@ fn login_keeps_presence_and_updates_the_name() {
 
 #[test]
 fn a_mail_is_applied_once_and_in_order() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "a"));
     let assign = |agent| Mail::Assign {
@@ -217,7 +217,7 @@ fn implausible_counters_are_corrupt_and_do_not_panic() {
     for (head, block_first, block) in [(max, 0, &empty), (5, 0, &empty), (max - 1, max - 1, &block), (max, max, &block)]
     {
         (row.head, row.block_first) = (head, block_first);
-        let mut world = World::alone();
+        let mut world = World::single_shard();
         world.rows.map.insert(keys::session(session(1)), encode(&row));
         world.rows.map.insert(keys::block(session(1), block_first), block.clone());
         let found = world.shard.session(&world.rows, session(1));
@@ -229,7 +229,7 @@ fn implausible_counters_are_corrupt_and_do_not_panic() {
             Some(OpenRow { number: 1, first_seq, agent: None, is_requeued: false, part: 0, snoozed: None, team: None });
         let mut rows = TestRows::default();
         rows.map.insert(keys::session(session(1)), encode(&row));
-        let found = World::alone().shard.session(&rows, session(1));
+        let found = World::single_shard().shard.session(&rows, session(1));
         assert!(matches!(found, Err(ApplyError::Corrupt { row: "session", .. })), "{first_seq}");
     }
     let lane = |acked| HeaderRow { outbox: vec![MailsRow { to: ONE, acked, head: max }], ..HeaderRow::default() };
@@ -242,7 +242,7 @@ fn implausible_counters_are_corrupt_and_do_not_panic() {
 
 #[test]
 fn paging_finds_each_cached_or_stored_session_once() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     for id in 1..=10 {
         world.apply(open(id));
         if id == 6 {
@@ -269,7 +269,7 @@ fn paging_finds_each_cached_or_stored_session_once() {
 
 #[test]
 fn reassigned_agent_sees_the_conversation_from_the_transfer() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     let reassign = |id, agent| Command::Reassign { session: session(id), agent: AgentId(agent) };
     assert_eq!(world.reply(reassign(1, 5)), Reply::Rejected(Rejection::UnknownSession));
     world.apply(open(1));

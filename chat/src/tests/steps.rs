@@ -71,7 +71,8 @@ fn rule_step() -> impl Strategy<Value = Step> {
         1 => (1..3_u32, team).prop_map(|(team, rules)| Step::Team(team, rules)),
         2 => (0..AGENTS, seat).prop_map(|(agent, rules)| Step::Seat(agent, rules)),
         3 => (0..AGENTS, states).prop_map(|(agent, state)| Step::SetState(agent, state)),
-        6 => (0..SESSIONS, 0..AGENTS, 0..4_u8).prop_map(|(session, agent, how)| Step::Answer(session, agent, how)),
+        6 => (0..SESSIONS, 0..AGENTS, 0..4_u8)
+            .prop_map(|(session, agent, choice)| Step::Answer(session, agent, choice)),
         3 => prop_oneof![Just(10), Just(900), Just(21_000)].prop_map(Step::Wait),
         1 => prop_oneof![Just(0), Just(5_000)].prop_map(Step::Site),
         3 => (0..SESSIONS, prop::option::of(0..AGENTS), 0..4_u32).prop_map(|(id, by, team)| Step::Release(id, by, team)),

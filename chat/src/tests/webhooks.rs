@@ -24,7 +24,7 @@ fn state(world: &World) -> WebhookState {
 }
 
 fn with_webhook() -> World {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     assert_eq!(change(&mut world, WebhookChange::Begin), Reply::Done);
     world
 }
@@ -56,17 +56,17 @@ struct Receiver {
 }
 
 impl Receiver {
-    /// Delivers a batch until `fails` returns true.
-    fn take(&mut self, batch: &EventBatch, mut fails: impl FnMut(&Event) -> bool) -> DeliveryResult {
+    /// Delivers a batch until `should_fail` returns true.
+    fn take(&mut self, batch: &EventBatch, mut should_fail: impl FnMut(&Event) -> bool) -> DeliveryResult {
         let EventBatch { source, session, upto, .. } = *batch;
         for event in &batch.events {
-            if fails(event) {
-                let why = Some("500".to_owned());
-                return DeliveryResult { source, session, next: event.seq, upto, why, wait_ms: 0 };
+            if should_fail(event) {
+                let reason = Some("500".to_owned());
+                return DeliveryResult { source, session, next: event.seq, upto, reason, wait_ms: 0 };
             }
             self.received.entry(session).or_default().push(event.seq);
         }
-        DeliveryResult { source, session, next: upto + 1, upto, why: None, wait_ms: 0 }
+        DeliveryResult { source, session, next: upto + 1, upto, reason: None, wait_ms: 0 }
     }
 
     /// Checks that each seq arrived for the first time after the one before it.
@@ -81,16 +81,16 @@ impl Receiver {
     }
 }
 
-/// Runs one round of deliveries and logs its step. `fails` selects the deliveries that fail.
+/// Runs one round of deliveries and logs its step. `should_fail` selects the deliveries that fail.
 fn round(
     world: &mut World,
     queue: &mut DeliveryQueue,
     receiver: &mut Receiver,
     now_ms: u64,
-    mut fails: impl FnMut(&Event) -> bool,
+    mut should_fail: impl FnMut(&Event) -> bool,
 ) {
     let batches = due_batches(world, queue, now_ms);
-    let results = batches.iter().map(|batch| receiver.take(batch, &mut fails)).collect();
+    let results = batches.iter().map(|batch| receiver.take(batch, &mut should_fail)).collect();
     if let Some(step) = queue.step(results, now_ms) {
         assert_eq!(change(world, WebhookChange::Step(Box::new(step))), Reply::Done);
     }
@@ -110,7 +110,7 @@ fn send_messages(world: &mut World, sessions: u128, count: u64) {
 
 #[test]
 fn webhook_gets_only_later_events_and_begin_is_idempotent() {
-    let mut world = World::alone();
+    let mut world = World::single_shard();
     send_messages(&mut world, 1, 3);
     change(&mut world, WebhookChange::Begin);
     world.apply(say(1, Party::Visitor, 4, "new"));
@@ -150,7 +150,7 @@ fn failing_event_delays_only_its_own_session() {
     round(&mut world, &mut queue, &mut receiver, 2, |_| false);
     assert_eq!((session_2_seqs(&receiver), receiver.received[&SessionId(3)].len()), (vec![1, 2], 6));
     let lag = state(&world).lags[0].clone();
-    assert_eq!((lag.next, lag.upto, lag.tries, lag.since_ms, lag.why.as_str()), (3, 6, 1, 1, "500"));
+    assert_eq!((lag.next, lag.upto, lag.tries, lag.since_ms, lag.reason.as_str()), (3, 6, 1, 1, "500"));
     let due_ms = queue.next_due_ms().unwrap();
     assert!((1 + PAUSE_MS_MIN..=1 + PAUSE_MS_MIN * 5 / 4).contains(&due_ms));
     round(&mut world, &mut queue, &mut receiver, due_ms, |_| false);
@@ -174,24 +174,30 @@ fn persistent_failure_becomes_a_dead_letter_that_can_be_replayed() {
     round(&mut world, &mut queue, &mut receiver, now_ms, |_| false);
     assert_eq!(receiver.received[&SessionId(1)], [1, 3]);
     let letter = state(&world).dead[0].clone();
-    assert_eq!((letter.number, letter.session, letter.seq, letter.why.as_str()), (1, SessionId(1), 2, "500"));
+    assert_eq!((letter.number, letter.session, letter.seq, letter.reason.as_str()), (1, SessionId(1), 2, "500"));
 
     change(&mut world, WebhookChange::Replay { letter: None });
     queue.refresh(state(&world));
     assert_eq!(queue.replays(), [(1, SessionId(1), 2)]);
-    let tried = |why: Option<&str>| {
-        let (why, next) = (why.map(str::to_owned), if why.is_some() { 2 } else { 3 });
-        vec![DeliveryResult { source: BatchSource::Dead(1), session: SessionId(1), next, upto: 2, why, wait_ms: 0 }]
+    let tried = |reason: Option<&str>| {
+        let (reason, next) = (reason.map(str::to_owned), if reason.is_some() { 2 } else { 3 });
+        vec![DeliveryResult { source: BatchSource::Dead(1), session: SessionId(1), next, upto: 2, reason, wait_ms: 0 }]
     };
-    let new_backlog =
-        DeliveryResult { source: BatchSource::Dead(1), session: SessionId(1), next: 2, upto: 2, why: None, wait_ms: 0 };
+    let new_backlog = DeliveryResult {
+        source: BatchSource::Dead(1),
+        session: SessionId(1),
+        next: 2,
+        upto: 2,
+        reason: None,
+        wait_ms: 0,
+    };
     let step = queue.step(vec![new_backlog], now_ms).unwrap();
     change(&mut world, WebhookChange::Step(Box::new(step)));
     queue.refresh(state(&world));
     assert_eq!(queue.replays(), [(1, SessionId(1), 2)], "the replay was not attempted yet");
     let step = queue.step(tried(Some("gone\nfor good")), now_ms).unwrap();
     change(&mut world, WebhookChange::Step(Box::new(step)));
-    assert_eq!((state(&world).dead[0].again, state(&world).dead[0].why.as_str()), (false, "gonefor good"));
+    assert_eq!((state(&world).dead[0].again, state(&world).dead[0].reason.as_str()), (false, "gonefor good"));
     change(&mut world, WebhookChange::Replay { letter: Some(1) });
     queue.refresh(state(&world));
     let step = queue.step(tried(None), now_ms).unwrap();
@@ -245,8 +251,8 @@ fn dead_letters_and_lagging_sessions_are_bounded() {
         (WEBHOOK_BACKLOGS_MAX, None),
         "no new events are read until some sessions catch up"
     );
-    let why = "500".to_owned();
-    let given_up = vec![AbandonedDelivery { session: SessionId(1), seq: 1, why }; WEBHOOK_BACKLOGS_MAX];
+    let reason = "500".to_owned();
+    let given_up = vec![AbandonedDelivery { session: SessionId(1), seq: 1, reason }; WEBHOOK_BACKLOGS_MAX];
     for _ in 0..2 {
         let WebhookState { version, after, lags, .. } = state(&world);
         let step = WebhookStep { version, after, lags, given_up: given_up.clone(), again: Vec::new(), missed: 0 };

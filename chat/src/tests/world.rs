@@ -56,7 +56,7 @@ pub(crate) struct World {
 
 impl World {
     /// The only shard of a cluster, which gets all of its own mails.
-    pub(crate) fn alone() -> World {
+    pub(crate) fn single_shard() -> World {
         World::of(ONE, 1)
     }
 
@@ -101,7 +101,7 @@ impl World {
     }
 
     /// Delivers mail until none is pending.
-    pub(crate) fn settle(&mut self) {
+    pub(crate) fn deliver_all(&mut self) {
         while self.deliver_one() {}
     }
 }

@@ -84,7 +84,7 @@ impl MetaState {
 
     /// Whether a write with this idempotency key is stored.
     pub fn has_idempotency_key(&self, key: &TokenHash) -> bool {
-        self.once.contains_key(key)
+        self.idempotency_keys.contains_key(key)
     }
 
     /// Begins a request with an idempotency key. The same holder may call this again when its first answer was lost.
@@ -96,7 +96,7 @@ impl MetaState {
         holder: u128,
     ) -> MetaReply {
         self.remove_expired_keys(now_ms);
-        if let Some(row) = self.once.get(&key) {
+        if let Some(row) = self.idempotency_keys.get(&key) {
             let is_abandoned = row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
             match &row.answer {
                 _ if row.request != request => return MetaReply::Idempotency(IdempotencyState::RequestMismatch),
@@ -106,14 +106,14 @@ impl MetaState {
                 }
                 None => {}
             }
-        } else if self.once.len() >= IDEMPOTENCY_KEYS_MAX {
+        } else if self.idempotency_keys.len() >= IDEMPOTENCY_KEYS_MAX {
             let Some(oldest) = self.key_to_evict(now_ms) else {
                 return refused("too many requests with an idempotency key are in progress");
             };
-            self.once.remove(&oldest);
+            self.idempotency_keys.remove(&oldest);
             self.changed(b'O', &oldest);
         }
-        self.once.insert(key, IdempotencyRow { request, holder, at_ms: now_ms, answer: None });
+        self.idempotency_keys.insert(key, IdempotencyRow { request, holder, at_ms: now_ms, answer: None });
         self.changed(b'O', &key);
         MetaReply::Idempotency(IdempotencyState::New)
     }
@@ -125,7 +125,7 @@ impl MetaState {
     fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
         let is_finished =
             |row: &IdempotencyRow| row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
-        let finished = || self.once.iter().filter(|(_, row)| is_finished(row));
+        let finished = || self.idempotency_keys.iter().filter(|(_, row)| is_finished(row));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
         if self.version() >= 2 {
             finished().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
@@ -142,13 +142,15 @@ impl MetaState {
     ) -> MetaReply {
         // Another request may have taken over the key in the meantime. In that case, only the new holder's answer is
         // stored.
-        let Some(row) = self.once.get_mut(&key).filter(|row| row.holder == holder) else { return MetaReply::Done };
+        let Some(row) = self.idempotency_keys.get_mut(&key).filter(|row| row.holder == holder) else {
+            return MetaReply::Done;
+        };
         match answer {
             Some(IdempotentResponse { body: Some(body), .. }) if body.len() > IDEMPOTENCY_BODY_BYTES_MAX => {
                 return refused("the response is too large to store");
             }
             Some(answer) => row.answer = Some(answer),
-            None => drop(self.once.remove(&key)),
+            None => drop(self.idempotency_keys.remove(&key)),
         }
         self.changed(b'O', &key);
         MetaReply::Done
@@ -156,9 +158,10 @@ impl MetaState {
 
     fn remove_expired_keys(&mut self, now_ms: u64) {
         let old = |row: &IdempotencyRow| row.at_ms.saturating_add(IDEMPOTENCY_TTL_MS) <= now_ms;
-        let expired: Vec<TokenHash> = self.once.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
+        let expired: Vec<TokenHash> =
+            self.idempotency_keys.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
         for key in expired {
-            self.once.remove(&key);
+            self.idempotency_keys.remove(&key);
             self.changed(b'O', &key);
         }
     }
@@ -237,8 +240,8 @@ mod tests {
             state.apply(next, MetaCommand::EndIdempotent { key: key(n), holder: 1, answer });
         }
         assert_eq!(state.apply(next, begin(next)), MetaReply::Idempotency(IdempotencyState::New));
-        assert_eq!(state.once.len(), IDEMPOTENCY_KEYS_MAX);
-        assert!(!state.once.contains_key(&key(0)) && state.once.contains_key(&key(7)));
+        assert_eq!(state.idempotency_keys.len(), IDEMPOTENCY_KEYS_MAX);
+        assert!(!state.idempotency_keys.contains_key(&key(0)) && state.idempotency_keys.contains_key(&key(7)));
     }
 
     #[test]
@@ -268,7 +271,10 @@ mod tests {
         for (key, row) in state.take_changes() {
             reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!((reloaded.settings, reloaded.once), (state.settings.clone(), state.once.clone()));
+        assert_eq!(
+            (reloaded.settings, reloaded.idempotency_keys),
+            (state.settings.clone(), state.idempotency_keys.clone())
+        );
         state.apply(2, MetaCommand::SetSetting { name: "drain_over_s".into(), value: None });
         assert_eq!(state.take_changes(), vec![(b"Gdrain_over_s".to_vec(), None)]);
     }

@@ -1,4 +1,4 @@
-//! The rule for the cluster's ACME state.
+//! Stores the cluster's ACME state, using compare-and-swap on its revision.
 //! Invariant: only a writer that has seen the latest state can replace it.
 
 use super::rows::AcmeRow;

@@ -16,7 +16,7 @@ fn nodes(count: u32, zones: &[&str]) -> MetaState {
         }
         let zone = zones[(number as usize - 1) % zones.len()].to_owned();
         state.apply(3, MetaCommand::SetNodeZone { node: NodeId(number), zone });
-        settle(&mut state);
+        rebalance(&mut state);
     }
     state
 }
@@ -31,7 +31,7 @@ fn loads(state: &MetaState) -> BTreeMap<u32, usize> {
 }
 
 /// Adds missing replicas, retires excess ones and balances the rest, as the leaders do.
-fn settle(state: &mut MetaState) {
+fn rebalance(state: &mut MetaState) {
     loop {
         let mut wanted = missing_replicas(state);
         for shard in (0..=6).map(ShardId) {
@@ -100,7 +100,7 @@ fn leaving_node_is_replaced_before_it_is_removed() {
     let plan = GroupPlan::of(&state, shard);
     assert_eq!(plan.excess, [replica]);
     assert!(!plan.voters.expect("three replicas are healthy").contains(&u64::from(replica.0)));
-    settle(&mut state);
+    rebalance(&mut state);
     assert!((1..=6).all(|shard| data_nodes(&state, shard) == BTreeSet::from([1, 3, 4])));
     assert_eq!(set(&mut state, 2, NodeState::Removed), MetaReply::Done);
     assert_eq!(data_nodes(&state, 0), BTreeSet::from([1, 3, 4]));
@@ -129,11 +129,11 @@ fn dead_node_keeps_its_vote_unless_another_node_is_free() {
 
     let mut four = nodes(4, &[""]);
     four.apply(7, dead);
-    settle(&mut four);
+    rebalance(&mut four);
     assert!((1..=6).all(|shard| data_nodes(&four, shard) == BTreeSet::from([1, 2, 4])));
     assert_eq!(data_nodes(&four, 0).len(), 4, "the dead node keeps its meta replica");
     four.apply(8, MetaCommand::SetNodeDead { node: NodeId(3), dead: false });
-    settle(&mut four);
+    rebalance(&mut four);
     assert!(loads(&four)[&3] >= 4, "the node gets replicas again");
 }
 
@@ -196,7 +196,7 @@ fn nodes_can_be_removed_while_a_replica_moves() {
         assert!(matches!(moved, MetaReply::Replica { .. }));
         let removed = if removes_target { to } else { stays };
         assert_eq!(set(&mut state, removed, NodeState::Leaving), MetaReply::Done);
-        settle(&mut state);
+        rebalance(&mut state);
         assert_eq!(set(&mut state, removed, NodeState::Removed), MetaReply::Done, "target {removes_target}");
         assert!((1..=6).all(|shard| data_nodes(&state, shard).len() == 3));
     }

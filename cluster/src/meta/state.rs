@@ -74,7 +74,7 @@ pub struct MetaState {
     pub keyrings: BTreeMap<SiteId, KeyringRow>,
     pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
     pub sign_in_secrets: BTreeMap<SignInOwner, SignInSecretRow>,
-    pub(super) once: BTreeMap<TokenHash, IdempotencyRow>,
+    pub(super) idempotency_keys: BTreeMap<TokenHash, IdempotencyRow>,
     pub lineage: Option<LineageRow>,
     /// `None` until the founder's token was replaced.
     pub founder: Option<FounderRow>,

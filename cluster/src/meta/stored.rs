@@ -57,7 +57,7 @@ impl MetaState {
             b'e' => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             b'P' => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
             b'G' => put(self.settings.get(std::str::from_utf8(id).ok()?)),
-            b'O' => put(self.once.get::<TokenHash>(id.try_into().ok()?)),
+            b'O' => put(self.idempotency_keys.get::<TokenHash>(id.try_into().ok()?)),
             b'F' => put(self.site_configs.get(&SiteId(number(id)?))),
             b'r' => put(self.site_rules.get(&SiteId(number(id)?))),
             b'I' => put(self.identity_keys.get(&SiteId(number(id)?))),
@@ -91,7 +91,7 @@ impl MetaState {
         let authorities = self.authorities.keys().map(|number| key(b'K', &number.to_be_bytes()));
         let tokens = self.api_tokens.keys().map(|hash| key(b'P', hash));
         let settings = self.settings.keys().map(|name| key(b'G', name.as_bytes()));
-        let once = self.once.keys().map(|hash| key(b'O', hash));
+        let idempotency_keys = self.idempotency_keys.keys().map(|hash| key(b'O', hash));
         let webhooks = self.webhooks.keys().map(|id| key(b'W', &id.0.to_be_bytes()));
         let secrets = self.webhook_secrets.keys().map(|id| key(b'X', &id.0.to_be_bytes()));
         let api_keys = self.api_keys.keys().map(|hash| key(b'Y', hash));
@@ -111,7 +111,7 @@ impl MetaState {
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
         let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(b'q', id)));
         let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(b'Q', &audit_queue_id(*id))));
-        let admin_keys = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
+        let admin_keys = tokens.chain(settings).chain(idempotency_keys).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
         let keys = singletons.chain(nodes).chain(replicas).chain(self.tokens.keys().map(token_key)).chain(accounts);
@@ -167,7 +167,7 @@ impl MetaState {
                 let name = std::str::from_utf8(id).map_err(|_| unknown())?;
                 self.settings.insert(name.to_owned(), get(value)?);
             }
-            b'O' => drop(self.once.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
+            b'O' => drop(self.idempotency_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
             b'F' => drop(self.site_configs.insert(SiteId(number(id)?), get(value)?)),
             b'I' => drop(self.identity_keys.insert(SiteId(number(id)?), get(value)?)),
             b'm' => drop(self.site_emails.insert(SiteId(number(id)?), get(value)?)),

@@ -17,7 +17,7 @@ const QUEUED: u64 = 0;
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RELAY_INTERVAL: Duration = Duration::from_millis(500);
 /// A batch may be repeated, so it must be well below the number of entries that a chain deduplicates.
-const RELAY_BATCH: usize = chat::limits::AUDIT_SEEN_MAX / 4;
+const RELAY_BATCH: usize = chat::limits::AUDIT_DEDUP_MAX / 4;
 const RELAY_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Why an entry was not written. After `Unavailable`, it may still have been written.

@@ -121,7 +121,7 @@ async fn a_copy_waits_until_the_disk_has_room() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(100).await;
     move_to_new_node(&mut cluster, 1_000).await;
-    let has_no_room = |why: String| why.contains("no room");
+    let has_no_room = |reason: String| reason.contains("no room");
     until("the leader reports the reason", || copy_to(&cluster, 4)?.blocked.is_some_and(has_no_room).then_some(()))
         .await;
     assert_eq!(cluster.group(4).unwrap().core.table.bytes(), 0);

@@ -190,19 +190,21 @@ impl Survivors {
         let state = read_meta(disk, &meta.survey, meta.applied)?;
         let mut draft = ClusterBuilder::begin(into, state, meta.last, params)?;
         for shard in draft.data_shards() {
-            let mut shard_draft = draft.shard(shard)?;
+            let mut shard_builder = draft.shard(shard)?;
             let Some(best) = self.choose(shard) else {
-                draft.filled(shard_draft, None)?;
+                draft.filled(shard_builder, None)?;
                 continue;
             };
             let disk = &self.survivors[best.from].disk;
             let mut failed = None;
-            disk.rows(&best.survey, &mut |key, value| until_error(&mut failed, shard_draft.put(key, value)))?;
+            disk.rows(&best.survey, &mut |key, value| until_error(&mut failed, shard_builder.put(key, value)))?;
             failed.take().map_or(Ok(()), Err)?;
             let first = next_index(best.applied);
-            disk.entries(&best.survey, first, &mut |entry| until_error(&mut failed, shard_draft.replay(&entry.body)))?;
+            disk.entries(&best.survey, first, &mut |entry| {
+                until_error(&mut failed, shard_builder.replay(&entry.body))
+            })?;
             failed.map_or(Ok(()), Err)?;
-            draft.filled(shard_draft, Some(best.last))?;
+            draft.filled(shard_builder, Some(best.last))?;
         }
         draft.finish()
     }

@@ -7,11 +7,11 @@
 
 mod best_replicas;
 mod new_cluster;
-mod shard_draft;
+mod shard_builder;
 
 pub use best_replicas::{AcceptedLosses, ChosenReplica, Survivors};
 pub use new_cluster::{ClusterBuilder, RestoreSummary};
-pub use shard_draft::{Erasure, ErasureOutcome, ShardBuilder};
+pub use shard_builder::{Erasure, ErasureOutcome, ShardBuilder};
 
 use proto::ids::ShardId;
 use storage::StorageError;

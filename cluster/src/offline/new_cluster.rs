@@ -2,7 +2,7 @@
 //! Invariant: `identity` is written last, when everything else is on the disk. No node starts without it.
 
 use super::OfflineError;
-use super::shard_draft::{EMPTY_SHARD_POSITION, ShardBuilder};
+use super::shard_builder::{EMPTY_SHARD_POSITION, ShardBuilder};
 use crate::meta::{MetaState, NewClusterParams, RevokedCredentials};
 use crate::node::{Identity, UNFINISHED, write_version_marker};
 use crate::shard::TableRows;
@@ -114,7 +114,7 @@ impl ClusterBuilder {
     /// # Errors
     /// `Storage`, `Shard`.
     pub fn filled(&mut self, mut shard: ShardBuilder, at: Option<LogPoint>) -> Result<(), OfflineError> {
-        shard.settle()?;
+        shard.flush()?;
         self.filled.insert(shard.id, (shard.table, at.unwrap_or(EMPTY_SHARD_POSITION)));
         Ok(())
     }

@@ -90,7 +90,7 @@ impl Follower {
             tokio::task::yield_now().await;
         }
         let is_spare = index <= (self.all.applied)();
-        self.is_spare.send_if_modified(|was| std::mem::replace(was, is_spare) != is_spare);
+        self.is_spare.send_if_modified(|previous| std::mem::replace(previous, is_spare) != is_spare);
     }
 
     /// Waits until `tick`, but only while the follower is spare.

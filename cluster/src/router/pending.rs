@@ -93,8 +93,8 @@ mod tests {
         fn pending_behaves_like_a_map(steps in prop::collection::vec(prop::option::weighted(0.8, 0..8_u64), 0..800)) {
             let (mut pending, mut map, mut next) = (Pending::default(), BTreeMap::new(), 1_u64);
             for step in steps {
-                if let Some(back) = step {
-                    let number = next.saturating_sub(back);
+                if let Some(rewind) = step {
+                    let number = next.saturating_sub(rewind);
                     prop_assert_eq!(pending.contains(number), map.contains_key(&number));
                     prop_assert_eq!(pending.remove(number), map.remove(&number));
                 } else {

@@ -77,16 +77,16 @@ impl Shard {
     /// Like [`Shard::peek_skipping_lost`], for callers that block. Call it only on a task of the runtime.
     /// # Errors
     /// `Archived` when an archived object is currently unavailable, and every error that `read` returns.
-    pub fn peek_in_place<T>(
+    pub fn peek_blocking<T>(
         &self,
         read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<T, ApplyError> {
         self.peek_reporting_loss(read).map(|(found, _)| found)
     }
 
-    /// Like [`Shard::peek_in_place`], and also returns whether any event of the result was lost.
+    /// Like [`Shard::peek_blocking`], and also returns whether any event of the result was lost.
     /// # Errors
-    /// Those of [`Shard::peek_in_place`].
+    /// Those of [`Shard::peek_blocking`].
     pub fn peek_reporting_loss<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,

@@ -22,7 +22,7 @@ pub enum TlsError {
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
     #[error("not a certificate of this cluster: {0}")]
-    Foreign(String),
+    NotFromCluster(String),
 }
 
 /// A certificate authority of the cluster. The meta group stores it, so that any node can sign the certificate of a

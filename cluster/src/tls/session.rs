@@ -24,7 +24,7 @@ pub fn node_name(cluster: ClusterId, node: NodeId) -> String {
 }
 
 fn server_name(cluster: ClusterId, node: NodeId) -> Result<ServerName<'static>, TlsError> {
-    ServerName::try_from(node_name(cluster, node)).map_err(|error| TlsError::Foreign(error.to_string()))
+    ServerName::try_from(node_name(cluster, node)).map_err(|error| TlsError::NotFromCluster(error.to_string()))
 }
 
 /// The certificate that this node presents to its peers, and the authorities it trusts. Replaced at run time when
@@ -121,7 +121,7 @@ fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, Tls
     let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), cipher.provider())
         .allow_unauthenticated()
         .build()
-        .map_err(|error| TlsError::Foreign(error.to_string()))?;
+        .map_err(|error| TlsError::NotFromCluster(error.to_string()))?;
     let mut server = ServerConfig::builder_with_provider(cipher.provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(clients)

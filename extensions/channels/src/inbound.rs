@@ -82,13 +82,13 @@ pub enum Content {
     },
     /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
     Unsupported(String),
-    /// Changes the message with the id `of`.
+    /// Changes the message with the id `target`.
     Edit {
-        of: String,
+        target: String,
         text: String,
     },
     Recall {
-        of: String,
+        target: String,
     },
     /// A reply that staff sent from the platform's own app.
     Echo(String),
@@ -98,12 +98,12 @@ pub enum Content {
         text: String,
     },
     Receipt {
-        of: Reference,
+        target: Reference,
         is_read: bool,
     },
     /// The platform could not deliver a message that it had accepted.
     Failed {
-        of: Reference,
+        target: Reference,
         reason: FailureReason,
         detail: String,
     },
@@ -219,14 +219,15 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
-        Content::Edit { of, text } => {
+        Content::Edit { target, text } => {
             let session = open(host, account, &from).await?;
             host.moderate(session, &text).await?;
-            let edit = ChannelChange::Amend { of: derive_cid(&of), cid: derive_cid(&id), text: Some(text.clone()) };
+            let edit =
+                ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: Some(text.clone()) };
             match change(host, account, session, edit).await {
                 // The edit arrived before the original and replaces it, or the original can no longer be changed.
                 Err(error) if !error.is_temporary() => {
-                    if !send_text(host, session, (Party::Visitor, device), &of, &text).await? {
+                    if !send_text(host, session, (Party::Visitor, device), &target, &text).await? {
                         let text = format!("[Edit of an earlier message] {text}");
                         send_text(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS), &id, &text).await?;
                     }
@@ -235,8 +236,8 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
                 result => result.map(|_| Outcome::Applied),
             }
         }
-        Content::Recall { of } => {
-            let recall = ChannelChange::Amend { of: derive_cid(&of), cid: derive_cid(&id), text: None };
+        Content::Recall { target } => {
+            let recall = ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: None };
             change(host, account, known, recall).await.map(|_| Outcome::Applied)
         }
         Content::Echo(text) => {
@@ -250,11 +251,11 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             let note = Command::Act { session, site, from, device, n: 0, cid, act };
             propose(host, session, note).await.map(|_| Outcome::Applied)
         }
-        Content::Receipt { of, is_read } => {
-            let receipt = ChannelChange::Receipt { seq: of.seq, is_read };
-            change(host, account, of.session.unwrap_or(known), receipt).await.map(|_| Outcome::Applied)
+        Content::Receipt { target, is_read } => {
+            let receipt = ChannelChange::Receipt { seq: target.seq, is_read };
+            change(host, account, target.session.unwrap_or(known), receipt).await.map(|_| Outcome::Applied)
         }
-        Content::Failed { of: Reference { session, seq, attempt }, reason, detail } => {
+        Content::Failed { target: Reference { session, seq, attempt }, reason, detail } => {
             let (session, detail) = (session.unwrap_or(known), one_line(&detail, 300));
             change(host, account, session, ChannelChange::Failed { seq, attempt, reason, detail: detail.clone() })
                 .await?;
@@ -278,7 +279,7 @@ async fn copy_or_defer(
     let failure = match downloaded {
         Ok(bytes) => return store_file(host, client.account, session, &file, Ok(bytes)).await,
         Err(failure @ Failure::Refused(..)) => failure.to_string(),
-        Err(_) => match change(host, client.account, session, ChannelChange::Defer(file.clone())).await {
+        Err(_) => match change(host, client.account, session, ChannelChange::QueueDownload(file.clone())).await {
             Err(error) if !error.is_temporary() => error.detail,
             result => return result.map(|_| false),
         },

@@ -51,7 +51,7 @@ fn file_that_is_not_ready_is_queued_before_the_response() {
     let seen = deferred.clone();
     fixture.host.state().responder = Some(Box::new(move |call| {
         if let ShardCall::Propose(Command::Channel { change, .. }) = call
-            && let ChannelChange::Defer(file) = &**change
+            && let ChannelChange::QueueDownload(file) = &**change
         {
             seen.lock().push(file.cid.clone());
         }
@@ -91,7 +91,7 @@ fn edit_received_before_original_replaces_it() {
         let ShardCall::Propose(Command::Channel { change, .. }) = call else { return None };
         matches!(**change, ChannelChange::Amend { .. }).then(|| Err(Error::new(422, "no such message")))
     }));
-    deliver(&fixture, "e1", 0, Content::Edit { of: "m1".into(), text: "fixed".into() }).unwrap();
+    deliver(&fixture, "e1", 0, Content::Edit { target: "m1".into(), text: "fixed".into() }).unwrap();
     assert_eq!(deliver(&fixture, "m1", 0, Content::text("fxied")), Ok(Outcome::Duplicate));
     assert_eq!(messages(&fixture), ["channel fixed 0"]);
 }

@@ -44,8 +44,14 @@ pub struct OutboundFile {
 }
 
 impl Part {
-    pub fn new(session: SessionId, of: &QueuedSend, body: Body) -> Part {
-        let key = format!("{:012x}_{:x}_{:x}_{:x}", session.0 >> 80, of.seq, of.attempt, of.parts_sent);
+    pub fn new(session: SessionId, queued_send: &QueuedSend, body: Body) -> Part {
+        let key = format!(
+            "{:012x}_{:x}_{:x}_{:x}",
+            session.0 >> 80,
+            queued_send.seq,
+            queued_send.attempt,
+            queued_send.parts_sent
+        );
         Part { session, key, body }
     }
 
@@ -116,7 +122,7 @@ pub fn template_message(account: &Account, session: SessionId, now_ms: u64) -> O
 /// When the reply window closes, in milliseconds since 1970, and how many parts may still be sent. `None`: no limit.
 pub fn send_limits(spec: &Spec, link: &ChannelLink) -> (Option<u64>, Option<u32>) {
     let until_ms = spec.window_ms.map(|window_ms| link.inbound_ms.saturating_add(window_ms));
-    (until_ms, spec.quota.map(|quota| quota.saturating_sub(link.used)))
+    (until_ms, spec.quota.map(|quota| quota.saturating_sub(link.quota_used)))
 }
 
 /// `work` must have a message.

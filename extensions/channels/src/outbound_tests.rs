@@ -11,11 +11,11 @@ fn reply(text: &str) -> EventBody {
     EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() }
 }
 
-fn work(used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork {
+fn work(quota_used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork {
     let message = |(seq, body)| {
         (QueuedSend { seq, attempt: 0, parts_sent, since_ms: 0 }, Some(Arc::new(Event { seq, ts_ms: 0, body })))
     };
-    let link = ChannelLink { used, ..ChannelLink::default() };
+    let link = ChannelLink { quota_used, ..ChannelLink::default() };
     ChannelWork { site: SiteId(1), link, messages: (1..).zip(bodies).map(message).collect() }
 }
 

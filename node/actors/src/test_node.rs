@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 
 /// Starts the node with one shard. Keep the directory for as long as the node runs.
-pub(crate) async fn alone() -> (Arc<ClusterNode>, tempfile::TempDir) {
+pub(crate) async fn start_single_node() -> (Arc<ClusterNode>, tempfile::TempDir) {
     let (data, hub) = (tempfile::tempdir().unwrap(), Hub::new(Handle::current()));
     let parts = HookDependencies {
         hub: hub.clone(),

@@ -1,7 +1,7 @@
 //! Finds the site that a request is for. Operators name it in the path. All other callers get their credential's site.
 //! Invariant: no path gives a credential access to another site.
 
-use crate::routing::desk::site_of;
+use crate::routing::desk::site_id_by_name;
 use actix_web::dev::Payload;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpMessage, HttpRequest};
@@ -26,6 +26,6 @@ impl FromRequest for Tenant {
         let no_site = || Problem::not_found("no such site");
         let app = request.app_data::<Data<App>>();
         let found = request.match_info().get("site").zip(app).ok_or_else(no_site);
-        ready(found.and_then(|(name, app)| site_of(app, name)).map(Tenant))
+        ready(found.and_then(|(name, app)| site_id_by_name(app, name)).map(Tenant))
     }
 }

@@ -1,11 +1,11 @@
-//! Converts the colours of an image to sRGB, which screens show without a profile. Phone photos often use other colour
+//! Converts the colors of an image to sRGB, which screens show without a profile. Phone photos often use other color
 //! spaces and would look dull.
 //! Invariant: an image stays unchanged if its profile is not understood.
 
 use image::DynamicImage;
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
-/// The maximum size of a colour profile, in bytes. Camera and screen profiles have a few kilobytes.
+/// The maximum size of a color profile, in bytes. Camera and screen profiles have a few kilobytes.
 const PROFILE_BYTES_MAX: usize = 1 << 20;
 
 /// Converts `image` from the ICC `profile` that was stored in its file.
@@ -17,7 +17,7 @@ pub fn to_srgb(image: &mut DynamicImage, profile: &[u8]) {
     if profile.color_space != DataColorSpace::Rgb {
         return;
     }
-    // Stored images have 8 bits per colour.
+    // Stored images have 8 bits per color.
     if let DynamicImage::ImageRgb16(_) | DynamicImage::ImageRgb32F(_) = image {
         *image = DynamicImage::ImageRgb8(image.to_rgb8());
     } else if let DynamicImage::ImageRgba16(_) | DynamicImage::ImageRgba32F(_) = image {

@@ -32,7 +32,7 @@ const THUMBNAIL_PIXELS_MAX: u32 = 320;
 /// JPEG quality, from 1 to 100.
 const JPEG_QUALITY: u8 = 88;
 const THUMBNAIL_QUALITY: u8 = 80;
-/// How fast the GIF encoder chooses the colours of a frame, from 1 (best colours) to 30 (fastest).
+/// How fast the GIF encoder chooses the colors of a frame, from 1 (best colors) to 30 (fastest).
 const GIF_SPEED: i32 = 30;
 /// The media type of a file of unknown type.
 const OCTET_STREAM: &str = "application/octet-stream";
@@ -182,7 +182,7 @@ fn encode_still(image: &DynamicImage, format: ImageFormat) -> Option<Encoded> {
 
 pub fn png(image: &DynamicImage) -> Option<Vec<u8>> {
     let mut out = Cursor::new(Vec::new());
-    // 16 bits per colour are only useful for printing.
+    // 16 bits per color are only useful for printing.
     let image = match image {
         DynamicImage::ImageRgb16(_) | DynamicImage::ImageRgb32F(_) => DynamicImage::ImageRgb8(image.to_rgb8()),
         DynamicImage::ImageLuma16(_) => DynamicImage::ImageLuma8(image.to_luma8()),

@@ -251,7 +251,7 @@ fn colors_are_preserved_when_the_profile_is_removed() {
     };
     let plain = stored(moxcms::ColorProfile::new_srgb());
     assert!(near(plain, [200, 100, 100]), "{plain:?}");
-    // Computed with the matrices of both colour spaces: the same numbers mean a stronger red in Display P3.
+    // Computed with the matrices of both color spaces: the same numbers mean a stronger red in Display P3.
     let phone = stored(moxcms::ColorProfile::new_display_p3());
     assert!(near(phone, [215, 93, 97]), "{phone:?}");
 }

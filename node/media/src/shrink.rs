@@ -15,7 +15,7 @@ pub fn fit(image: DynamicImage, pixels_max: u64, side_pixels_max: u32) -> Dynami
         DynamicImage::ImageLuma8(image) => DynamicImage::ImageLuma8(downscale(&image, width, height)),
         DynamicImage::ImageRgb8(image) => DynamicImage::ImageRgb8(downscale(&image, width, height)),
         DynamicImage::ImageRgba8(image) => DynamicImage::ImageRgba8(downscale(&image, width, height)),
-        // Stored images have 8 bits per colour.
+        // Stored images have 8 bits per color.
         other if other.color().has_alpha() => DynamicImage::ImageRgba8(downscale(&other.into_rgba8(), width, height)),
         other => DynamicImage::ImageRgb8(downscale(&other.into_rgb8(), width, height)),
     }

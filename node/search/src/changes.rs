@@ -52,7 +52,7 @@ pub fn push_changes(
         EventBody::Private(private) => {
             // An edit or a deletion has rewritten the note itself.
             let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
-            let note = shard.peek_in_place(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
+            let note = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
             match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
                 Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
                     let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
@@ -64,7 +64,7 @@ pub fn push_changes(
         }
         EventBody::Act { act: Act::Recall { seq }, .. } => Change::Remove { session, seq: *seq },
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
-            let edited = shard.peek_in_place(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
+            let edited = shard.peek_blocking(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
             let is_kept =
                 |event: &Arc<Event>| matches!(&event.body, EventBody::Message { text, .. } if !text.is_empty());
             match edited.filter(is_kept).filter(|_| !text.is_empty()) {

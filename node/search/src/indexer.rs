@@ -364,7 +364,7 @@ impl OpenIndex {
     fn read_feed(&mut self, shard: &Shard, after: u64, again: u64, slice: usize) -> Result<bool, IndexError> {
         let is_serving = shard.serving().is_some();
         let page =
-            shard.peek_in_place(|state, rows| state.feed_for_all_sites(rows, after, slice)).map_err(unreadable)?;
+            shard.peek_blocking(|state, rows| state.feed_for_all_sites(rows, after, slice)).map_err(unreadable)?;
         self.head = page.head;
         if after > page.head {
             // After a crash the replica may still have to apply its log. A serving leader has applied it, so in that
@@ -442,7 +442,7 @@ impl OpenIndex {
         if seq < summary.head {
             let range = HistoryRange::After(seq);
             let page =
-                shard.peek_in_place(|state, rows| state.history(rows, session, range, HISTORY_EVENTS, HISTORY_BYTES));
+                shard.peek_blocking(|state, rows| state.history(rows, session, range, HISTORY_EVENTS, HISTORY_BYTES));
             events = page.map_err(unreadable)?.map(|page| page.events).unwrap_or_default();
         }
         for event in &events {

@@ -147,7 +147,7 @@ async fn indexer_is_idle_only_when_nothing_is_left_to_do() {
     assert!(!indexer.is_idle(), "the index is not open");
     let mut now = Instant::now();
     // Runs the indexer as the node does, and returns the number of searchable documents.
-    let mut settle = |indexer: &mut ReplicaIndexer| {
+    let mut index_pending = |indexer: &mut ReplicaIndexer| {
         for _ in 0..100 {
             if indexer.is_idle() {
                 return indexer.searchable().index().unwrap().0.documents();
@@ -158,11 +158,11 @@ async fn indexer_is_idle_only_when_nothing_is_left_to_do() {
         panic!("the indexer did not become idle");
     };
     node.send_message(1, 1, "a parcel").await;
-    assert_eq!(settle(&mut indexer), 1);
+    assert_eq!(index_pending(&mut indexer), 1);
     node.send_message(1, 2, "another parcel").await;
-    assert_eq!(settle(&mut indexer), 2);
+    assert_eq!(index_pending(&mut indexer), 2);
     node.act(3, Act::Recall { seq: 1 }).await;
-    assert_eq!(settle(&mut indexer), 1);
+    assert_eq!(index_pending(&mut indexer), 1);
     assert!(indexer.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
     indexer.searchable().mark_damaged();
     assert!(!indexer.is_idle(), "the index is damaged");

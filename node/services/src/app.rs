@@ -32,7 +32,7 @@ pub struct App {
     pub metrics: Arc<node_base::telemetry::metric_recorder::Recorder>,
     /// Networks that may read the metrics on the client listener. If empty, anyone may.
     pub metrics_allow: Vec<ipnet::IpNet>,
-    pub figures: crate::health::gauges::GaugeCache,
+    pub gauges: crate::health::gauges::GaugeCache,
     /// Hash of this node's own admin token, which is in its data directory.
     pub local_token: Mutex<TokenHash>,
     /// The backups that are running on this node.

@@ -126,7 +126,7 @@ fn read(
         }
         // A node that keeps sending the same entries would otherwise keep this loop running forever.
         if last <= after {
-            return Err(ChainBreak { seq: after + 1, why: format!("found entry {last} instead") }.into());
+            return Err(ChainBreak { seq: after + 1, reason: format!("found entry {last} instead") }.into());
         }
         after = last;
         if after >= page.head.seq {
@@ -187,17 +187,17 @@ fn verify_file(path: &Path, saved_head: Option<PointView>) -> anyhow::Result<()>
         let seq = verifier.at().seq + 1;
         if let Ok(ExportFooter { head }) = serde_json::from_str(&text) {
             if next()?.is_some() {
-                return Err(ChainBreak { seq, why: "unexpected data after the end of the log".into() }.into());
+                return Err(ChainBreak { seq, reason: "unexpected data after the end of the log".into() }.into());
             }
             return print_result(entries, verifier.end(&head)?, has_saved_head);
         }
         let unreadable =
-            |error: serde_json::Error| ChainBreak { seq, why: format!("the entry cannot be parsed: {error}") };
+            |error: serde_json::Error| ChainBreak { seq, reason: format!("the entry cannot be parsed: {error}") };
         let entry: EntryView = serde_json::from_str(&text).map_err(unreadable)?;
         verifier.next(&entry)?;
         entries += 1;
     }
-    Err(ChainBreak { seq: verifier.at().seq + 1, why: "the file is truncated".into() }.into())
+    Err(ChainBreak { seq: verifier.at().seq + 1, reason: "the file is truncated".into() }.into())
 }
 
 fn export(which: &LogSelector, out: &mut impl Write) -> anyhow::Result<()> {

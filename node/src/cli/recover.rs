@@ -116,7 +116,7 @@ fn row(name: &str, choice: &ChosenReplica) -> String {
     let (last, at) = (point(choice.last), time_text(choice.last_ms));
     let committed = choice.committed.map_or_else(|| "-".into(), point);
     let learner = if choice.is_voter { "" } else { ", from a learner" };
-    let damage = choice.damage.as_ref().map(|why| format!(", DAMAGED: {why}")).unwrap_or_default();
+    let damage = choice.damage.as_ref().map(|reason| format!(", DAMAGED: {reason}")).unwrap_or_default();
     let (missing, voters) = (choice.missing, choice.voters);
     format!("{name:<6} {from:<10} {last:<16} {committed:<16} {at:<20} {missing} of {voters}{learner}{damage}")
 }

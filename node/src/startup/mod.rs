@@ -117,7 +117,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         trusted_proxies: config.trusted_proxy.clone(),
         metrics,
         metrics_allow: config.metrics_allow.clone(),
-        figures: Default::default(),
+        gauges: Default::default(),
         local_token: Mutex::new(token.hash()),
         backups: Default::default(),
         outbound,

@@ -111,7 +111,7 @@ pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shed
     // Not on the cluster's runtime: each check makes hundreds of system calls, which would delay messages.
     actix_web::rt::spawn(health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
     actix_web::rt::spawn(report_repeated_lines());
-    actix_web::rt::spawn(node_services::activity::recent_figures::follow(app.clone()));
+    actix_web::rt::spawn(node_services::activity::recent_metrics::follow(app.clone()));
 }
 
 /// Reports log lines that were suppressed as repeats.

@@ -251,7 +251,7 @@ pub enum Command {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Mail {
     /// Session to desk: find an agent for this conversation.
-    RequestAssignment { site: SiteId, session: SessionId, conversation: u64, ask: Box<RoutingRequest> },
+    RequestAssignment { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
     /// Session to desk: the conversation was closed. `agent`: whose seat becomes free.
     ConversationClosed { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
     /// Agent to desk: the agent's state has changed.
@@ -275,7 +275,7 @@ pub enum Mail {
     /// Session to desk: the assignment with this `turn` came too late, so the seat is free again.
     AssignmentRejected { site: SiteId, session: SessionId, turn: u64 },
     /// Session to desk: the conversation waits in the queue again, wherever it was before.
-    Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, ask: Box<RoutingRequest> },
+    Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, request: Box<RoutingRequest> },
     /// Desk to session: the conversation moves from agent `from` to `agent`, if its `part` is unchanged.
     Transferred { session: SessionId, conversation: u64, part: u64, from: AgentId, agent: AgentId, turn: u64 },
     /// Desk to agent: the agent has been offline for so long that the site's rules return their conversations to the

@@ -1,4 +1,5 @@
-//! The link between a session and a messaging platform, such as WeChat, and the changes to it. Version 4.
+//! The link between a session and a messaging platform, such as WeChat, and the changes to it.
+//! These types require cluster format version 4 or later.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::VisitorId;
@@ -30,8 +31,8 @@ pub struct ChannelLink {
     pub to: ReplyAddress,
     /// The time of the visitor's last message, in milliseconds since 1970.
     pub inbound_ms: u64,
-    /// The number of message parts sent since then.
-    pub used: u32,
+    /// The number of message parts sent since then, which count against the platform's quota.
+    pub quota_used: u32,
     /// The choices that were last sent as numbered lines.
     pub choices: Vec<String>,
     /// The messages to send, in order.
@@ -80,19 +81,20 @@ pub enum ChannelChange {
         to: ReplyAddress,
         facts: Vec<(String, String)>,
     },
-    /// Edits the visitor's message with the cid `of`, or recalls it if there is no text.
+    /// Edits the visitor's message with the cid `target`, or recalls it if there is no text.
     Amend {
-        of: String,
+        target: String,
         cid: String,
         text: Option<String>,
     },
-    Defer(Download),
+    /// Queues a file to be copied from the platform.
+    QueueDownload(Download),
     Downloaded {
         cid: String,
     },
     /// The platform accepted the next part of the first message in the queue.
     Sent {
-        of: QueuedSend,
+        queued_send: QueuedSend,
         /// How many messages this part completes: more than one if they were merged.
         completes: u32,
         /// `None`: the message was empty, and nothing was sent.

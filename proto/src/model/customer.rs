@@ -1,4 +1,5 @@
-//! What agents and imports change about a customer. Version 4.
+//! What agents and imports change about a customer.
+//! These types require cluster format version 4 or later.
 //! Invariant: enums grow only at their end.
 
 use crate::ids::{SessionId, VisitorId};

@@ -76,7 +76,7 @@ pub struct Email {
     /// Failed deliveries.
     pub tries: u32,
     /// Why the last delivery failed.
-    pub why: String,
+    pub reason: String,
     pub stage: EmailStage,
 }
 
@@ -128,12 +128,12 @@ pub enum EmailOutcome {
         due_ms: u64,
     },
     Failed {
-        why: String,
+        reason: String,
         due_ms: u64,
     },
     /// The delivery is abandoned. The e-mail is kept until `due_ms`, so that it can be resent.
     Dead {
-        why: String,
+        reason: String,
         due_ms: u64,
     },
     /// The recipient was first asked to confirm the address. The e-mail waits until they do, or until `due_ms`.

@@ -26,7 +26,7 @@ pub enum ItemKind {
     Appearance,
     /// The picture of an agent, named by the agent's id. Version 2.
     Picture,
-    /// A label that the site suggests to its agents, and its colour. Version 2.
+    /// A label that the site suggests to its agents, and its color. Version 2.
     Label,
     /// Where an agent's browser gets push notifications while no page is open, named by the agent's id and a hash.
     /// Version 3.

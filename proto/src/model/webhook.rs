@@ -63,7 +63,7 @@ pub struct SessionBacklog {
     /// When `next` first failed, in milliseconds since 1970, or 0 if it has not failed.
     pub since_ms: u64,
     /// Why it last failed.
-    pub why: String,
+    pub reason: String,
 }
 
 /// An event whose delivery was abandoned.
@@ -74,7 +74,7 @@ pub struct DeadLetter {
     pub seq: u64,
     /// When it was abandoned, in milliseconds since 1970.
     pub at_ms: u64,
-    pub why: String,
+    pub reason: String,
     /// Somebody asked to deliver it again.
     pub again: bool,
 }
@@ -98,5 +98,5 @@ pub struct WebhookStep {
 pub struct AbandonedDelivery {
     pub session: SessionId,
     pub seq: u64,
-    pub why: String,
+    pub reason: String,
 }

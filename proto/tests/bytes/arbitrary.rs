@@ -127,9 +127,11 @@ pub fn batch() -> impl Strategy<Value = Batch> {
 pub fn mail() -> impl Strategy<Value = Mail> {
     let conversation = any::<u64>;
     prop_oneof![
-        (site(), session(), conversation(), desk::ask()).prop_map(|(site, session, conversation, ask)| {
-            Mail::RequestAssignment { site, session, conversation, ask }
-        }),
+        (site(), session(), conversation(), desk::routing_request()).prop_map(
+            |(site, session, conversation, request)| {
+                Mail::RequestAssignment { site, session, conversation, request }
+            }
+        ),
         (site(), session(), conversation(), option::of(agent())).prop_map(|(site, session, conversation, agent)| {
             Mail::ConversationClosed { site, session, conversation, agent }
         }),

@@ -16,14 +16,14 @@ pub fn changes() -> Vec<(&'static str, ChannelChange)> {
     let to = ReplyAddress { address: "o1".into(), thread: "t".into(), is_verified: true };
     let facts = vec![("name".into(), "Mia".into())];
     let file = Download { cid: "c".into(), id: "m1".into(), name: "a.png".into(), since_ms: 300 };
-    let of = QueuedSend { seq: 5, attempt: 1, parts_sent: 2, since_ms: 300 };
+    let queued_send = QueuedSend { seq: 5, attempt: 1, parts_sent: 2, since_ms: 300 };
     let (platform_id, choices, reason) = (Some("p1".into()), vec!["Yes".into()], FailureReason::Other);
     vec![
         ("open channel", ChannelChange::Open { visitor: VisitorId(9), channel: Channel(8), to, facts }),
-        ("amend", ChannelChange::Amend { of: "a".into(), cid: "b".into(), text: Some("hi".into()) }),
-        ("defer download", ChannelChange::Defer(file)),
+        ("amend", ChannelChange::Amend { target: "a".into(), cid: "b".into(), text: Some("hi".into()) }),
+        ("defer download", ChannelChange::QueueDownload(file)),
         ("downloaded", ChannelChange::Downloaded { cid: "c".into() }),
-        ("channel sent", ChannelChange::Sent { of, completes: 3, platform_id, choices }),
+        ("channel sent", ChannelChange::Sent { queued_send, completes: 3, platform_id, choices }),
         ("channel failed", ChannelChange::Failed { seq: 5, attempt: 1, reason, detail: "no".into() }),
         ("channel receipt", ChannelChange::Receipt { seq: 5, is_read: true }),
         ("resend", ChannelChange::Resend { seq: 5 }),

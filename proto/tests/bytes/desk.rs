@@ -20,7 +20,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         }),
         (site(), agent(), seat_rules()).prop_map(|(site, agent, rules)| Command::PutSeat { site, agent, rules }),
         (site(), site_rules()).prop_map(|(site, rules)| Command::PutSite { site, rules }),
-        answer.prop_map(|(how, site, agent, session, conversation)| match how {
+        answer.prop_map(|(choice, site, agent, session, conversation)| match choice {
             0 => Command::Accept { site, agent, session, offer: conversation },
             1 => Command::Decline { site, agent, session, offer: conversation },
             _ => Command::Take { site, agent, session, conversation },
@@ -93,9 +93,11 @@ pub fn mail() -> impl Strategy<Value = Mail> {
             session,
             turn
         }),
-        (site(), session(), any::<(u64, u64)>(), ask()).prop_map(|(site, session, (conversation, part), ask)| {
-            Mail::Requeued { site, session, conversation, part, ask }
-        }),
+        (site(), session(), any::<(u64, u64)>(), routing_request()).prop_map(
+            |(site, session, (conversation, part), request)| {
+                Mail::Requeued { site, session, conversation, part, request }
+            }
+        ),
         (session(), any::<(u64, u64, u64)>(), agent(), agent()).prop_map(
             |(session, (conversation, part, turn), from, agent)| {
                 Mail::Transferred { session, conversation, part, from, agent, turn }
@@ -204,7 +206,7 @@ pub fn place() -> impl Strategy<Value = QueuedPosition> {
         .prop_map(|(session, position, (wait_ms, opens_ms))| QueuedPosition { session, position, wait_ms, opens_ms })
 }
 
-pub fn ask() -> impl Strategy<Value = Box<RoutingRequest>> {
+pub fn routing_request() -> impl Strategy<Value = Box<RoutingRequest>> {
     let facts = vec((word(), word()), 0..4);
     let last = option::of((agent(), any::<u64>()));
     let whole = (option::of(team()), facts, vec(word(), 0..4), any::<(u8, u8)>(), last, agents());

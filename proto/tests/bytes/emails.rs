@@ -20,7 +20,7 @@ fn sample() -> Email {
         due_ms: NOW_MS,
         since_ms: NOW_MS - 1,
         tries: 2,
-        why: "452 later".into(),
+        reason: "452 later".into(),
         stage: EmailStage::Sealed,
     }
 }
@@ -36,13 +36,13 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         tries: 2,
         delivery_outcome,
     };
-    let why = || "550 no such mailbox".to_owned();
+    let reason = || "550 no such mailbox".to_owned();
     let results = vec![
         email_result(EmailOutcome::Sealed { secret: SecretBytes(vec![7; 3]) }),
         email_result(EmailOutcome::Finished),
         email_result(EmailOutcome::Postponed { due_ms: NOW_MS }),
-        email_result(EmailOutcome::Failed { why: why(), due_ms: NOW_MS }),
-        email_result(EmailOutcome::Dead { why: why(), due_ms: NOW_MS }),
+        email_result(EmailOutcome::Failed { reason: reason(), due_ms: NOW_MS }),
+        email_result(EmailOutcome::Dead { reason: reason(), due_ms: NOW_MS }),
     ];
     let proof = SecretBytes(vec![7; 3]);
     let confirm = EmailChange::Confirm { session: SESSION, address: "ada@example.com".into(), proof };
@@ -82,7 +82,7 @@ fn stage() -> impl Strategy<Value = EmailStage> {
 fn email() -> impl Strategy<Value = Email> {
     let numbers = any::<[u64; 5]>();
     ((site(), session(), kind(), stage()), numbers, (word(), text(), any::<u32>())).prop_map(
-        |((site, session, kind, stage), [number, first, upto, due_ms, since_ms], (to, why, tries))| Email {
+        |((site, session, kind, stage), [number, first, upto, due_ms, since_ms], (to, reason, tries))| Email {
             site,
             session,
             kind,
@@ -93,7 +93,7 @@ fn email() -> impl Strategy<Value = Email> {
             due_ms,
             since_ms,
             tries,
-            why,
+            reason,
             stage,
         },
     )
@@ -104,8 +104,8 @@ fn outcome() -> impl Strategy<Value = EmailOutcome> {
         vec(any::<u8>(), 0..20).prop_map(|secret| EmailOutcome::Sealed { secret: SecretBytes(secret) }),
         Just(EmailOutcome::Finished),
         any::<u64>().prop_map(|due_ms| EmailOutcome::Postponed { due_ms }),
-        (text(), any::<u64>()).prop_map(|(why, due_ms)| EmailOutcome::Failed { why, due_ms }),
-        (text(), any::<u64>()).prop_map(|(why, due_ms)| EmailOutcome::Dead { why, due_ms }),
+        (text(), any::<u64>()).prop_map(|(reason, due_ms)| EmailOutcome::Failed { reason, due_ms }),
+        (text(), any::<u64>()).prop_map(|(reason, due_ms)| EmailOutcome::Dead { reason, due_ms }),
     ]
 }
 

@@ -192,7 +192,7 @@ pub fn acts() -> Vec<(&'static str, Act)> {
     ]
 }
 
-fn ask() -> Box<RoutingRequest> {
+fn routing_request() -> Box<RoutingRequest> {
     Box::new(RoutingRequest {
         team: Some(TeamId(2)),
         facts: vec![("page".into(), "/shop".into())],
@@ -208,7 +208,7 @@ fn ask() -> Box<RoutingRequest> {
 pub fn mails() -> Vec<(&'static str, Mail)> {
     let (site, session, agent, conversation) = (SITE, SESSION, AGENT, 3);
     vec![
-        ("want", Mail::RequestAssignment { site, session, conversation, ask: ask() }),
+        ("want", Mail::RequestAssignment { site, session, conversation, request: routing_request() }),
         ("done", Mail::ConversationClosed { site, session, conversation, agent: Some(agent) }),
         ("agent state", Mail::AgentState { site, agent, state: SeatState::Busy }),
         ("assign", Mail::Assign { session, conversation, part: 1, agent, turn: 41, team: proto::ids::TeamId(2) }),
@@ -219,7 +219,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         ("withdrawn", Mail::OfferWithdrawn { agent, session, offer: 41, missed: true }),
         ("onward", Mail::ContinueMatching { site, urgency: 1, lane: 300 }),
         ("returned", Mail::AssignmentRejected { site, session, turn: 41 }),
-        ("requeued", Mail::Requeued { site, session, conversation, part: 1, ask: ask() }),
+        ("requeued", Mail::Requeued { site, session, conversation, part: 1, request: routing_request() }),
         ("handed", Mail::Transferred { session, conversation, part: 1, from: agent, agent, turn: 41 }),
         ("absent", Mail::OfflineTimeout { agent }),
         ("release", Mail::Release { session, conversation, agent }),

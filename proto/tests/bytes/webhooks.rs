@@ -14,7 +14,7 @@ use proto::peer::{ShardCall, ShardReply};
 const HOOK: WebhookId = WebhookId(300);
 
 fn lag() -> SessionBacklog {
-    SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: NOW_MS, why: "status 500".into() }
+    SessionBacklog { session: SESSION, next: 250, upto: 300, tries: 3, since_ms: NOW_MS, reason: "status 500".into() }
 }
 
 pub fn commands() -> Vec<(&'static str, Command)> {
@@ -22,7 +22,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         version: 7,
         after: 70_000,
         lags: vec![lag()],
-        given_up: vec![AbandonedDelivery { session: SESSION, seq: 249, why: "status 410".into() }],
+        given_up: vec![AbandonedDelivery { session: SESSION, seq: 249, reason: "status 410".into() }],
         again: vec![(1, None), (2, Some("timed out".into()))],
         missed: 250,
     };
@@ -67,8 +67,8 @@ pub fn calls() -> [(&'static str, ShardCall); 2] {
 }
 
 pub fn replies() -> [(&'static str, ShardReply); 2] {
-    let (number, session, seq, at_ms, why) = (9, SESSION, 248, NOW_MS, "status 404".into());
-    let dead = vec![DeadLetter { number, session, seq, at_ms, why, again: true }];
+    let (number, session, seq, at_ms, reason) = (9, SESSION, 248, NOW_MS, "status 404".into());
+    let dead = vec![DeadLetter { number, session, seq, at_ms, reason, again: true }];
     let state =
         WebhookState { version: 8, after: 70_000, lags: vec![lag()], dead, letters: 9, dropped: 2, missed: 250 };
     [
@@ -84,13 +84,13 @@ fn hook() -> impl Strategy<Value = WebhookId> {
 fn lags() -> impl Strategy<Value = Vec<SessionBacklog>> {
     let lag = (session(), any::<(u64, u64, u32, u64)>(), text());
     vec(lag, 0..4).prop_map(|lags| {
-        let lag = |(session, (next, upto, tries, since_ms), why)| SessionBacklog {
+        let lag = |(session, (next, upto, tries, since_ms), reason)| SessionBacklog {
             session,
             next,
             upto,
             tries,
             since_ms,
-            why,
+            reason,
         };
         lags.into_iter().map(lag).collect()
     })
@@ -98,7 +98,7 @@ fn lags() -> impl Strategy<Value = Vec<SessionBacklog>> {
 
 fn step() -> impl Strategy<Value = WebhookStep> {
     let given_up =
-        (session(), any::<u64>(), text()).prop_map(|(session, seq, why)| AbandonedDelivery { session, seq, why });
+        (session(), any::<u64>(), text()).prop_map(|(session, seq, reason)| AbandonedDelivery { session, seq, reason });
     (any::<(u64, u64, u64)>(), lags(), vec(given_up, 0..4), vec((any::<u64>(), option::of(text())), 0..4)).prop_map(
         |((version, after, missed), lags, given_up, again)| WebhookStep {
             version,
@@ -165,8 +165,9 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
 }
 
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
-    let letter = (any::<(u64, u64, u64, bool)>(), session(), text())
-        .prop_map(|((number, seq, at_ms, again), session, why)| DeadLetter { number, session, seq, at_ms, why, again });
+    let letter = (any::<(u64, u64, u64, bool)>(), session(), text()).prop_map(
+        |((number, seq, at_ms, again), session, reason)| DeadLetter { number, session, seq, at_ms, reason, again },
+    );
     let state = (any::<[u64; 5]>(), lags(), vec(letter, 0..4)).prop_map(
         |([version, after, letters, dropped, missed], lags, dead)| WebhookState {
             version,

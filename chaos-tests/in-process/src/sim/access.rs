@@ -17,7 +17,7 @@ use turmoil::net::TcpStream;
 use super::node::{CALLS_PORT, CLIENTS_PORT, Machine, host};
 use chaos_tests::cluster::SITE;
 use chaos_tests::history::NodeId;
-use chaos_tests::talk::{Answer, ClusterAccess};
+use chaos_tests::recorded_workload::{Answer, ClusterAccess};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(8);
 

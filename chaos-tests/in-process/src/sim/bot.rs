@@ -19,7 +19,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use chaos_tests::cluster::SITE;
-use chaos_tests::talk::{Rng, bot};
+use chaos_tests::recorded_workload::{Rng, bot};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const META_TIMEOUT: Duration = Duration::from_secs(5);

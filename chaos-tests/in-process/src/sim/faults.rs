@@ -17,7 +17,7 @@ use super::node::{PARTS, host};
 use super::repairs::Repair;
 use super::run::{Settings, World};
 use chaos_tests::history::{Body, FaultId, NodeId};
-use chaos_tests::talk::Rng;
+use chaos_tests::recorded_workload::Rng;
 
 /// Time without new faults at the beginning and at the end.
 const FAULT_FREE_PERIOD: Duration = Duration::from_secs(3);
@@ -188,8 +188,8 @@ impl Faults {
             let duration = Duration::from_millis(50 + machine::random() % 3_000);
             let fault = &mut self.active[at];
             (fault.id, fault.nodes, fault.until) = (id, vec![node], world.sim.elapsed() + duration);
-            let how = if machine::random().is_multiple_of(2) { Crash::Kill } else { Crash::Power };
-            self.crash(world, node, how);
+            let mode = if machine::random().is_multiple_of(2) { Crash::Kill } else { Crash::Power };
+            self.crash(world, node, mode);
             each_link(world, &[node], |world, a, b| world.sim.repair(a, b));
             world.sim.repair("clients", host(node));
         }
@@ -393,14 +393,14 @@ impl Faults {
         }
     }
 
-    fn crash(&mut self, world: &mut World, node: u64, how: Crash) {
+    fn crash(&mut self, world: &mut World, node: u64, mode: Crash) {
         if self.down.contains(&node) {
             return;
         }
         let machine = world.machines[node as usize - 1].clone();
         let before = machine.engine();
         let mut choose = |count: usize| (machine::random() % (count as u64 + 1)) as usize;
-        let after: Arc<MemEngine> = match how {
+        let after: Arc<MemEngine> = match mode {
             Crash::Kill => before.restart_killed(&mut choose),
             Crash::Power => before.restart_with(&mut choose),
             Crash::Log => {
@@ -413,7 +413,7 @@ impl Faults {
         };
         world.sim.crash(host(node));
         machine.set_engine(after);
-        if matches!(how, Crash::All) {
+        if matches!(mode, Crash::All) {
             machine.wipe();
         }
         self.down.push(node);
@@ -461,11 +461,11 @@ enum Cut {
     Hold,
 }
 
-fn cut(world: &mut World, node: u64, nodes: &[u64], how: Cut) {
+fn cut(world: &mut World, node: u64, nodes: &[u64], mode: Cut) {
     let others: Vec<u64> = world.machines.iter().map(|one| one.number).filter(|one| !nodes.contains(one)).collect();
     for other in others {
         let (a, b) = (host(node), host(other));
-        match how {
+        match mode {
             Cut::Both => world.sim.partition(a, b),
             Cut::From => world.sim.partition_oneway(a, b),
             Cut::Hold => world.sim.hold(a, b),

@@ -93,8 +93,8 @@ async fn run_visitor(
                 _ => None,
             })
         };
-        let (seq, holder) = visitor.wait("the visitor receives the assignment", assignment).await?;
-        ensure!(holder == assignee.agent, "{} is assigned, but the visitor sees {holder}", assignee.agent);
+        let (seq, shown_agent) = visitor.wait("the visitor receives the assignment", assignment).await?;
+        ensure!(shown_agent == assignee.agent, "{} is assigned, but the visitor sees {shown_agent}", assignee.agent);
         for device in &assignee.devices {
             let has_assignment = |received: &Received| {
                 let is_match = |event: &proto::client::Event<'_>| event.session == *session && event.seq == seq;
@@ -104,7 +104,7 @@ async fn run_visitor(
         }
         visitor.client.close(*session).await?;
         visitor
-            .wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(()))
+            .wait("the conversation is closed", |received| received.assignee(*session).is_none().then_some(()))
             .await?;
     }
     let ids = agents.each_ref().map(|one| one.agent);

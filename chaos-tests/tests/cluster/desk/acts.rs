@@ -13,7 +13,7 @@ async fn start_conversation(cluster: &Cluster) -> anyhow::Result<(Vec<(AgentId, 
     agents[1].1.client.seat(SeatState::Busy).await?;
     let (new, visitor) = Person::visitor(cluster, 2).await?;
     visitor.client.send(new.session, "hello").await?;
-    agents[0].1.wait("ann is assigned", |received| received.holder(new.session)).await?;
+    agents[0].1.wait("ann is assigned", |received| received.assignee(new.session)).await?;
     Ok((agents, new.session, visitor))
 }
 
@@ -131,7 +131,7 @@ async fn snoozed_conversation_returns_after_a_failover() -> anyhow::Result<()> {
     visitor
         .wait_for("the conversation is assigned again", DEFAULT_TIMEOUT + Duration::from_secs(5), is_reassigned)
         .await?;
-    ensure!(visitor.received.lock().holder(session) == Some(agents[0].0));
+    ensure!(visitor.received.lock().assignee(session) == Some(agents[0].0));
     wait::until("ann can reply again", DEFAULT_TIMEOUT, async || {
         ann.client.send(session, "here I am again").await.ok().map(drop)
     })
@@ -140,10 +140,10 @@ async fn snoozed_conversation_returns_after_a_failover() -> anyhow::Result<()> {
 
     // The visitor closes the conversation too early. Ann reopens it, and it is assigned to her again.
     visitor.client.close(session).await?;
-    visitor.wait("the conversation is closed", |received| received.holder(session).is_none().then_some(())).await?;
+    visitor.wait("the conversation is closed", |received| received.assignee(session).is_none().then_some(())).await?;
     ann.client.act(session, Act::Reopen { conversation: 1 }).await?;
-    let holder = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
-    ensure!(holder == agents[0].0, "assigned to {holder}");
+    let assignee = visitor.wait("an agent is assigned", |received| received.assignee(session)).await?;
+    ensure!(assignee == agents[0].0, "assigned to {assignee}");
     let has_third_assignment = |received: &Received| {
         (kinds(&received.events).iter().filter(|kind| **kind == "assigned").count() == 3).then_some(())
     };

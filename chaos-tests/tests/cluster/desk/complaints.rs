@@ -52,8 +52,8 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     }
     agents[second].1.client.accept(offer).await?;
     agents[second].1.client.accept(offer).await.context("accepting twice")?;
-    let holder = visitor.wait("the visitor receives the assignment", |received| received.holder(session)).await?;
-    ensure!(holder == agents[second].0, "assigned to {holder}");
+    let assignee = visitor.wait("the visitor receives the assignment", |received| received.assignee(session)).await?;
+    ensure!(assignee == agents[second].0, "assigned to {assignee}");
     agents[second].1.client.send(session, "yes").await?;
     cluster.restart(&[victim]).await?;
     visitor.client.close(session).await?;
@@ -71,7 +71,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
         let (new, visitor) = Person::visitor(&cluster, at).await?;
         visitor.client.send(new.session, "hello").await?;
         if at == 0 {
-            visitor.wait("the first visitor is assigned", |received| received.holder(new.session)).await?;
+            visitor.wait("the first visitor is assigned", |received| received.assignee(new.session)).await?;
         } else {
             let position = at as u64;
             let is_at_position = move |received: &chaos_tests::person::Received| {
@@ -90,7 +90,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
     // One visitor gives up, and the others move up.
     visitors[1].1.client.close(visitors[1].0).await?;
     ann.client.close(visitors[0].0).await?;
-    visitors[2].1.wait("the next visitor is assigned", |received| received.holder(visitors[2].0)).await?;
+    visitors[2].1.wait("the next visitor is assigned", |received| received.assignee(visitors[2].0)).await?;
     let last =
         |received: &chaos_tests::person::Received| received.places.last().filter(|place| place.position == 1).map(drop);
     visitors[3].1.wait("the last visitor is first in the queue", last).await?;
@@ -113,10 +113,10 @@ async fn a_returning_visitor_is_not_sent_to_an_agent_who_is_offline() -> anyhow:
     visitor.client.about(About { session, team: None, facts, channel: Channel::WEB }).await?;
     let visit = async |to: AgentId| {
         visitor.client.send(session, "hello").await?;
-        let holder = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
-        ensure!(holder == to, "assigned to {holder}");
+        let assignee = visitor.wait("an agent is assigned", |received| received.assignee(session)).await?;
+        ensure!(assignee == to, "assigned to {assignee}");
         visitor.client.close(session).await?;
-        visitor.wait("the conversation is closed", |received| received.holder(session).is_none().then_some(())).await
+        visitor.wait("the conversation is closed", |received| received.assignee(session).is_none().then_some(())).await
     };
     visit(agents[0].0).await?;
     set_seat(&cluster, agents[1].0, 2, &["--skills", "shoes"]).await?;
@@ -140,7 +140,7 @@ async fn reconnected_agent_cannot_reply_in_a_reassigned_conversation() -> anyhow
     let (new, visitor) = Person::visitor(&cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    agents[0].1.wait("ann is assigned", |received| received.holder(session)).await?;
+    agents[0].1.wait("ann is assigned", |received| received.assignee(session)).await?;
     let (one, other) = (agents[0].0, agents[1].0);
     // Ann's socket reconnects while Bob takes over.
     let (name, to) = (session.to_string(), other.to_string());
@@ -150,10 +150,10 @@ async fn reconnected_agent_cannot_reply_in_a_reassigned_conversation() -> anyhow
     hopped?;
     let refused = agents[0].1.client.send(session, "as I said").await;
     ensure!(matches!(&refused, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{refused:?}");
-    agents[0].1.wait("ann sees the move", |received| (received.holder(session) == Some(other)).then_some(())).await?;
+    agents[0].1.wait("ann sees the move", |received| (received.assignee(session) == Some(other)).then_some(())).await?;
     agents[1].1.client.send(session, "hello, I am Bob").await?;
     let received = visitor.received.lock();
-    ensure!(received.holder(session) == Some(other) && one != other, "{received:?}");
+    ensure!(received.assignee(session) == Some(other) && one != other, "{received:?}");
     Ok(())
 }
 
@@ -171,7 +171,7 @@ async fn two_tabs_that_write_at_once_open_one_conversation() -> anyhow::Result<(
         tokio::join!(first.client.send(new.session, "from here"), second.client.send(new.session, "from there"));
     ensure!(one?.seq + two?.seq == 3, "the two messages must have seqs 1 and 2");
     let agents = connect_agents(&cluster, ["ann"]).await?;
-    agents[0].1.wait("it is assigned", |received| received.holder(new.session)).await?;
+    agents[0].1.wait("it is assigned", |received| received.assignee(new.session)).await?;
     let view = desk(&cluster).await?;
     ensure!(view["queued"] == 0 && view["seats"][0]["open"] == 1, "{view}");
     let wait_for_both_tabs = async || {
@@ -198,11 +198,11 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     visitor.client.send(session, "hello").await?;
     let wait_for_assignee = async |agent: AgentId| {
         let is_assigned =
-            |received: &chaos_tests::person::Received| (received.holder(session) == Some(agent)).then_some(());
+            |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agent)).then_some(());
         visitor.wait("the visitor receives the assignment", is_assigned).await
     };
     wait_for_assignee(agents[0].0).await?;
-    agents[0].1.wait("ann receives the assignment", |received| received.holder(session)).await?;
+    agents[0].1.wait("ann receives the assignment", |received| received.assignee(session)).await?;
 
     // Transfer to a colleague. The target must be online and have capacity.
     let unknown = agents[0].1.client.transfer(session, TransferTo::Agent(AgentId(999))).await;
@@ -211,7 +211,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     wait_for_assignee(agents[1].0).await?;
     let late = agents[0].1.client.send(session, "one more thing").await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{late:?}");
-    agents[1].1.wait("bob receives the assignment", |received| received.holder(session)).await?;
+    agents[1].1.wait("bob receives the assignment", |received| received.assignee(session)).await?;
     agents[1].1.client.send(session, "bob here").await?;
 
     // Transfer to a team. The conversation waits for one of its agents.
@@ -236,7 +236,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     agents[1].1.client.seat(SeatState::Online).await?;
     drop(agents.remove(2));
     let found =
-        |received: &chaos_tests::person::Received| (received.holder(session) == Some(agents[1].0)).then_some(());
+        |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agents[1].0)).then_some(());
     visitor.wait_for("another agent is assigned", PRESENCE_GRACE + DEFAULT_TIMEOUT, found).await?;
     agents[1].1.client.send(session, "bob again").await?;
     visitor.client.close(session).await?;
@@ -252,7 +252,7 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
     let session = new.session;
     visitor.client.send(session, "hello").await?;
     let newest = |received: &chaos_tests::person::Received| {
-        received.holder(session).and_then(|_| Some(received.events.last()?.seq))
+        received.assignee(session).and_then(|_| Some(received.events.last()?.seq))
     };
     let seen = agents[0].1.wait("ann receives the assignment", newest).await?;
     // Ann is busy so that the desk does not assign the conversation to her again.
@@ -309,8 +309,8 @@ async fn presence_stays_correct_across_failovers_and_crashes() -> anyhow::Result
     cluster.kill(victim);
     let (new, visitor) = Person::visitor(&cluster, victim as usize % 3).await?;
     visitor.client.send(new.session, "hello").await?;
-    let holder = visitor.wait("an agent is assigned", |received| received.holder(new.session)).await?;
-    ensure!(holder == ann, "assigned to {holder}");
+    let assignee = visitor.wait("an agent is assigned", |received| received.assignee(new.session)).await?;
+    ensure!(assignee == ann, "assigned to {assignee}");
     cluster.restart(&[victim]).await?;
     wait_for_state(&cluster, ann, "online", DEFAULT_TIMEOUT).await?;
     wait_for_state(&cluster, bob, "away", DEFAULT_TIMEOUT).await?;

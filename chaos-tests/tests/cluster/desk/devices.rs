@@ -34,8 +34,8 @@ async fn wait_for_offer(device: &Person, session: SessionId, within: Duration) -
 
 async fn accept_offer(agent: AgentId, device: &Person, offer: Offered, visitor: &Person) -> anyhow::Result<()> {
     device.client.accept(offer).await?;
-    let holder = visitor.wait("an agent is assigned", |received| received.holder(offer.session)).await?;
-    ensure!(holder == agent, "assigned to {holder}");
+    let assignee = visitor.wait("an agent is assigned", |received| received.assignee(offer.session)).await?;
+    ensure!(assignee == agent, "assigned to {assignee}");
     Ok(())
 }
 
@@ -92,7 +92,7 @@ async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Resul
     let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + DEFAULT_TIMEOUT * 2).await?;
     ensure!(state_of(&cluster, ann).await? == "offline");
     ensure!(
-        one.received.lock().holder(first) == Some(ann) && two.received.lock().holder(second) == Some(ann),
+        one.received.lock().assignee(first) == Some(ann) && two.received.lock().assignee(second) == Some(ann),
         "ann must keep her conversations"
     );
     cluster.restart(&[3]).await?;

@@ -99,7 +99,7 @@ async fn inactive_agent_is_notified_of_offers_and_messages() -> anyhow::Result<(
     let (second, two) = visitor(&cluster, "do you ship abroad?").await?;
     let offer = page.wait("she gets the second offer", |state| state.offer(second)).await?;
     page.client.accept(offer).await?;
-    page.wait("she is assigned", |state| state.holder(second)).await?;
+    page.wait("she is assigned", |state| state.assignee(second)).await?;
     two.client.send(second, "to Norway").await?;
 
     // She closes the page, and the visitor keeps writing. A new browser key is needed to decrypt the next notification.

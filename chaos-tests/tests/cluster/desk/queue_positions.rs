@@ -29,7 +29,7 @@ async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Resu
         let (new, visitor) = Person::visitor(&cluster, at).await?;
         visitor.client.send(new.session, "hello").await?;
         if at == 0 {
-            visitor.wait("the first visitor is assigned", |received| received.holder(new.session)).await?;
+            visitor.wait("the first visitor is assigned", |received| received.assignee(new.session)).await?;
         } else {
             // Nobody has been served from the queue yet, so the expected wait is not known.
             wait_for_position(&visitor, at as u64, false).await?;
@@ -41,9 +41,9 @@ async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Resu
     let serve = async |ended: usize| {
         ann.client.close(visitors[ended].0).await?;
         let next = &visitors[ended + 1];
-        let holder = next.1.wait("the next visitor is assigned", |received| received.holder(next.0)).await?;
-        ensure!(holder == *agent, "{holder}");
-        ann.wait("ann receives the assignment", |received| (received.holder(next.0) == Some(*agent)).then_some(()))
+        let assignee = next.1.wait("the next visitor is assigned", |received| received.assignee(next.0)).await?;
+        ensure!(assignee == *agent, "{assignee}");
+        ann.wait("ann receives the assignment", |received| (received.assignee(next.0) == Some(*agent)).then_some(()))
             .await
     };
     serve(0).await?;
@@ -65,7 +65,7 @@ async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Resu
     visitors[3].1.client.close(visitors[3].0).await?;
     wait_for_position(&visitors[4].1, 1, true).await?;
     ann.client.close(visitors[2].0).await?;
-    visitors[4].1.wait("the last visitor is assigned", |received| received.holder(visitors[4].0)).await?;
+    visitors[4].1.wait("the last visitor is assigned", |received| received.assignee(visitors[4].0)).await?;
     let positions: Vec<u64> = visitors[4].1.received.lock().places.iter().map(|place| place.position).collect();
     ensure!(positions.is_sorted_by(|one, next| one >= next) && positions.first() == Some(&4), "{positions:?}");
     let served = visitors[0].1.received.lock().places.clone();

@@ -81,12 +81,12 @@ async fn run_visitor(
         ensure!(wins[0] != wins[1], "{} {conversation}: expected exactly one winner, got {wins:?}", new.session);
         let winner = usize::from(wins[1]);
         won[winner] += 1;
-        let holder =
-            visitor.wait("the visitor receives the assignment", |received| received.holder(new.session)).await?;
-        ensure!(holder == agents[winner].0, "{} won, but the visitor sees {holder}", agents[winner].0);
+        let assignee =
+            visitor.wait("the visitor receives the assignment", |received| received.assignee(new.session)).await?;
+        ensure!(assignee == agents[winner].0, "{} won, but the visitor sees {assignee}", agents[winner].0);
         visitor.client.close(new.session).await?;
         visitor
-            .wait("the conversation is closed", |received| received.holder(new.session).is_none().then_some(()))
+            .wait("the conversation is closed", |received| received.assignee(new.session).is_none().then_some(()))
             .await?;
     }
     let ids = agents.each_ref().map(|(id, _)| *id);
@@ -100,7 +100,7 @@ pub(super) async fn check_assigned_once(
     session: SessionId,
     agents: &[AgentId],
 ) -> anyhow::Result<()> {
-    let (mut after, mut is_open, mut holder) = (0, false, None);
+    let (mut after, mut is_open, mut assignee) = (0, false, None);
     loop {
         let page = visitor.client.history(session, HistoryFrom::After(after), Some(200)).await?;
         for event in &page.events {
@@ -108,14 +108,14 @@ pub(super) async fn check_assigned_once(
                 EventKind::Message { .. } => is_open = true,
                 EventKind::Assigned { agent, .. } => {
                     let known = agents.contains(agent);
-                    ensure!(is_open && known && holder.replace(*agent).is_none(), "assigned twice at {}", event.seq);
+                    ensure!(is_open && known && assignee.replace(*agent).is_none(), "assigned twice at {}", event.seq);
                 }
                 EventKind::Queued { .. } => anyhow::bail!("requeued at {}", event.seq),
                 EventKind::Act { .. } | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden => {
                     anyhow::bail!("unexpected event at {}", event.seq)
                 }
                 EventKind::Closed { .. } => {
-                    ensure!(holder.take().is_some(), "closed while unassigned, at {}", event.seq);
+                    ensure!(assignee.take().is_some(), "closed while unassigned, at {}", event.seq);
                     is_open = false;
                 }
             }

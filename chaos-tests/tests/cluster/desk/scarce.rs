@@ -64,19 +64,23 @@ async fn assignments_of(visitor: &Person, session: SessionId) -> anyhow::Result<
     loop {
         let page = visitor.client.history(session, HistoryFrom::After(after), Some(200)).await?;
         for event in &page.events {
-            let holder = all.last_mut().filter(|assignment| assignment.to_ms.is_none());
+            let current = all.last_mut().filter(|assignment| assignment.to_ms.is_none());
             match &event.kind {
                 EventKind::Message { .. } => is_open = true,
                 EventKind::Assigned { agent, .. } => {
-                    ensure!(is_open && holder.is_none(), "{session}: assigned to {agent} at {}: {holder:?}", event.seq);
+                    ensure!(
+                        is_open && current.is_none(),
+                        "{session}: assigned to {agent} at {}: {current:?}",
+                        event.seq
+                    );
                     all.push(Assignment { agent: *agent, from_ms: event.ts, to_ms: None });
                 }
-                EventKind::Queued { .. } => holder.context("requeued while unassigned")?.to_ms = Some(event.ts),
+                EventKind::Queued { .. } => current.context("requeued while unassigned")?.to_ms = Some(event.ts),
                 EventKind::Closed { .. } => {
                     ensure!(is_open, "{session}: closed twice at {}", event.seq);
                     is_open = false;
-                    if let Some(holder) = holder {
-                        holder.to_ms = Some(event.ts);
+                    if let Some(current) = current {
+                        current.to_ms = Some(event.ts);
                     }
                 }
                 other => anyhow::bail!("{session}: {other:?} at {}", event.seq),
@@ -105,11 +109,12 @@ async fn run_visitor(
         let before = visitor.received.lock().events.len();
         visitor.client.send(*session, format!("visit {conversation}")).await?;
         let served = async || {
-            let holder =
-                visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.holder(*session)).await?;
-            let agent = agents.iter().find(|(id, _)| *id == holder).context("an unknown agent")?;
-            let is_assigned =
-                |received: &chaos_tests::person::Received| (received.holder(*session) == Some(holder)).then_some(());
+            let assignee =
+                visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.assignee(*session)).await?;
+            let agent = agents.iter().find(|(id, _)| *id == assignee).context("an unknown agent")?;
+            let is_assigned = |received: &chaos_tests::person::Received| {
+                (received.assignee(*session) == Some(assignee)).then_some(())
+            };
             agent.1.wait_for("the agent receives the assignment", WAIT_MAX, is_assigned).await?;
             // Wait long enough that seats are full and other visitors queue.
             wait::pause(HOLD_TIME).await;
@@ -210,12 +215,12 @@ async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, P
             check_full_seats_cannot_take(agents).await?;
         }
         let ends = wait::until("a visitor is assigned", WAIT_MAX, async || {
-            visitors.iter().find(|(session, visitor)| visitor.received.lock().holder(*session).is_some())
+            visitors.iter().find(|(session, visitor)| visitor.received.lock().assignee(*session).is_some())
         });
         let (session, visitor) = ends.await?;
         visitor.client.close(*session).await?;
         visitor
-            .wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(()))
+            .wait("the conversation is closed", |received| received.assignee(*session).is_none().then_some(()))
             .await?;
     }
     wait_until_idle(cluster).await

@@ -17,14 +17,14 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
     let session = new.session;
     visitor.client.send(session, "hello").await?;
     let ann = &agents[0].1;
-    ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     let sue = &agents[2].1;
     let name = agents[2].0.to_string();
     ensure!(refused(sue.client.watch(session, true).await)? == ErrorCode::Forbidden, "sue is not a supervisor yet");
     admin(&cluster, &["agents", "set-role", &name, "--role", "supervisor"]).await?;
     wait::until("sue is a supervisor", wait_timeout(), async || sue.client.watch(session, true).await.ok()).await?;
     sue.client.watch(session, true).await.context("watching twice")?;
-    sue.wait("sue receives the earlier events", |received| received.holder(session)).await?;
+    sue.wait("sue receives the earlier events", |received| received.assignee(session)).await?;
     ann.client.send(session, "how can I help?").await?;
     let has_message = |received: &Received| received.events.iter().any(|event| event.seq == 3).then_some(());
     sue.wait("sue receives new events", has_message).await?;
@@ -47,7 +47,7 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
 
     // Sue takes over the conversation, and gives it back to Ann.
     sue.client.transfer(session, TransferTo::Agent(agents[2].0)).await?;
-    let is_assigned_to = |agent| move |received: &Received| (received.holder(session) == Some(agent)).then_some(());
+    let is_assigned_to = |agent| move |received: &Received| (received.assignee(session) == Some(agent)).then_some(());
     visitor.wait("sue is assigned", is_assigned_to(agents[2].0)).await?;
     wait::until("sue answers", wait_timeout(), async || sue.client.send(session, "Sue here").await.ok()).await?;
     ensure!(refused(ann.client.send(session, "no, me").await)? == ErrorCode::Forbidden);
@@ -113,11 +113,11 @@ async fn closed_site_queues_visitors_and_shows_its_opening_time() -> anyhow::Res
     let (other, second) = Person::visitor(&cluster, 1).await?;
     second.client.send(other.session, "and I another").await?;
     wait::until("ann takes it", wait_timeout(), async || ann.client.take(other.session, 1).await.ok()).await?;
-    ann.wait("ann is assigned", |received| received.holder(other.session)).await?;
+    ann.wait("ann is assigned", |received| received.assignee(other.session)).await?;
     ensure!(desk(&cluster).await?["closed_until_ms"].is_u64());
 
     admin(&cluster, &["desks", "set-rules", SITE]).await?;
-    visitor.wait("the site opens and ann is assigned", |received| received.holder(new.session)).await?;
+    visitor.wait("the site opens and ann is assigned", |received| received.assignee(new.session)).await?;
     let bad = cluster.command(&["admin", "desks", "set-rules", SITE, "--hours", r#"{"zone":"Mars"}"#], "").await;
     ensure!(bad.is_err_and(|error| error.to_string().contains("time zone")));
     Ok(())

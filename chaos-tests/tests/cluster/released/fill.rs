@@ -74,7 +74,8 @@ impl DataSeeder<'_> {
         let (new, visitor) = Person::visitor(self.cluster, 0).await?;
         let session = new.session;
         visitor.client.send(session, "我的订单在哪里？ 🙂").await?;
-        ann.wait("the conversation", |received| received.holder(session).filter(|agent| *agent == self.agent)).await?;
+        ann.wait("the conversation", |received| received.assignee(session).filter(|agent| *agent == self.agent))
+            .await?;
         let answer = ann.client.send(session, "On its way <b>now</b>").await?;
         let events = format!("/v1/conversations/{session}/events");
         for act in [

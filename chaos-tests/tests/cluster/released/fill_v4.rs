@@ -327,7 +327,7 @@ pub async fn end_to_end(vault: &Shop, signing: &SigningKey) -> anyhow::Result<En
     agent_keys.decrypt(&site_secrets, &question)?;
     let owner = Party::Agent(vault.owner.id);
     let agent = Person::start(Config::new(vault.cluster.clients_from(0), vault.owner.token.clone(), owner));
-    agent.wait("the assignment", |received| received.holder(session)).await?;
+    agent.wait("the assignment", |received| received.assignee(session)).await?;
     agent.client.send_content(session, agent_keys.encrypt(&site_secrets, &secrets::REPLY.into())?).await?;
     visitor.client.close(session).await?;
     Ok((session, keys, device))

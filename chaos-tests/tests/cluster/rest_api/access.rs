@@ -294,15 +294,15 @@ impl Callers {
     /// Sends a request with every credential that the route must deny. Returns those that were not denied.
     async fn check_denied(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
         let (path, body) = (self.resources.path(route), self.resources.body(route));
-        let mut wrong = Vec::new();
+        let mut failures = Vec::new();
         for (caller, token, expected) in self.denied(route)? {
             let response = call(self.addr(), &token, route.method.name(), &path, body.as_ref()).await?;
             let kind = plain::header(&response.head, "content-type");
             if response.status != expected || kind != Some("application/problem+json") {
-                wrong.push(format!("{} as {caller}: {} {kind:?}", route.words, response.status));
+                failures.push(format!("{} as {caller}: {} {kind:?}", route.words, response.status));
             }
         }
-        Ok(wrong)
+        Ok(failures)
     }
 
     /// Sends a request as the other tenant. Names resolve within that tenant's site, so the resources of this site are
@@ -312,9 +312,9 @@ impl Callers {
         let has = |part: &str| route.path.contains(part);
         let is_upsert = route.words.ends_with(" set") || route.words.ends_with(" remove");
         let names_resource = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !is_upsert;
-        let mut wrong = Vec::new();
+        let mut failures = Vec::new();
         if route.words == ENDS_OWN_LOGINS {
-            return Ok(wrong);
+            return Ok(failures);
         }
         for (caller, token) in [("a foreign owner", &self.foreign_owner), ("a foreign key", &self.foreign_key)] {
             let body = self.resources.body(route);
@@ -342,10 +342,10 @@ impl Callers {
                 (true, false) => response.status < 300,
             };
             if !is_expected || response.text().contains("demo-") || response.text().contains(&self.resources.session) {
-                wrong.push(format!("{} as {caller}: {} {}", route.words, response.status, response.text()));
+                failures.push(format!("{} as {caller}: {} {}", route.words, response.status, response.text()));
             }
         }
-        Ok(wrong)
+        Ok(failures)
     }
 
     /// Sends a request with credentials that the route allows. It may fail for other reasons, but must not be denied.
@@ -357,7 +357,7 @@ impl Callers {
         if route.access.scope.name().is_some() && route.words != NOT_FOR_KEYS {
             allowed.push(("a key", self.every_scope.as_str()));
         }
-        let mut wrong = Vec::new();
+        let mut failures = Vec::new();
         let spare = format!("spare-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed));
         let (spare, spare_token) = add_account(&self.cluster, SITE, &spare, "agent").await?;
         if route.words == ENDS_OWN_LOGINS {
@@ -384,10 +384,10 @@ impl Callers {
             let is_not_assigned = OWN_CONVERSATION_ONLY.contains(&route.words)
                 && ["is not yours", "not assigned to you"].iter().any(|part| response.text().contains(part));
             if !is_known || matches!(response.status, 401 | 403) && !is_not_assigned {
-                wrong.push(format!("{} must allow {caller}: {} {}", route.words, response.status, response.text()));
+                failures.push(format!("{} must allow {caller}: {} {}", route.words, response.status, response.text()));
             }
         }
-        Ok(wrong)
+        Ok(failures)
     }
 }
 
@@ -395,20 +395,20 @@ impl Callers {
 async fn every_route_enforces_roles_scopes_and_tenant_isolation() -> anyhow::Result<()> {
     let callers = Callers::start().await?;
     let before = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
-    let (mut wrong, mut denied) = (Vec::new(), 0);
+    let (mut failures, mut denied) = (Vec::new(), 0);
     for route in table() {
         let body = callers.resources.body(&route);
         ensure!(route.body.is_some() == body.is_some(), "{}: add a sample body to `Resources::body`", route.words);
         denied += callers.denied(&route)?.len() + 2;
-        wrong.extend(callers.check_denied(&route).await?);
-        wrong.extend(callers.check_foreign(&route).await?);
+        failures.extend(callers.check_denied(&route).await?);
+        failures.extend(callers.check_foreign(&route).await?);
     }
     println!("{denied} pairs of route and credential were denied or confined to their own site");
     let after = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
     ensure!(after == before, "a denied caller changed the site:\n{before}\n{after}");
     for route in table() {
-        wrong.extend(callers.check_allowed(&route).await?);
+        failures.extend(callers.check_allowed(&route).await?);
     }
-    ensure!(wrong.is_empty(), "{wrong:#?}");
+    ensure!(failures.is_empty(), "{failures:#?}");
     Ok(())
 }

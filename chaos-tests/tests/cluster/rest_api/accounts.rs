@@ -142,14 +142,14 @@ async fn demotion_to_viewer_reassigns_conversations() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&desk.cluster, 0).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let ann = desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    let ann = desk.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     add_account(&desk.cluster, SITE, "bob", "agent").await?;
     let (bob, bob_console) = Person::agent(&desk.cluster, "bob", PASSWORD, 2).await?;
     bob_console.wait("the agent has a seat", |received| received.seat.clone()).await?;
     let role = json!({ "role": "viewer" });
     desk.call_ok(&desk.owner, "PUT", &format!("/v1/agents/{ann}/role"), Some(role)).await?;
     expect_disconnected(&desk.ann).await?;
-    bob_console.wait("bob is assigned", |received| received.holder(session).filter(|agent| *agent == bob)).await?;
+    bob_console.wait("bob is assigned", |received| received.assignee(session).filter(|agent| *agent == bob)).await?;
     ensure!(desk.status(2, &desk.ann_token).await? == 200, "a viewer must still be able to read");
     let message = json!({ "text": "still me" });
     let response =
@@ -197,7 +197,7 @@ async fn closed_site_rejects_everyone_and_reopens_with_its_history() -> anyhow::
     let key = create_key(&desk.cluster.node(1).client, &desk.owner, "crm", &["conversations:read"]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     visitor.client.send(new.session, "hello").await?;
-    desk.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
     let path = format!("/admin/v1/sites/{SITE}/closed");
     admin_call(&desk.cluster, "PUT", &path, &json!({ "closed": true })).await?;
     expect_disconnected(&desk.ann).await?;
@@ -288,15 +288,18 @@ async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Res
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let ann = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
+    let ann = visitor.wait("an agent is assigned", |received| received.assignee(session)).await?;
     let seen = visitor.received.lock().events.last().context("no event")?.seq;
     let is_refused = |result: Result<(), ClientError>| matches!(result, Err(ClientError::Refused(_)));
     ensure!(is_refused(sid_console.client.close_seen(session, seen).await), "closed from another site");
     ensure!(is_refused(sid_console.client.transfer(session, TransferTo::Agent(*sid)).await), "taken to another site");
-    let holder = if ann == *sue { sue_console } else { &desk.ann };
-    ensure!(is_refused(holder.client.transfer(session, TransferTo::Agent(*sid)).await), "transferred to another site");
+    let assignee = if ann == *sue { sue_console } else { &desk.ann };
+    ensure!(
+        is_refused(assignee.client.transfer(session, TransferTo::Agent(*sid)).await),
+        "transferred to another site"
+    );
     visitor.client.send(session, "still there?").await?;
-    ensure!(visitor.received.lock().holder(session) == Some(ann), "the assignment changed");
+    ensure!(visitor.received.lock().assignee(session) == Some(ann), "the assignment changed");
     // Supervisors of the same site may close it.
     sue_console.client.close_seen(session, seen).await?;
     let is_closed = |received: &Received| {

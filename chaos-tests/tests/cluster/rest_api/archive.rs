@@ -51,7 +51,7 @@ impl Desk {
     async fn start_chat(&self, nth: usize) -> anyhow::Result<(SessionId, VisitorId, Person)> {
         let (new, visitor) = Person::visitor(&self.cluster, nth % self.cluster.members().count()).await?;
         visitor.client.send(new.session, format!("我想申请退款，订单号是 secret{nth}")).await?;
-        self.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+        self.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
         for n in 0..6 {
             self.ann.client.send(new.session, format!("您好，订单 {n} 正在处理，请稍等。One moment, please.")).await?;
             visitor.client.send(new.session, format!("Thank you, and where is parcel {n} of secret{nth}?")).await?;

@@ -47,7 +47,7 @@ impl Desk {
     async fn start_chat(&self, nth: usize) -> anyhow::Result<Chat> {
         let (new, person) = Person::visitor(&self.cluster, nth).await?;
         person.client.send(new.session, "hello").await?;
-        self.ann.wait("ann is assigned", |status| status.holder(new.session)).await?;
+        self.ann.wait("ann is assigned", |status| status.assignee(new.session)).await?;
         Ok(Chat { session: new.session, visitor: new.visitor, token: new.token, person })
     }
 

@@ -123,7 +123,7 @@ impl Chat {
         let nodes = cluster.clients_from(2);
         let window = Person::start(Config::new(nodes, new.token.clone(), Party::Visitor(new.visitor)));
         visitor.client.send(session, "something is broken").await?;
-        console.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        console.wait("ann is assigned", |received| (received.assignee(session) == Some(ann)).then_some(())).await?;
         Ok(Chat { cluster, session, visitor_token: new.token, visitor, window, ann_token, console })
     }
 

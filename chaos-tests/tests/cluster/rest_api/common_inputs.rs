@@ -115,7 +115,7 @@ async fn names_are_case_insensitive() -> anyhow::Result<()> {
     }
     let (new, visitor) = Person::visitor(&site.cluster, 0).await?;
     visitor.client.send(new.session, "Where is my parcel?").await?;
-    site.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+    site.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
     let conversation = format!("/v1/conversations/{}", new.session);
     let filled = call_ok(&site.cluster, &site.ann_token, "GET", &format!("{conversation}/canned/HELLO"), None).await?;
     ensure!(filled["text"] == "Good day", "{filled}");

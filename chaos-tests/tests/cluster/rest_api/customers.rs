@@ -44,23 +44,23 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
     ensure!(view["attributes"]["visitor"]["email"] == "mia@home.example", "{view}");
     ensure!(names(&desk, "555-0147").await? == ["Mia"]);
 
-    let (new, _, claimant) = desk.start_chat("I am Mia").await?;
+    let (new, _, unverified_visitor) = desk.start_chat("I am Mia").await?;
     let merge = async |from, into: Value| {
         desk.call(&desk.owner, "POST", &format!("/v1/customers/{from}/merge"), Some(json!({ "into": into }))).await
     };
     ensure!(merge(old, json!(new)).await?.status == 409, "the conversation is open");
     desk.ann.client.close(old).await?;
     ensure!(json_of(&merge(old, json!(new)).await?)?["name"] == "Mia");
-    let history = claimant.client.history(old, HistoryFrom::After(0), None).await;
+    let history = unverified_visitor.client.history(old, HistoryFrom::After(0), None).await;
     ensure!(code(history)? == ErrorCode::Forbidden, "an unverified visitor read the merged history");
 
     desk.ann.client.close(new).await?;
-    let kept =
+    let imported =
         desk.call_ok(&desk.ann_token, "POST", "/v1/customers", Some(json!({ "email": "C7@home.example" }))).await?;
-    ensure!(kept["name"] == "Customer 7" && kept["attributes"]["orders"] == "3", "{kept}");
-    ensure!(merge(new, kept["session"].clone()).await?.status == 200);
-    ensure!(desk.call_ok(&desk.ann_token, "GET", &path, None).await?["session"] == kept["session"]);
-    let visitor = format!("/v1/visitors/{}", kept["visitor"].as_str().context("no visitor")?);
+    ensure!(imported["name"] == "Customer 7" && imported["attributes"]["orders"] == "3", "{imported}");
+    ensure!(merge(new, imported["session"].clone()).await?.status == 200);
+    ensure!(desk.call_ok(&desk.ann_token, "GET", &path, None).await?["session"] == imported["session"]);
+    let visitor = format!("/v1/visitors/{}", imported["visitor"].as_str().context("no visitor")?);
     ensure!(desk.call_ok(&desk.owner, "GET", &format!("{visitor}/export"), None).await?.to_string().contains("secret"));
     desk.call_ok(&desk.owner, "DELETE", &visitor, None).await?;
     let events = desk.call_ok(&desk.owner, "GET", &format!("/v1/conversations/{old}/events"), None).await?;
@@ -76,7 +76,7 @@ async fn edited_and_deleted_note_stays_hidden_from_the_visitor() -> anyhow::Resu
     let (new, visitor) = Person::visitor(&desk.cluster, 1).await?;
     let (session, addr) = (new.session, &desk.cluster.node(1).client);
     visitor.client.send(session, "hello").await?;
-    desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     let path = format!("/v1/conversations/{session}");
     let file = uploaded(addr, &desk.ann_token, &format!("{path}/attachments?name=scan.txt"), "k", b"a scan").await?;
     let note = json!({ "note": { "text": "mastercard", "attachments": [file["id"]] } });
@@ -129,7 +129,7 @@ async fn the_desk_shows_an_agent_whose_node_died_as_unreachable() -> anyhow::Res
 }
 
 #[tokio::test]
-async fn undo_and_forced_transfer_exceed_capacity_and_reopen_unsnoozes() -> anyhow::Result<()> {
+async fn reopen_and_forced_transfer_ignore_capacity_and_reopen_ends_a_snooze() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let (first, _, _) = desk.start_chat("first").await?;
     let ann = desk.show(first).await?["agent"].clone();
@@ -143,7 +143,7 @@ async fn undo_and_forced_transfer_exceed_capacity_and_reopen_unsnoozes() -> anyh
     desk.ann.client.close(first).await?;
     let next = desk
         .ann
-        .wait("the free capacity is used", |received| waiting.iter().position(|one| received.holder(*one).is_some()))
+        .wait("the free capacity is used", |received| waiting.iter().position(|one| received.assignee(*one).is_some()))
         .await?;
     desk.ann.client.act(first, Act::Reopen { conversation: 1 }).await?;
     ensure!(desk.show(first).await?["agent"] == ann);

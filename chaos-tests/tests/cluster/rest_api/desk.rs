@@ -47,7 +47,7 @@ impl Desk {
     pub async fn start_chat(&self, text: &str) -> anyhow::Result<(SessionId, VisitorId, Person)> {
         let (new, visitor) = Person::visitor(&self.cluster, 2).await?;
         visitor.client.send(new.session, text).await?;
-        self.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+        self.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
         self.ann.client.send(new.session, format!("about {text}?")).await?;
         Ok((new.session, new.visitor, visitor))
     }

@@ -181,7 +181,7 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
 
     let (card, ann, visitor) = ("4111 1111 1111 1111", site.agent("ann", Via::Ws).await?, site.visitor().await?);
     let sent = visitor.send(card.into()).await?;
-    ann.person.wait("ann is assigned", |state| state.holder(visitor.session)).await?;
+    ann.person.wait("ann is assigned", |state| state.assignee(visitor.session)).await?;
     ensure!(AgentSession::new(visitor.session).decrypt(&ann.secrets, &sent)?.text == card);
     let events = format!("/v1/conversations/{}/events", visitor.session);
     let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await?.to_string();
@@ -219,7 +219,7 @@ async fn agent_can_read_earlier_messages_after_a_transfer() -> anyhow::Result<()
         chat.transfer(session, TransferTo::Agent(bob.id)).await.ok()
     })
     .await?;
-    bob.person.wait("bob is assigned", |state| state.holder(session).filter(|agent| *agent == bob.id)).await?;
+    bob.person.wait("bob is assigned", |state| state.assignee(session).filter(|agent| *agent == bob.id)).await?;
     let (chat, mut keys) = (&bob.person.client, AgentSession::new(session));
     let events = chat.history(session, HistoryFrom::After(0), None).await?.events;
     let texts: Vec<_> = events.iter().filter_map(|event| Some(keys.decrypt(&bob.secrets, event).ok()?.text)).collect();

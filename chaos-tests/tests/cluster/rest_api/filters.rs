@@ -66,8 +66,10 @@ impl Conversations {
             let ts = visitor.client.send(session, "kiwi").await?.ts;
             if let Some(agent) = agent {
                 let desk = &self.consoles[usize::from(agent == self.bob)];
-                desk.wait("the agent is assigned", |received| (received.holder(session) == Some(agent)).then_some(()))
-                    .await?;
+                desk.wait("the agent is assigned", |received| {
+                    (received.assignee(session) == Some(agent)).then_some(())
+                })
+                .await?;
             }
             ensure!(self.all.last().is_none_or(|(_, _, before)| *before < ts), "two messages have the same timestamp");
             self.all.push((session, visitor, ts));

@@ -30,7 +30,7 @@ async fn node_accepts_every_example_in_the_guides() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let (silent, _page) = Person::visitor(&cluster, 0).await?;
     let question_seq = visitor.client.send(new.session, "Where is my parcel?").await?.seq;
-    ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+    ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
     let reply_seq = ann.client.send(new.session, "I look").await?.seq;
     let conversation = format!("/v1/conversations/{}", new.session);
     let file = upload(&cluster, &ann_token, &format!("{conversation}/attachments?name=a.txt")).await?;

@@ -40,7 +40,7 @@ impl Teams {
         }
         let (session, visitor) = new_visitor(&desk, Some(TeamId(1)), 2).await?;
         visitor.client.send(session, "hello").await?;
-        desk.ann.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        desk.ann.wait("ann is assigned", |received| (received.assignee(session) == Some(ann)).then_some(())).await?;
         Ok(Teams { desk, bob_token, bob: bob_console, ids: [ann, bob], session, visitor })
     }
 
@@ -79,7 +79,7 @@ impl Teams {
     async fn wait_for_assignee(&self, agent: AgentId) -> anyhow::Result<()> {
         let session = self.session;
         let is_assigned =
-            |received: &chaos_tests::person::Received| (received.holder(session) == Some(agent)).then_some(());
+            |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agent)).then_some(());
         self.visitor.wait("the visitor receives the assignment", is_assigned).await?;
         let console = if agent == self.ids[0] { &self.desk.ann } else { &self.bob };
         console.wait("the agent receives the assignment", is_assigned).await
@@ -226,14 +226,16 @@ async fn expect_routed_to(
     agent: AgentId,
 ) -> anyhow::Result<()> {
     visitor.client.send(*session, "hello").await?;
-    let holder = visitor.wait("an agent is assigned", |received| received.holder(*session)).await?;
-    ensure!(holder == agent, "assigned to {holder}");
+    let assignee = visitor.wait("an agent is assigned", |received| received.assignee(*session)).await?;
+    ensure!(assignee == agent, "assigned to {assignee}");
     let console = if agent == teams.ids[0] { &teams.desk.ann } else { &teams.bob };
     console
-        .wait("the agent receives the assignment", |received| (received.holder(*session) == Some(agent)).then_some(()))
+        .wait("the agent receives the assignment", |received| {
+            (received.assignee(*session) == Some(agent)).then_some(())
+        })
         .await?;
     console.client.close(*session).await?;
-    visitor.wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(())).await
+    visitor.wait("the conversation is closed", |received| received.assignee(*session).is_none().then_some(())).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -107,7 +107,7 @@ impl MailSite {
         let (new, visitor) = Person::visitor(&self.cluster, 2).await?;
         self.report_facts(&visitor, new.session, &[("email", email)]).await?;
         visitor.client.send(new.session, "hello").await?;
-        self.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+        self.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
         Ok((new.session, new.token, visitor))
     }
 
@@ -124,7 +124,7 @@ impl MailSite {
         let me = Party::Visitor(text("visitor")?.parse()?);
         let visitor = Person::start(Config::new(self.cluster.clients_from(2), token.clone(), me));
         visitor.client.send(session, "hello").await?;
-        self.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+        self.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
         Ok((session, token, visitor))
     }
 
@@ -448,7 +448,7 @@ async fn only_a_supervisor_can_email_a_transcript_to_another_address() -> anyhow
     mail.ann.client.send(session, "about your first order").await?;
     mail.ann.client.close(session).await?;
     visitor.client.send(session, "now something else").await?;
-    mail.ann.wait("ann is assigned again", |received| received.holder(session)).await?;
+    mail.ann.wait("ann is assigned again", |received| received.assignee(session)).await?;
     let path = format!("/v1/conversations/{session}/transcript/mail");
     mail.call_ok("POST", &path, Some(json!({}))).await?;
     let last = mail.wait_for_emails("bea@example.com", 1).await?.remove(0);

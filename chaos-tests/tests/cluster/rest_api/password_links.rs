@@ -32,7 +32,7 @@ async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
     let (_, owner) = add_account(cluster, SITE, "the-owner", "owner").await?;
     let role = |role: &str| ("PUT", "/role", Some(json!({ "role": role })));
     let suspend = |suspended: bool| ("PUT", "/suspended", Some(json!({ "suspended": suspended })));
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for (case, is_creator, changes) in [
         ("promoted", false, vec![role("owner")]),
         ("promoted-and-back", false, vec![role("supervisor"), role("agent")]),
@@ -53,10 +53,10 @@ async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
         if use_link(cluster, &link).await? != 422
             || http::login(&cluster.node(1).client, SITE, case, PASSWORD).await.is_err()
         {
-            wrong.push(case);
+            failures.push(case);
         }
     }
-    ensure!(wrong.is_empty(), "the link still works: {wrong:?}");
+    ensure!(failures.is_empty(), "the link still works: {failures:?}");
 
     let (agent, agent_token) = add_account(cluster, SITE, "unchanged", "agent").await?;
     let link = create_link(cluster, &owner, agent).await?;

@@ -28,7 +28,7 @@ impl Desk {
         let (session, ann) = (*session, self.ann);
         let console = self.console.as_ref().context("ann has disconnected")?;
         visitor.client.send(session, "hello").await?;
-        console.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        console.wait("ann is assigned", |received| (received.assignee(session) == Some(ann)).then_some(())).await?;
         console.client.send(session, "good day").await?;
         visitor.client.send(session, "thank you").await?;
         let label = Act::Label { label: "=vip".into(), on: true };

@@ -74,7 +74,7 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
     let (_, agent) = Person::agent(&site.cluster, "ann", PASSWORD, 0).await?;
     agent.client.follow_inbox(true).await?;
     for (session, visitor) in &visitors {
-        agent.wait("the assignment", |received| (received.holder(*session) == Some(ann)).then_some(())).await?;
+        agent.wait("the assignment", |received| (received.assignee(*session) == Some(ann)).then_some(())).await?;
         agent.client.send(*session, "sorry").await?;
         visitor.client.send(*session, "and now?").await?;
         let line = agent.wait("the next target", |received| {
@@ -137,7 +137,7 @@ async fn exports_match_the_report_and_list_every_conversation() -> anyhow::Resul
     let (ann, _) = add_account(&site.cluster, SITE, "ann", "agent").await?;
     let (_, agent) = Person::agent(&site.cluster, "ann", PASSWORD, 0).await?;
     let (session, visitor) = site.visitors(1).await?.remove(0);
-    agent.wait("the assignment", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+    agent.wait("the assignment", |received| (received.assignee(session) == Some(ann)).then_some(())).await?;
     agent.client.send(session, "hi").await?;
     agent.client.act(session, Act::Label { label: "=退款".into(), on: true }).await?;
     agent.client.close(session).await?;

@@ -69,7 +69,7 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
     desk.cluster.kill(2);
     let view = desk.as_ann("POST", &format!("{path}/accept"), Some(json!({ "offer": offer }))).await?;
     ensure!(view["session"] == json!(session.to_string()), "{view}");
-    visitor.wait("ann is assigned", |received| received.holder(session)).await?;
+    visitor.wait("ann is assigned", |received| received.assignee(session)).await?;
 
     // The visitor sees how far ann has read, and that she is typing. A cursor never moves backward.
     let head = visitor.received.lock().events.iter().map(|event| event.seq).max().context("no events were received")?;
@@ -132,7 +132,7 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
     ensure!(late_decline.status < 300 || late_decline.status == 409, "{}", late_decline.text());
     ensure!(desk.show(declined).await?["state"] == "waiting");
     desk.as_ann("POST", &format!("{path}/take"), Some(json!({ "conversation": 1 }))).await?;
-    desk.ann.wait("ann is assigned although she is away", |received| received.holder(declined)).await?;
+    desk.ann.wait("ann is assigned although she is away", |received| received.assignee(declined)).await?;
     // A reopened conversation can be taken at once, and the agent who took it can close it at once.
     for round in 0..5 {
         desk.as_ann("POST", &format!("{path}/close"), Some(json!({}))).await?;

@@ -155,7 +155,7 @@ async fn write_during_failovers(desk: &mut Desk, visitors: &[(SessionId, Person)
             }
         }
         let note = proto::model::action::Act::Note { text: "between us".into(), mentions: Vec::new() };
-        desk.ann.wait("ann is assigned", |received| received.holder(*session)).await?;
+        desk.ann.wait("ann is assigned", |received| received.assignee(*session)).await?;
         desk.ann.client.act(*session, note).await?;
         let victim = desk.cluster.leader_of(*session).await?;
         desk.cluster.kill(victim);

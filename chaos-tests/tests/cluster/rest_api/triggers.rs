@@ -86,7 +86,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
     let view = desk.show(session).await?;
     ensure!(view["state"] == "closed" && view["head"] == 1, "{view}");
     visitor.client.send(session, "43").await?;
-    desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     let history = desk.ann.client.history(session, HistoryFrom::After(0), None).await?;
     let kinds: Vec<&str> = history.events.iter().map(|event| event.kind.name()).collect();
     ensure!(kinds == ["prompt", "message", "assigned"], "{kinds:?}");
@@ -154,8 +154,8 @@ async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::
         let winner = if has_bob_won { &bob_console } else { &desk.ann };
         wait_reachable(&desk, winner).await?;
         visitor.client.send(session, "yes, please").await?;
-        let holder = winner.wait("the inviter is assigned", |received| received.holder(session)).await?;
-        ensure!((holder == bob) == has_bob_won);
+        let assignee = winner.wait("the inviter is assigned", |received| received.assignee(session)).await?;
+        ensure!((assignee == bob) == has_bob_won);
         let during_chat = invite(up[1], loser_token, session, "k-3").await?;
         ensure!(
             during_chat.status == 409 && during_chat.text().contains("already in a conversation"),

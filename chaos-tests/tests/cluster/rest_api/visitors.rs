@@ -22,7 +22,7 @@ async fn typed_attributes_ratings_and_blocks_work() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let (session, token) = (new.session, new.token.clone());
     visitor.client.send(session, "a question").await?;
-    desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     desk.ann.client.send(session, "about it?").await?;
     for (path, body) in [
         ("/v1/attributes/visitor/plan", json!({ "type": "choice", "options": ["free", "pro"] })),
@@ -199,7 +199,7 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
     for number in 0..6 {
         let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
         visitor.client.send(new.session, format!("secret{number}")).await?;
-        desk.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+        desk.ann.wait("ann is assigned", |received| received.assignee(new.session)).await?;
         pages.push((new, visitor));
     }
     let mut verified = Vec::new();
@@ -210,7 +210,7 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         let own = identify_from(&desk, &format!("u{number}"), &key, &new.token).await?;
         ensure!(own["merged"] == true, "{own}");
         let session: SessionId = own["session"].as_str().context("no session")?.parse()?;
-        desk.ann.wait("ann is assigned to the verified session", |received| received.holder(session)).await?;
+        desk.ann.wait("ann is assigned to the verified session", |received| received.assignee(session)).await?;
         verified.push((session, own));
     }
     for (number, ((new, _), (session, own))) in pages.iter().zip(&verified).enumerate() {

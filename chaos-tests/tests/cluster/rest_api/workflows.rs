@@ -30,7 +30,7 @@ impl Site {
         let (new, visitor) = Person::visitor(&cluster, 2).await?;
         let session = new.session;
         visitor.client.send(session, "is anybody there?").await?;
-        console.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        console.wait("ann is assigned", |received| (received.assignee(session) == Some(ann)).then_some(())).await?;
         let addrs = cluster.nodes().iter().map(|node| node.client.clone()).collect();
         Ok(Site { cluster, addrs, session, visitor, sue, sue_token, olga_token, ann_token, console })
     }
@@ -161,7 +161,7 @@ impl Site {
         ensure!(transferred.status == 200, "{}", transferred.text());
         let session = self.session;
         sue_console
-            .wait("sue is assigned", |received| (received.holder(session) == Some(self.sue)).then_some(()))
+            .wait("sue is assigned", |received| (received.assignee(session) == Some(self.sue)).then_some(()))
             .await?;
         let history = self.get(&self.path("/events?after=0&limit=200")).await?;
         let events = history["events"].as_array().context("no events")?;

@@ -28,7 +28,7 @@ const FILES_BYTES_MAX: u64 = 17 << 20;
 #[derive(Debug)]
 pub struct Batch {
     /// The first message.
-    pub of: QueuedSend,
+    pub queued_send: QueuedSend,
     pub completes: u32,
     /// The choices of the last message, which are sent as numbered lines.
     pub choices: Vec<String>,
@@ -42,12 +42,13 @@ impl Batch {
     /// # Errors
     /// The first message cannot be sent.
     pub fn next(account: &Account, work: &ChannelWork, now_ms: u64) -> Result<Option<Batch>, Failure> {
-        let of = work.messages[0].0;
-        if now_ms < of.since_ms + BATCH_MS {
+        let queued_send = work.messages[0].0;
+        if now_ms < queued_send.since_ms + BATCH_MS {
             return Ok(None);
         }
-        let mut batch = Batch { of, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true };
-        let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < of.since_ms + BATCH_MS);
+        let mut batch =
+            Batch { queued_send, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true };
+        let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + BATCH_MS);
         for event in due.map_while(|(_, event)| event.as_deref()) {
             let content @ (_, choices, files) = &content_of(account, event);
             if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX {
@@ -86,8 +87,9 @@ impl Batch {
         let invalid = || Failure::Refused(FailureReason::Unreachable, "an email address is not valid".into());
         let (mailbox, recipient) = address(account.get("address")).zip(address(&to.address)).ok_or_else(invalid)?;
         let (text, thread, name) = (self.texts.join("\n\n") + "\n", Thread::parse(&to.thread), one_line(name));
-        let reference = Part::new(session, &self.of, Body::Text { text: String::new(), choices: vec![] }).reference();
-        let hash = Sha256::digest(format!("{} {} {text}", self.of.since_ms, self.completes));
+        let reference =
+            Part::new(session, &self.queued_send, Body::Text { text: String::new(), choices: vec![] }).reference();
+        let hash = Sha256::digest(format!("{} {} {text}", self.queued_send.since_ms, self.completes));
         let id = format!("{reference}.{}@{}", hex::encode(&hash[..8]), from.domain());
         let header = |name, value: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned());
         // An email that starts a new thread gets no `Re:` prefix.

@@ -205,11 +205,11 @@ mod tests {
         assert_eq!(address_for_site(&all, "shop"), Some(&to("shop@example.com")));
         assert_eq!(address_for_site(&all, "demo"), Some(&to("reply@example.com")));
         assert_eq!(address_for_site(&all[..1], "demo"), None);
-        for (wrong, why) in
+        for (wrong, reason) in
             [("shop", "not a valid"), ("shop=", "not a valid"), ("customers-care@a.example", "at most 10")]
         {
             let error = wrong.parse::<ReplyAddressConfig>().unwrap_err();
-            assert!(error.contains(why), "{wrong}: {error}");
+            assert!(error.contains(reason), "{wrong}: {error}");
         }
     }
 }

@@ -105,9 +105,9 @@ fn parse_event(body: &[u8]) -> Result<InboundEvent, String> {
         "" | "message" => parse_message(&body)?,
         "edit" => match optional(&body, "text")? {
             text if text.trim().is_empty() => return Err("text is required".into()),
-            text => Content::Edit { of: id_at(&body, "of")?, text: text.into() },
+            text => Content::Edit { target: id_at(&body, "of")?, text: text.into() },
         },
-        "recall" => Content::Recall { of: id_at(&body, "of")? },
+        "recall" => Content::Recall { target: id_at(&body, "of")? },
         "status" => parse_status(&body)?,
         _ => return Err("type must be message, edit, recall or status".into()),
     };
@@ -116,7 +116,7 @@ fn parse_event(body: &[u8]) -> Result<InboundEvent, String> {
     if kind != "status" && own_reference(&id).is_some() {
         return Err("id belongs to a message from Everdesk: do not send replies back".into());
     }
-    if matches!(&content, Content::Edit { of, .. } | Content::Recall { of } if *of == id) {
+    if matches!(&content, Content::Edit { target, .. } | Content::Recall { target } if *target == id) {
         return Err("id must differ from of: each edit and recall needs its own id".into());
     }
     let mut from = Sender::new(id_at(&body, "user.id")?);
@@ -147,20 +147,20 @@ fn parse_message(body: &Value) -> Result<Content, String> {
 }
 
 fn parse_status(body: &Value) -> Result<Content, String> {
-    let of = own_reference(optional(body, "of")?).ok_or("of must be the id of a message from Everdesk")?;
+    let target = own_reference(optional(body, "of")?).ok_or("of must be the id of a message from Everdesk")?;
     match optional(body, "status")? {
-        status @ ("delivered" | "read") => Ok(Content::Receipt { of, is_read: status == "read" }),
+        status @ ("delivered" | "read") => Ok(Content::Receipt { target, is_read: status == "read" }),
         "failed" => {
             let detail = optional(body, "detail")?;
             let detail = if detail.is_empty() { "the app could not deliver the message" } else { detail };
-            Ok(Content::Failed { of, reason: FailureReason::Other, detail: detail.into() })
+            Ok(Content::Failed { target, reason: FailureReason::Other, detail: detail.into() })
         }
         _ => Err("status must be delivered, read or failed".into()),
     }
 }
 
 fn own_reference(id: &str) -> Option<Reference> {
-    Reference::parse(id).filter(|of| of.session.is_some())
+    Reference::parse(id).filter(|target| target.session.is_some())
 }
 
 /// The string at a path such as `user.name`. Empty if it is missing.

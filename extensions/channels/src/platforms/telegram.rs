@@ -123,7 +123,7 @@ fn parse_update(update: &Value) -> Option<InboundEvent> {
     let written = message["text"].as_str().or(message["caption"].as_str()).map(str::to_owned);
     let (id, content) = match edited {
         // A live location is a stream of edits without a text.
-        Some(_) => (format!("{id}/edit/{}", update["update_id"]), Content::Edit { of: id, text: written? }),
+        Some(_) => (format!("{id}/edit/{}", update["update_id"]), Content::Edit { target: id, text: written? }),
         None => (id, parse_content(message, written.unwrap_or_default())),
     };
     let facts = vec![

@@ -24,7 +24,7 @@ fn encoder_runs_only_if_word_confidence_is_low() {
 fn ranking_falls_back_to_words_if_encoder_differs_or_fails() {
     let model = Model::train(&shop(), Some(&FakeEncoder::new("a"))).unwrap();
     let by_words = Model::train(&shop(), None).unwrap().rank("is there a size chart", 1.0, None);
-    let failing = FakeEncoder { fails: true, ..FakeEncoder::new("a") };
+    let failing = FakeEncoder { should_fail: true, ..FakeEncoder::new("a") };
     assert!(matches!(Model::train(&shop(), Some(&failing)), Err(Error::Encoder(_))));
     for encoder in [FakeEncoder::new("b"), failing] {
         assert_eq!(model.rank("is there a size chart", 1.0, Some(&encoder)), by_words);

@@ -34,12 +34,12 @@ fn shop_questions(kinds: &[&str]) -> Vec<(String, String)> {
 struct FakeEncoder {
     hash: &'static str,
     calls: AtomicUsize,
-    fails: bool,
+    should_fail: bool,
 }
 
 impl FakeEncoder {
     fn new(hash: &'static str) -> Self {
-        Self { hash, calls: AtomicUsize::new(0), fails: false }
+        Self { hash, calls: AtomicUsize::new(0), should_fail: false }
     }
 
     fn take_calls(&self) -> usize {
@@ -54,7 +54,7 @@ impl Embedder for FakeEncoder {
 
     fn encode(&self, text: &str) -> Result<Vec<f32>, Error> {
         self.calls.fetch_add(1, Ordering::Relaxed);
-        if self.fails {
+        if self.should_fail {
             return Err(Error::Encoder("out of memory".to_owned()));
         }
         let topic = if text.contains("warranty") || text.contains("保修") { "warranty" } else { text };

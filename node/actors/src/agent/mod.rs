@@ -100,7 +100,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn the_first_login_in_a_new_cluster_is_not_refused() {
-        let (cluster, _data) = test_node::alone().await;
+        let (cluster, _data) = test_node::start_single_node().await;
         let (site, name, device) = (SiteId(1), "ann".to_owned(), String::new());
         let change = Box::new(AgentChange::LogIn { site, name, token: [7; 32], device });
         let login = ShardCall::Propose(Command::Agent { agent: AgentId(1), change });

@@ -119,12 +119,12 @@ impl Sessions {
         let now = Instant::now();
         let Some(node) = self.node.upgrade() else { return };
         let idle_max = Duration::from_secs(number(&node, SESSION_IDLE));
-        self.passivate(|active| now.duration_since(active.used) > idle_max);
-        let mut ages = self.actors.map(|active| active.used);
+        self.passivate(|active| now.duration_since(active.last_used) > idle_max);
+        let mut ages = self.actors.map(|active| active.last_used);
         if let over @ 1.. = ages.len().saturating_sub(ACTORS_MAX) {
             ages.sort_unstable();
             let oldest = ages[over.min(ages.len() - 1)];
-            self.passivate(|active| active.used <= oldest);
+            self.passivate(|active| active.last_used <= oldest);
         }
     }
 

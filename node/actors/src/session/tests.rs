@@ -63,7 +63,7 @@ pub(super) struct Node {
 impl Node {
     pub(super) async fn start() -> Node {
         // All sessions are in the same shard, which must keep running.
-        let (cluster, data) = test_node::alone().await;
+        let (cluster, data) = test_node::start_single_node().await;
         let node = Node { cluster, _data: data };
         for session in [TARGET, OTHER] {
             let (site, visitor) = (SiteId(1), VisitorId(session.0));

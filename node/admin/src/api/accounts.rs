@@ -122,7 +122,7 @@ pub struct AgentsQuery {
 pub async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
     let site = match &query.site {
         None => None,
-        Some(name) => Some(node_api::routing::desk::site_of(&app, name)?),
+        Some(name) => Some(node_api::routing::desk::site_id_by_name(&app, name)?),
     };
     agents_of(&app, site, query.after.as_deref(), query.limit)
 }

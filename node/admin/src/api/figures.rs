@@ -3,7 +3,7 @@
 use super::nodes::known;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
-use node_services::activity::recent_figures::MetricsSample;
+use node_services::activity::recent_metrics::MetricsSample;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask;

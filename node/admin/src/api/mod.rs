@@ -67,7 +67,7 @@ pub fn configure(config: &mut ServiceConfig) {
     static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(document);
     register::<OperatorGuard, _>(config, &TABLE, |resource| resource);
     // Metrics are also served here, for any token, so that they need not be public on the client listener.
-    register_authenticated::<OperatorGuard>(config, "/metrics", web::get().to(node_services::health::figures));
+    register_authenticated::<OperatorGuard>(config, "/metrics", web::get().to(node_services::health::render_metrics));
     // Health checks are also served here, because a node at its client connection limit is still alive.
     register_public(config, web::resource("/health/live").get(node_services::health::live));
     register_public(config, web::resource("/health/ready").get(node_services::health::ready));

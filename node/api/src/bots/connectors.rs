@@ -102,7 +102,7 @@ pub async fn set(
     app.outbound
         .allowed_for(&bots.site_name(site))
         .check(&url)
-        .map_err(|why| Problem::refused(format!("url: {why}")))?;
+        .map_err(|reason| Problem::refused(format!("url: {reason}")))?;
     if new_key.is_none()
         && !old.key.is_empty()
         && Url::parse(&old.settings.url).is_ok_and(|old| old.origin() != url.origin())

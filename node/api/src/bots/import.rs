@@ -68,7 +68,7 @@ pub async fn import(
             }
             if let Some(bot) = &bot {
                 entry.bots = vec![bot.clone()];
-                entry.validate().map_err(|why| Problem::refused(format!("{name}: {why}")))?;
+                entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
             }
         }
         let items = to_items(&base, entries.iter().map(|(name, entry)| (name, entry)))?;

@@ -62,10 +62,10 @@ pub async fn bot_report(
     let BotReportQuery { from, to, zone } = query.into_inner();
     let (sums, partial) = totals(&app, site, ReportKind::Bot, ReportQuery::for_period(from, to, zone)).await?;
     let known = bots.bots_of(&bots.site(site));
-    let row = |(id, figures): (u128, Metrics)| {
+    let row = |(id, metrics): (u128, Metrics)| {
         let id = BotId(id as u64);
         let name = known.iter().find(|bot| bot.id == id).map(|bot| bot.name.clone());
-        let Metrics { opened, from_system, closed, requeued, .. } = figures;
+        let Metrics { opened, from_system, closed, requeued, .. } = metrics;
         BotMetrics { id, name, conversations: opened, answers: from_system, resolved: closed, handed_off: requeued }
     };
     Ok(Json(BotReport { partial, bots: sums.into_iter().map(row).collect() }))
@@ -77,5 +77,5 @@ pub(crate) async fn entry_stats(app: &Data<App>, site: SiteId) -> BTreeMap<u128,
     // The counts are optional, so the list is shown without them if there are too many rows.
     let (sums, _) =
         totals(app, site, ReportKind::Entry, ReportQuery::for_period(Some(from), None, None)).await.unwrap_or_default();
-    sums.into_iter().map(|(id, figures)| (id, (figures.from_system, figures.requeued))).collect()
+    sums.into_iter().map(|(id, metrics)| (id, (metrics.from_system, metrics.requeued))).collect()
 }

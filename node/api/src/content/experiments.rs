@@ -135,14 +135,14 @@ pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
     let period = ReportQuery::for_period(Some(QueryTime::At(from_ms)), None, None);
     let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;
     let all = &experiment.settings.variants;
-    let figures: Vec<_> =
+    let variant_totals: Vec<_> =
         all.iter().map(|variant| sums.remove(&experiment.variant_id(variant).into()).unwrap_or_default()).collect();
-    let rows = all.iter().zip(&figures).zip(statistics::compare(&figures));
+    let rows = all.iter().zip(&variant_totals).zip(statistics::compare(&variant_totals));
     let variants: Vec<_> = rows
-        .map(|((variant, figures), metrics)| VariantReport {
+        .map(|((variant, variant_totals), metrics)| VariantReport {
             name: variant.name.clone(),
             percent: variant.percent,
-            visitors: figures.opened,
+            visitors: variant_totals.opened,
             metrics,
         })
         .collect();

@@ -5,7 +5,7 @@ use actix_web::web::{Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::email::site_of;
+use node_services::email::site_email_settings;
 use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
 use node_services::transcript::{Format, Transcript, answer, lines, newest};
 use node_sockets::calls::meta::read_meta;
@@ -42,7 +42,7 @@ pub async fn transcript(
     let view = own(&app, site, &path.session).await?;
     let (events, cut) = newest(&app, &view).await?;
     let (clock, names) = clock_and_names(&app, site, &events).await;
-    let (site, rules) = site_of(&app, site)?;
+    let (site, rules) = site_email_settings(&app, site)?;
     let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
     let mut lines = read_meta(&app, |state| {
         let name = |party| match party {

@@ -153,7 +153,7 @@ impl Definitions {
 
     /// Returns the attribute's defined name and the value's stored text. A null value has no text.
     pub(super) fn checked(&self, whose: Whose, name: &str, value: &Value) -> Result<(String, Option<String>), Problem> {
-        let refused = |name, why: &str| Problem::refused(format!("{}: {why}", item_name(whose, name)));
+        let refused = |name, reason: &str| Problem::refused(format!("{}: {reason}", item_name(whose, name)));
         let (name, attribute) = self.find(whose, name).ok_or_else(|| refused(name, "no such attribute"))?;
         let text = (!value.is_null()).then(|| attribute.text_of(value)).transpose();
         Ok((name.to_owned(), text.map_err(|expected| refused(name, &format!("must be {expected}")))?))

@@ -40,7 +40,7 @@ fn digits(phone: &str) -> String {
 
 /// Validates the value of `user` or of a contact detail. Null and blank strings have no text.
 pub fn checked_detail(name: &str, value: &Value) -> Result<Detail, Problem> {
-    let refused = |why: &str| Problem::refused(format!("{name}: {why}"));
+    let refused = |reason: &str| Problem::refused(format!("{name}: {reason}"));
     let value = match value {
         Value::Null => "",
         Value::String(text) => text.trim(),

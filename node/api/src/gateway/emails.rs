@@ -15,7 +15,7 @@ use node_services::attachments::only;
 use node_services::auth::visitor_login::{authenticate, check_open};
 use node_services::email::compose::{self, Site, page};
 use node_services::email::texts::{self, Texts};
-use node_services::email::{address, site_of};
+use node_services::email::{address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_services::http::registry::register_public;
 use node_services::http::route::{Open, Route};
@@ -128,7 +128,7 @@ async fn transcript(
     let view = of(&app, session).await?;
     check_open(&app, view.site)?;
     let (events, cut) = newest(&app, &view).await?;
-    let (name, rules) = site_of(&app, view.site)?;
+    let (name, rules) = site_email_settings(&app, view.site)?;
     let (clock, names) = clock_and_names(&app, view.site, &events).await;
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let language = query.language.as_deref().or_else(|| fact(&view, "language"));
@@ -146,7 +146,7 @@ struct TranscriptStatus {
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
     let view = of(&app, authenticate(&app, &request).await?).await?;
-    let can_send = app.mailer.is_some() && site_of(&app, view.site)?.1.on;
+    let can_send = app.mailer.is_some() && site_email_settings(&app, view.site)?.1.on;
     Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
 }
 
@@ -225,7 +225,7 @@ pub async fn queue_transcript(
     wanted: TranscriptRange,
     limited: bool,
 ) -> Result<(), Problem> {
-    let (_, rules) = site_of(app, view.site)?;
+    let (_, rules) = site_email_settings(app, view.site)?;
     if !rules.on {
         return Err(Problem::conflict("email is turned off for this site"));
     }

@@ -11,7 +11,7 @@ use node_base::http::assets::Asset;
 use node_base::http::refusal::refuse;
 use node_base::http::scheme::is_https;
 use node_services::app::App;
-use node_services::appearance::has_tag;
+use node_services::appearance::matches_etag;
 use node_services::http::cors::operators_origins;
 use node_services::http::registry::register_public;
 use proto::client::ErrorCode;
@@ -135,7 +135,7 @@ async fn page(
     if !is_page {
         // The ETag is weak, because a file's encodings differ in bytes but not in content.
         let tag = format!("W/{}", asset.etag);
-        if has_tag(request.headers(), header::IF_NONE_MATCH, asset.etag) {
+        if matches_etag(request.headers(), header::IF_NONE_MATCH, asset.etag) {
             return HttpResponse::NotModified()
                 .insert_header((header::CACHE_CONTROL, cache))
                 .insert_header((header::ETAG, tag))

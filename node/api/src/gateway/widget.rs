@@ -12,9 +12,9 @@ use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_services::app::App;
 use node_services::appearance::widget_view::{ProfileView, WidgetAgent, WidgetTeam, WidgetView};
-use node_services::appearance::{has_tag, last_known, tag_of};
+use node_services::appearance::{etag_of, last_known, matches_etag};
 use node_services::bots::Bots;
-use node_services::email::site_of;
+use node_services::email::site_email_settings;
 use node_services::resources::all as all_resources;
 use node_sockets::calls::meta::{find_site_by_name, read_meta};
 use node_sockets::site::desk::{DeskView, SeatView, State, TeamView};
@@ -46,8 +46,8 @@ pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site
         Err(problem) => return problem.error_response(),
     };
     let body = serde_json::to_vec(&*view).unwrap_or_default();
-    let tag = tag_of(&body);
-    if has_tag(request.headers(), header::IF_NONE_MATCH, &tag) {
+    let tag = etag_of(&body);
+    if matches_etag(request.headers(), header::IF_NONE_MATCH, &tag) {
         return HttpResponse::NotModified()
             .insert_header((header::ETAG, tag))
             .insert_header((header::CACHE_CONTROL, CACHE))
@@ -113,7 +113,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     })?;
     agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
-    let (_, email) = site_of(app, site)?;
+    let (_, email) = site_email_settings(app, site)?;
     let can_email = app.mailer.is_some() && email.on;
     let experiments = node_services::experiments::of_site(&app.cluster, site);
     let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;

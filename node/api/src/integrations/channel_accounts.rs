@@ -256,7 +256,7 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
         let url = url::Url::parse(base_url).ok().filter(|url| url.query().or(url.fragment()).is_none());
         let url = url.ok_or_else(|| Problem::refused("base_url must be a URL such as https://api.example.com"))?;
         let allowed = app.outbound.allowed_for(&site_name(app, account.site)?);
-        allowed.check_secure(&url).map_err(|why| Problem::refused(format!("base_url: {why}")))?;
+        allowed.check_secure(&url).map_err(|reason| Problem::refused(format!("base_url: {reason}")))?;
     }
     if account.missing_field().is_some() {
         Ok(())

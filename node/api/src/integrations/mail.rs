@@ -14,7 +14,7 @@ use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;
 use node_services::auth::access::Caller;
-use node_services::email::{self, address, site_of};
+use node_services::email::{self, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::calls::sessions::{SessionPath, known, own};
@@ -95,7 +95,7 @@ pub struct MailView {
 }
 
 fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
-    let (_, rules) = site_of(app, site)?;
+    let (_, rules) = site_email_settings(app, site)?;
     if rules == EmailRules::default() {
         return Ok(EmailRules { missed_after_s: MISSED_AFTER_S, form_after_s: FORM_AFTER_S, ..rules });
     }
@@ -104,7 +104,7 @@ fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
 
 fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
     let rules = rules_of(app, site)?;
-    let tag = tag_of(&rules);
+    let tag = etag_of(&rules);
     let EmailRules { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, .. } = rules;
     let language = match language {
         EmailLanguage::English => Language::English,
@@ -116,8 +116,8 @@ fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
 }
 
 /// The `ETag` of these settings, the same at every node.
-fn tag_of(rules: &EmailRules) -> String {
-    node_services::appearance::tag_of(&codec::encode_bare(rules))
+fn etag_of(rules: &EmailRules) -> String {
+    node_services::appearance::etag_of(&codec::encode_bare(rules))
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
@@ -134,7 +134,7 @@ pub async fn set(
     let (site, body) = (caller.site, body.into_inner());
     let sets_url = body.base_url.is_some();
     let before = rules_of(&app, site)?;
-    check_unchanged(&request, &tag_of(&before), "the settings")?;
+    check_unchanged(&request, &etag_of(&before), "the settings")?;
     let mut rules = before.clone();
     rules.on = body.on.unwrap_or(rules.on);
     rules.missed_after_s = body.missed_after_s.unwrap_or(rules.missed_after_s);
@@ -226,13 +226,13 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
     if !mailer.has_room(site) {
         return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
     }
-    let (name, rules) = site_of(&app, site)?;
+    let (name, rules) = site_email_settings(&app, site)?;
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let message =
         email::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
     let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, None, false)).await {
-        Ok(sent) => sent.err().map(|failed| failed.why),
+        Ok(sent) => sent.err().map(|failed| failed.reason),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };
     Ok(Json(MailTestResult { sent: why.is_none(), why }))
@@ -352,8 +352,8 @@ impl From<Email> for QueuedEmail {
             EmailStage::Sealed => "waits",
             EmailStage::Dead => "dead",
         };
-        let Email { session, number, due_ms, tries, why, .. } = email;
-        QueuedEmail { session, number, kind, state, due_ms, tries, why }
+        let Email { session, number, due_ms, tries, reason, .. } = email;
+        QueuedEmail { session, number, kind, state, due_ms, tries, why: reason }
     }
 }
 

@@ -10,7 +10,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::attachments::is_form;
 use node_services::auth::access::Caller;
-use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_of};
+use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_email_settings};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::{Answer, read_body};
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
@@ -124,7 +124,8 @@ async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
             Ok(ShardReply::History { events, .. }) => events,
             _ => Vec::new(),
         };
-    let ((name, rules), (clock, names)) = (site_of(app, view.site)?, clock_and_names(app, view.site, &events).await);
+    let ((name, rules), (clock, names)) =
+        (site_email_settings(app, view.site)?, clock_and_names(app, view.site, &events).await);
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
     let from = app.mailer.as_ref().map(|mailer| mailer.from());

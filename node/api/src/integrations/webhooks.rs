@@ -352,7 +352,7 @@ pub async fn show(
         waiting: (lag.upto + 1).saturating_sub(lag.next),
         tries: lag.tries,
         since_ms: (lag.since_ms > 0).then_some(lag.since_ms),
-        why: lag.why.clone(),
+        why: lag.reason.clone(),
     };
     let kinds = view.rules.kinds.as_slice();
     let counts =
@@ -377,16 +377,12 @@ pub async fn dead(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>)
 
 pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<DeadLetters> {
     let (found, _) = delivery_status(app, webhook).await;
-    let letters = found.into_iter().flat_map(|(shard, state, _)| {
-        state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, why, again }| DeadLetterView {
-            letter: format!("{shard}-{number}"),
-            session,
-            seq,
-            at_ms,
-            why,
-            replays: again,
-        })
-    });
+    let letters =
+        found.into_iter().flat_map(|(shard, state, _)| {
+            state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, reason, again }| {
+                DeadLetterView { letter: format!("{shard}-{number}"), session, seq, at_ms, why: reason, replays: again }
+            })
+        });
     Ok(Json(DeadLetters { letters: letters.collect() }))
 }
 

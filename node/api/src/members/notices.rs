@@ -96,7 +96,10 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
     let url = url.ok_or_else(|| Problem::refused("endpoint: must be the URL provided by the browser"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
-    app.outbound.allowed_for(&name).check_secure(&url).map_err(|why| Problem::refused(format!("endpoint: {why}")))?;
+    app.outbound
+        .allowed_for(&name)
+        .check_secure(&url)
+        .map_err(|reason| Problem::refused(format!("endpoint: {reason}")))?;
     if BrowserKeys::parse(&p256dh, &auth).is_none() {
         return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
     }

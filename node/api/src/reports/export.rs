@@ -99,18 +99,18 @@ fn table(
         _ => ("Label", "标签"),
     });
     let keys: Vec<Words> = period.into_iter().chain(dimension).collect();
-    let figures = |row: &RowView| COLUMNS.iter().map(|(_, cell)| cell(row)).collect::<Vec<_>>();
+    let metrics = |row: &RowView| COLUMNS.iter().map(|(_, cell)| cell(row)).collect::<Vec<_>>();
     let first_headers = if keys.is_empty() { &[("Report", "报表")] } else { keys.as_slice() };
     let headers = first_headers.iter().chain(COLUMNS.iter().map(|(header, _)| header));
     let mut table = vec![headers.map(|header| sheet.localize(*header)).collect()];
     for row in rows.iter().filter(|_| !keys.is_empty()) {
         let time = if groups.0 == Granularity::Hour { Some(sheet.time(row.from)) } else { row.time.clone() };
-        table.push(time.into_iter().chain(dimension.map(|_| name_cell(sheet, row))).chain(figures(row)).collect());
+        table.push(time.into_iter().chain(dimension.map(|_| name_cell(sheet, row))).chain(metrics(row)).collect());
     }
     for row in total {
         let mut cells = vec![sheet.localize(("Total", "合计"))];
         cells.resize(first_headers.len(), String::new());
-        table.push([cells, figures(row)].concat());
+        table.push([cells, metrics(row)].concat());
     }
     table
 }
@@ -141,9 +141,9 @@ mod tests {
     fn hourly_table_by_agent_has_local_times_names_and_a_total() {
         let (zone, agents) = (TimeZone::get("Asia/Shanghai").unwrap(), [(AgentId(7), "=Lin".to_owned())].into());
         let sheet = Sheet { language: SheetLanguage::Chinese, zone, teams: [].into(), agents };
-        let mut figures = Metrics { opened: 65, closed: 3, ..Metrics::default() };
-        figures.first_response.add(90_400);
-        let row = |kind| RowView::new(3_600_000, 7_200_000, None, kind, &figures);
+        let mut metrics = Metrics { opened: 65, closed: 3, ..Metrics::default() };
+        metrics.first_response.add(90_400);
+        let row = |kind| RowView::new(3_600_000, 7_200_000, None, kind, &metrics);
         let rows = [RowView { agent: Some(AgentId(7)), ..row(ReportKind::Agent) }];
         let table = table(&sheet, (Granularity::Hour, Some(ReportKind::Agent)), &rows, &[row(ReportKind::Site)]);
         let starts: Vec<String> = table.iter().map(|row| row[..4].join(",")).collect();

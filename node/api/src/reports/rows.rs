@@ -85,8 +85,8 @@ pub struct SlaTargetView {
 }
 
 impl SlaTargetView {
-    fn of(figures: &mut Metrics, target: SlaTarget) -> SlaTargetView {
-        let (&mut met, &mut breached) = figures.sla_mut(target);
+    fn of(metrics: &mut Metrics, target: SlaTarget) -> SlaTargetView {
+        let (&mut met, &mut breached) = metrics.sla_mut(target);
         let met_percent = (met + breached > 0).then(|| (met as f64 / (met + breached) as f64 * 1_000.0).round() / 10.0);
         SlaTargetView { met, breached, met_percent }
     }
@@ -157,14 +157,14 @@ pub struct PresenceView {
 
 impl RowView {
     /// A row that does not name a team, agent or label yet.
-    pub fn new(from: u64, to: u64, time: Option<String>, kind: ReportKind, figures: &Metrics) -> RowView {
+    pub fn new(from: u64, to: u64, time: Option<String>, kind: ReportKind, metrics: &Metrics) -> RowView {
         let has_presence = matches!(kind, ReportKind::Site | ReportKind::Agent);
         let presence = has_presence.then(|| PresenceView {
-            online: figures.online_ms,
-            busy: figures.busy_ms,
-            away: figures.away_ms,
-            load: figures.load_ms,
-            load_max: (kind == ReportKind::Agent).then_some(figures.concurrent_max),
+            online: metrics.online_ms,
+            busy: metrics.busy_ms,
+            away: metrics.away_ms,
+            load: metrics.load_ms,
+            load_max: (kind == ReportKind::Agent).then_some(metrics.concurrent_max),
         });
         RowView {
             from,
@@ -175,38 +175,38 @@ impl RowView {
             name: None,
             label: None,
             channel: None,
-            opened: figures.opened,
-            reopened: figures.reopened,
-            closed: figures.closed,
-            abandoned: figures.abandoned,
+            opened: metrics.opened,
+            reopened: metrics.reopened,
+            closed: metrics.closed,
+            abandoned: metrics.abandoned,
             left: None,
-            unanswered: figures.unanswered,
-            assigned: figures.assigned,
-            transferred: figures.transferred,
-            requeued: figures.requeued,
-            labelled: figures.labelled,
+            unanswered: metrics.unanswered,
+            assigned: metrics.assigned,
+            transferred: metrics.transferred,
+            requeued: metrics.requeued,
+            labelled: metrics.labelled,
             messages: MessagesView {
-                visitors: figures.from_visitors,
-                agents: figures.from_agents,
-                system: figures.from_system,
+                visitors: metrics.from_visitors,
+                agents: metrics.from_agents,
+                system: metrics.from_system,
             },
-            first_response: TimesView::of(&figures.first_response),
-            response: TimesView::of(&figures.response),
-            resolution: TimesView::of(&figures.resolution),
-            wait: TimesView::of(&figures.wait),
-            abandonment: TimesView::of(&figures.abandonment),
-            csat: CsatView::of(&figures.scores),
+            first_response: TimesView::of(&metrics.first_response),
+            response: TimesView::of(&metrics.response),
+            resolution: TimesView::of(&metrics.resolution),
+            wait: TimesView::of(&metrics.wait),
+            abandonment: TimesView::of(&metrics.abandonment),
+            csat: CsatView::of(&metrics.scores),
             presence,
             sla: None,
         }
     }
 
     /// Adds the SLA figures to a row of this report kind.
-    pub fn set_sla(&mut self, kind: ReportKind, mut figures: Metrics) {
-        self.left = (kind != ReportKind::Agent).then_some(figures.abandoned);
+    pub fn set_sla(&mut self, kind: ReportKind, mut metrics: Metrics) {
+        self.left = (kind != ReportKind::Agent).then_some(metrics.abandoned);
         self.sla = Some(SlaView {
-            first_response: SlaTargetView::of(&mut figures, SlaTarget::FirstResponse),
-            next_response: SlaTargetView::of(&mut figures, SlaTarget::NextResponse),
+            first_response: SlaTargetView::of(&mut metrics, SlaTarget::FirstResponse),
+            next_response: SlaTargetView::of(&mut metrics, SlaTarget::NextResponse),
         });
     }
 
@@ -307,11 +307,11 @@ mod tests {
             "名字",
             "",
         ];
-        let mut figures = Metrics { opened: 3, scores: [1, 0, 0, 0, 3], ..Metrics::default() };
-        figures.wait.add(90_000);
+        let mut metrics = Metrics { opened: 3, scores: [1, 0, 0, 0, 3], ..Metrics::default() };
+        metrics.wait.add(90_000);
         let row = |label: &str| RowView {
             label: Some(label.into()),
-            ..RowView::new(3_600_000, 7_200_000, None, ReportKind::Label, &figures)
+            ..RowView::new(3_600_000, 7_200_000, None, ReportKind::Label, &metrics)
         };
         let bytes = csv_of(&view(labels.map(row).into()), false).unwrap();
         let mut reader = csv::Reader::from_reader(bytes.as_slice());

@@ -49,7 +49,7 @@ pub struct WaitingView {
     pub since_ms: u64,
 }
 
-pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
+pub fn site_id_by_name(app: &App, name: &str) -> Result<SiteId, Problem> {
     let site = read_meta(app, |state| state.site_by_name(name).map(|(site, _)| site))?;
     site.ok_or_else(|| Problem::not_found("no such site"))
 }

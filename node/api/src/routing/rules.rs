@@ -76,13 +76,13 @@ async fn rules_of(app: &App, site: SiteId) -> Result<Rules, Problem> {
 }
 
 /// The `ETag` of these rules.
-fn tag_of(rules: &Rules) -> String {
+fn etag_of(rules: &Rules) -> String {
     let text = serde_json::to_string(rules).unwrap_or_default();
     format!("\"{}\"", &hex::encode(hash_token(&text))[..16])
 }
 
 fn to_response(rules: &Rules) -> HttpResponse {
-    HttpResponse::Ok().insert_header((ETAG, tag_of(rules))).json(rules)
+    HttpResponse::Ok().insert_header((ETAG, etag_of(rules))).json(rules)
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
@@ -101,7 +101,7 @@ pub async fn set_rules(
     let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
     for _ in 0..ATTEMPTS_MAX {
         let current = rules_of(&app, site).await?;
-        if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&current)) {
+        if expected.is_some_and(|tag| tag != "*" && tag != etag_of(&current)) {
             let changed = "someone else has changed the rules: reload, then make your change again";
             return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
         }

@@ -187,7 +187,7 @@ impl Archive {
         let Some(start_epoch) = epoch() else { return Ok(None) };
         let stored = match self.get(name, OBJECT_BYTES_MAX).await {
             Err(ArchiveError::Missing) => return Ok(Some(0)),
-            Err(ArchiveError::Damaged(why)) => return Err(damaged(format!("{name}: {why}"))),
+            Err(ArchiveError::Damaged(reason)) => return Err(damaged(format!("{name}: {reason}"))),
             plain => self.encrypt(name, plain?).await?,
         };
         if epoch() != Some(start_epoch) {

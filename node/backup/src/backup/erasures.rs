@@ -99,7 +99,7 @@ async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupErro
     let Some(bytes) = place.get(path, BYTES_MAX).await? else {
         return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
     };
-    let damaged = |why: String| BackupError::Damaged(format!("the erasure list {path} {why}"));
+    let damaged = |reason: String| BackupError::Damaged(format!("the erasure list {path} {reason}"));
     let list: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
     if list.format > FORMAT {
         return Err(damaged(format!("has format {}: use a newer version of Everdesk", list.format)));

@@ -149,7 +149,7 @@ impl Manifest {
     /// # Errors
     /// `Damaged`: changed, or written by a newer program.
     pub fn parse(id: &str, bytes: &[u8]) -> Result<Manifest, BackupError> {
-        let damaged = |why: String| BackupError::Damaged(format!("the manifest of {id} is damaged: {why}"));
+        let damaged = |reason: String| BackupError::Damaged(format!("the manifest of {id} is damaged: {reason}"));
         let format = serde_json::from_slice::<serde_json::Value>(bytes).map_err(|error| damaged(error.to_string()))?;
         let format = format["manifest"]["format"].as_u64().unwrap_or(0);
         if format > u64::from(FORMAT_ENCRYPTED) {

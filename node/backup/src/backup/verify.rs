@@ -78,7 +78,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
     });
     let mut reads = futures_util::stream::iter(reads).buffer_unordered(READS_MAX);
     while let Some((name, needed, found)) = reads.next().await {
-        let why = match found {
+        let reason = match found {
             Err(error @ BackupError::Location { .. }) => return Err(error),
             Err(error) => error.to_string(),
             Ok(chunk) if (chunk.rows, chunk.bytes.len() as u64) != (needed.rows, needed.bytes) => {
@@ -89,7 +89,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
                 continue;
             }
         };
-        verified.damage.push(format!("{why}; needed by {}", needed.by.join(", ")));
+        verified.damage.push(format!("{reason}; needed by {}", needed.by.join(", ")));
         verified.is_newest_damaged |= needed.is_in_newest;
     }
     verified.damage.sort_unstable();
@@ -106,5 +106,5 @@ pub async fn fetch(place: &BackupLocation, master: Option<&Key>, name: &str) -> 
     let (owned, master) = (name.to_owned(), master.cloned());
     let read = tokio::task::spawn_blocking(move || Chunk::open(master.as_ref(), &owned, packed)).await;
     let read = read.map_err(|error| BackupError::Damaged(error.to_string()))?;
-    read.map_err(|why| BackupError::Damaged(format!("chunk {name} is damaged: {why}")))
+    read.map_err(|reason| BackupError::Damaged(format!("chunk {name} is damaged: {reason}")))
 }

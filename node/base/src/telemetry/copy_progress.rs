@@ -18,8 +18,8 @@ pub struct CopyView {
 
 impl fmt::Display for CopyView {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(why) = &self.blocked {
-            return write!(out, "waiting, because {why}");
+        if let Some(reason) = &self.blocked {
+            return write!(out, "waiting, because {reason}");
         }
         let (unit, name) = if self.total_bytes >= 1_000_000_000 { (1e9, "GB") } else { (1e6, "MB") };
         write!(out, "{:.1} of {:.1} {name}", self.sent_bytes as f64 / unit, self.total_bytes as f64 / unit)?;

@@ -24,7 +24,7 @@ pub struct Active<Message> {
     pub actor: ActorRef<Message>,
     pub shard: ShardId,
     /// When a call last used the actor.
-    pub used: Instant,
+    pub last_used: Instant,
 }
 
 pub struct Actors<Id, Message> {
@@ -56,13 +56,13 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         let mut active = self.active.lock();
         let now = Instant::now();
         if let Some(found) = active.get_mut(&id) {
-            found.used = now;
+            found.last_used = now;
             return Some(found.actor.clone());
         }
         let started = start(self.supervisor.get()?.get_cell());
         let actor = started.map_err(|error| tracing::error!(%error, kind = self.kind.name, "failed to start an actor"));
         let actor = actor.ok()?;
-        active.insert(id, Active { actor: actor.clone(), shard, used: now });
+        active.insert(id, Active { actor: actor.clone(), shard, last_used: now });
         (self.kind.counted)(active.len());
         Some(actor)
     }

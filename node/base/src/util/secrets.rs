@@ -136,12 +136,12 @@ pub fn mint_plain_token(kind: &str) -> Result<Secret, AuthError> {
 /// # Errors
 /// `TokenFile`.
 pub fn read_admin_token(file: &Path) -> Result<Secret, AuthError> {
-    let to_error = |why: &str| AuthError::TokenFile(format!("{}: {why}", file.display()));
+    let to_error = |reason: &str| AuthError::TokenFile(format!("{}: {reason}", file.display()));
     let mut bytes = Vec::new();
     let opened = std::fs::File::open(file).map_err(|error| to_error(&error.to_string()))?;
     opened.take(4 << 10).read_to_end(&mut bytes).map_err(|error| to_error(&error.to_string()))?;
     let text = saved_text::decoded(&bytes).map_err(|error| to_error(&format!("the token {error}")))?;
-    checked_admin_token(&text).map_err(|why| to_error(&why))
+    checked_admin_token(&text).map_err(|reason| to_error(&reason))
 }
 
 /// Checks the admin token in a file's text.
@@ -344,14 +344,14 @@ mod tests {
         };
         let good = "0123456789abcdef0123456789abcdef";
         assert_eq!(read(&format!("{good}\n")), Ok(good.to_owned()));
-        for (text, why) in [
+        for (text, reason) in [
             ("", "32 to"),
             ("short", "32 to"),
             (&good[1..], "32 to"),
             ("0123456789abcdef 0123456789abcdef", "no spaces"),
             (&"x".repeat(TOKEN_BYTES_MAX + 1), "32 to"),
         ] {
-            assert!(read(text).is_err_and(|error| error.contains(why)), "{text}");
+            assert!(read(text).is_err_and(|error| error.contains(reason)), "{text}");
         }
         assert!(read_admin_token(&dir.path().join("none")).is_err());
     }

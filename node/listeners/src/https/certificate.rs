@@ -44,8 +44,8 @@ impl Certificate {
     /// # Errors
     /// An input has the wrong format, or the key belongs to another certificate.
     pub fn parse(family: Family, chain: &[u8], key: &[u8]) -> Result<Certificate, CertificateError> {
-        let chain = parse_chain(chain).map_err(|why| CertificateError::Chain(why.to_owned()))?;
-        let key = parse_key(family, key).map_err(|why| CertificateError::Key(why.to_owned()))?;
+        let chain = parse_chain(chain).map_err(|reason| CertificateError::Chain(reason.to_owned()))?;
+        let key = parse_key(family, key).map_err(|reason| CertificateError::Key(reason.to_owned()))?;
         let (_, leaf) = x509_parser::parse_x509_certificate(&chain[0])
             .map_err(|_| CertificateError::Chain("contains a damaged certificate: copy the file again".into()))?;
         check_match(&chain, &key)?;

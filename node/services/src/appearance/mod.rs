@@ -188,17 +188,17 @@ impl Appearance {
 
     /// The `ETag` of this appearance. It does not depend on the logo.
     pub fn tag(&self) -> String {
-        tag_of(&serde_json::to_vec(&Appearance { logo: None, ..self.clone() }).unwrap_or_default())
+        etag_of(&serde_json::to_vec(&Appearance { logo: None, ..self.clone() }).unwrap_or_default())
     }
 }
 
 /// The `ETag` of a body.
-pub fn tag_of(body: &[u8]) -> String {
+pub fn etag_of(body: &[u8]) -> String {
     format!("\"{}\"", hex::encode(&Sha256::digest(body)[..8]))
 }
 
 /// Whether the tags of a header such as `If-Match` or `If-None-Match` include this one.
-pub fn has_tag(headers: &HeaderMap, name: header::HeaderName, tag: &str) -> bool {
+pub fn matches_etag(headers: &HeaderMap, name: header::HeaderName, tag: &str) -> bool {
     let values = headers.get_all(name).filter_map(|value| value.to_str().ok());
     let mut tags = values.flat_map(|value| value.split(',')).map(str::trim);
     // A compressing proxy makes a tag weak, but it still identifies the same content.
@@ -208,7 +208,7 @@ pub fn has_tag(headers: &HeaderMap, name: header::HeaderName, tag: &str) -> bool
 /// # Errors
 /// 412: the request's `If-Match` does not match the current tag of `what`.
 pub fn check_unchanged(request: &HttpRequest, tag: &str, what: &str) -> Result<(), Problem> {
-    if !request.headers().contains_key(header::IF_MATCH) || has_tag(request.headers(), header::IF_MATCH, tag) {
+    if !request.headers().contains_key(header::IF_MATCH) || matches_etag(request.headers(), header::IF_MATCH, tag) {
         return Ok(());
     }
     let detail = format!("someone else has changed {what}: reload, then make your change again");
@@ -380,7 +380,7 @@ mod tests {
     fn etag_matches_in_lists_and_in_weak_form() {
         let mut headers = HeaderMap::new();
         headers.insert(header::IF_NONE_MATCH, header::HeaderValue::from_static("\"a\", W/\"b\""));
-        let has = |tag| has_tag(&headers, header::IF_NONE_MATCH, tag);
+        let has = |tag| matches_etag(&headers, header::IF_NONE_MATCH, tag);
         assert!(has("\"a\"") && has("\"b\"") && !has("\"c\""));
     }
 }

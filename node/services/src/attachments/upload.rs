@@ -182,8 +182,8 @@ pub async fn check_visitor(
     app.on_cluster_runtime(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
     if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
-        let why = "the visitor is blocked or not verified, or the text contains a blocked word";
-        return Err(Problem::new(StatusCode::FORBIDDEN, why));
+        let reason = "the visitor is blocked or not verified, or the text contains a blocked word";
+        return Err(Problem::new(StatusCode::FORBIDDEN, reason));
     }
     Ok(site)
 }

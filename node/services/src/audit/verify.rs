@@ -103,10 +103,10 @@ impl FromStr for PointView {
 
 /// Where a chain is broken, and why.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("broken at {seq}: {why}")]
+#[error("broken at {seq}: {reason}")]
 pub struct ChainBreak {
     pub seq: u64,
-    pub why: String,
+    pub reason: String,
 }
 
 impl EntryView {
@@ -151,11 +151,11 @@ impl Verifier {
     /// The starting point is not valid, or is later than the saved head.
     pub fn new(chain: &str, start: PointView, saved: Option<PointView>) -> Result<Verifier, ChainBreak> {
         if start.seq == 0 && start != PointView::origin() {
-            return Err(ChainBreak { seq: 0, why: "a chain must start with an all-zero hash".into() });
+            return Err(ChainBreak { seq: 0, reason: "a chain must start with an all-zero hash".into() });
         }
         if let Some(saved) = saved.as_ref().filter(|saved| saved.seq < start.seq) {
-            let why = format!("the saved head is entry {}, but the log starts at {}", saved.seq, start.seq + 1);
-            return Err(ChainBreak { seq: start.seq, why });
+            let reason = format!("the saved head is entry {}, but the log starts at {}", saved.seq, start.seq + 1);
+            return Err(ChainBreak { seq: start.seq, reason });
         }
         let mut verifier = Verifier { chain: chain.to_owned(), at: start, ts_ms: 0, saved, found: false };
         verifier.check_saved_head()?;
@@ -171,15 +171,15 @@ impl Verifier {
         match &self.saved {
             Some(saved) if saved.seq == self.at.seq => {
                 self.found = saved.hash == self.at.hash;
-                let why = "the log was rewritten: this entry does not match the saved head";
-                if self.found { Ok(()) } else { Err(self.broken(self.at.seq, why)) }
+                let reason = "the log was rewritten: this entry does not match the saved head";
+                if self.found { Ok(()) } else { Err(self.broken(self.at.seq, reason)) }
             }
             _ => Ok(()),
         }
     }
 
-    fn broken(&self, seq: u64, why: impl Into<String>) -> ChainBreak {
-        ChainBreak { seq, why: why.into() }
+    fn broken(&self, seq: u64, reason: impl Into<String>) -> ChainBreak {
+        ChainBreak { seq, reason: reason.into() }
     }
 
     /// Checks the next entry.

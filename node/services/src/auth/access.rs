@@ -83,8 +83,8 @@ impl Access {
 
     /// The lowest role, as human-readable text.
     pub fn role_text(self) -> String {
-        let but = if self.except_agents { ", not agent" } else { "" };
-        self.role.map_or("-".to_owned(), |role| format!("{}{but}", role_name(role)))
+        let exception = if self.except_agents { ", not agent" } else { "" };
+        self.role.map_or("-".to_owned(), |role| format!("{}{exception}", role_name(role)))
     }
 
     pub fn allows(self, who: &Who) -> bool {
@@ -99,8 +99,8 @@ impl Access {
 
     /// A sentence that describes who may use the route.
     pub fn description(self) -> String {
-        let but = if self.except_agents { " (except the agent role)" } else { "" };
-        let least = |role| format!("{} or higher{but}", role_name(role));
+        let exception = if self.except_agents { " (except the agent role)" } else { "" };
+        let least = |role| format!("{} or higher{exception}", role_name(role));
         let role = self.role.map_or("none (API keys only)".to_owned(), least);
         let key = self.scope.name().map_or("none (API keys are not accepted)".to_owned(), |name| format!("`{name}`"));
         format!("Required role: {role}. Required API key scope: {key}.")

@@ -103,7 +103,7 @@ struct Failures {
 #[derive(Debug)]
 pub struct Attempt {
     /// The counter of the account at that address.
-    here: TokenHash,
+    address_key: TokenHash,
     /// The counter of the account at all addresses; `None` if it has logged in from this address before.
     everywhere: Option<TokenHash>,
     /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in
@@ -146,16 +146,17 @@ impl LoginLimit {
     /// Too many attempts have failed. The error is the time to wait.
     pub fn admit(&self, account: Account<'_>, address: Option<IpAddr>, now: Instant) -> Result<Attempt, Duration> {
         let address = address.map(|address| network_of(address).to_string()).unwrap_or_default();
-        let here = account.hash(&address);
-        let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_ADDRESS_TTL);
+        let address_key = account.hash(&address);
+        let is_known =
+            self.known.lock().get(&address_key).is_some_and(|at| now.duration_since(*at) < KNOWN_ADDRESS_TTL);
         let is_new_here = !is_known && matches!(account, Account::Agent { .. });
         let address = is_new_here.then(|| secrets::hash_token(&format!("address/{address}")));
-        let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
+        let attempt = Attempt { address_key, everywhere: (!is_known).then(|| account.hash("")), address };
         let added = attempt.keys().count();
         let mut failed = self.failed.lock();
         if failed.len() + added > COUNTS_MAX {
             failed.retain(|_, failures| now.duration_since(failures.since) < WINDOW);
-            if failed.len() + added > COUNTS_MAX && !is_known && !failed.contains_key(&here) {
+            if failed.len() + added > COUNTS_MAX && !is_known && !failed.contains_key(&address_key) {
                 return Err(WINDOW);
             }
         }
@@ -182,15 +183,15 @@ impl LoginLimit {
 
     /// Records a correct password: resets the account's counter at this address, and marks the address as known.
     pub fn passed(&self, attempt: &Attempt, now: Instant) {
-        self.failed.lock().remove(&attempt.here);
+        self.failed.lock().remove(&attempt.address_key);
         self.undo_in(attempt.everywhere);
         self.undo_in(attempt.address);
         let mut known = self.known.lock();
-        if known.len() >= KNOWN_MAX && !known.contains_key(&attempt.here) {
+        if known.len() >= KNOWN_MAX && !known.contains_key(&attempt.address_key) {
             let oldest = known.iter().min_by_key(|(_, at)| **at).map(|(key, _)| *key);
             oldest.map(|key| known.remove(&key));
         }
-        known.insert(attempt.here, now);
+        known.insert(attempt.address_key, now);
     }
 
     /// The password was not checked, so the attempt does not count.
@@ -236,14 +237,14 @@ impl LoginLimit {
 impl Attempt {
     /// The queue of the address. An account that has logged in from there before has a queue of its own.
     pub fn queue(&self) -> Queue {
-        Queue::Attempts(self.address.unwrap_or(self.here))
+        Queue::Attempts(self.address.unwrap_or(self.address_key))
     }
 
     /// The counters of the attempt, each with its limit.
     fn keys(&self) -> impl Iterator<Item = (TokenHash, u32)> {
         let everywhere = self.everywhere.map(|key| (key, FAILURES_TOTAL_MAX));
         let address = self.address.map(|key| (key, FAILURES_PER_ADDRESS_MAX));
-        std::iter::once((self.here, FAILURES_MAX)).chain(everywhere).chain(address)
+        std::iter::once((self.address_key, FAILURES_MAX)).chain(everywhere).chain(address)
     }
 }
 

@@ -119,8 +119,8 @@ fn verify(
         };
         match received {
             Ok(inbound) => verified.push((account.clone(), inbound)),
-            Err(Rejected(why)) if accounts.len() == 1 => {
-                status::report_error(app, account, &format!("a callback was rejected: {why}"));
+            Err(Rejected(reason)) if accounts.len() == 1 => {
+                status::report_error(app, account, &format!("a callback was rejected: {reason}"));
             }
             Err(_) => {}
         }

@@ -116,7 +116,7 @@ impl Worker {
     /// # Errors
     /// The message must be tried again.
     async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
-        let of = work.messages[0].0;
+        let queued_send = work.messages[0].0;
         let result = match account {
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
@@ -131,27 +131,37 @@ impl Worker {
                 return Ok(());
             }
             Err(Failure::Refused(reason, detail)) => (reason, detail),
-            Err(failure) if now_ms() > of.since_ms + GIVE_UP_MS => (FailureReason::Expired, failure.to_string()),
+            Err(failure) if now_ms() > queued_send.since_ms + GIVE_UP_MS => {
+                (FailureReason::Expired, failure.to_string())
+            }
             Err(failure) => return Err(failure),
         };
-        self.log(work, ChannelChange::Failed { seq: of.seq, attempt: of.attempt, reason, detail: detail.clone() })
-            .await;
+        self.log(
+            work,
+            ChannelChange::Failed {
+                seq: queued_send.seq,
+                attempt: queued_send.attempt,
+                reason,
+                detail: detail.clone(),
+            },
+        )
+        .await;
         // The failure is recorded even if the account is turned off.
         if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
             count(&account, "out", "failed");
-            status::add_failure(&self.app, &account, self.session, of.seq, detail).await;
+            status::add_failure(&self.app, &account, self.session, queued_send.seq, detail).await;
         }
         Ok(())
     }
 
     async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
-        let of = work.messages[0].0;
+        let queued_send = work.messages[0].0;
         let (piece, completes, choices) = match next_step(account, work, now_ms()) {
             Step::Send { piece, completes, numbered } => (piece, completes, numbered),
             Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
             Step::Skip => {
                 return Ok(ChannelChange::Sent {
-                    of,
+                    queued_send,
                     completes: 1,
                     platform_id: None,
                     choices: work.link.choices.clone(),
@@ -163,7 +173,7 @@ impl Worker {
             return Err(Failure::retry("the shard has a new leader"));
         }
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
-        let (client, part) = (account.client(&host), |body| Part::new(self.session, &of, body));
+        let (client, part) = (account.client(&host), |body| Part::new(self.session, &queued_send, body));
         let mut id = match piece {
             Piece::Text { text, choices } => client.send(to, &part(Body::Text { text, choices })).await?,
             Piece::File(file) => {
@@ -181,7 +191,7 @@ impl Worker {
         };
         id.truncate(id.floor_char_boundary(256));
         count(account, "out", "sent");
-        Ok(ChannelChange::Sent { of, completes, platform_id: Some(id), choices })
+        Ok(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices })
     }
 
     /// Copies the first waiting file.

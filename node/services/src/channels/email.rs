@@ -11,7 +11,7 @@ use super::accounts::{self, LiveAccount};
 use super::receive::{count, record};
 use crate::app::App;
 use crate::attachments::read_file;
-use crate::email::{Fault, Server, Site, SmtpFailure, Stage, site_of};
+use crate::email::{Fault, Server, Site, SmtpFailure, Stage, site_email_settings};
 use crate::extensions::NodeHost;
 use crate::transcript::clock_and_names;
 use actix_web::web::Data;
@@ -108,9 +108,14 @@ pub async fn send(
         tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
         return Ok(None);
     };
-    let (of, completes) = (batch.of, batch.completes);
+    let (queued_send, completes) = (batch.queued_send, batch.completes);
     if batch.is_empty() {
-        return Ok(Some(ChannelChange::Sent { of, completes, platform_id: None, choices: work.link.choices.clone() }));
+        return Ok(Some(ChannelChange::Sent {
+            queued_send,
+            completes,
+            platform_id: None,
+            choices: work.link.choices.clone(),
+        }));
     }
     let (_turn, from, mut files) = (account.calls.acquire().await, sender(app, account)?, Vec::new());
     for file in &batch.files {
@@ -120,7 +125,7 @@ pub async fn send(
         })?;
         files.push(OutboundFile { name: file.name.clone(), media: file.media.clone(), bytes });
     }
-    let (name, rules) = site_of(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
+    let (name, rules) = site_email_settings(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
     let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let server = smtp_server(app, account, &from).await?;
@@ -131,7 +136,7 @@ pub async fn send(
         None => send_through_cluster(app, account.site, message).await?,
     }
     count(account, "out", "sent");
-    Ok(Some(ChannelChange::Sent { of, completes, platform_id: Some(id), choices: batch.choices }))
+    Ok(Some(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices: batch.choices }))
 }
 
 async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<(), Failure> {
@@ -145,7 +150,7 @@ async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Resu
         return Err(Failure::retry("the site has reached its hourly limit of emails"));
     }
     mailer.send_with_files(message, is_trial).await.map_err(|error| {
-        let detail = format!("the cluster's SMTP server did not accept the email: {}", printable(&error.why));
+        let detail = format!("the cluster's SMTP server did not accept the email: {}", printable(&error.reason));
         if error.fault == Fault::Email {
             Failure::Refused(FailureReason::Unreachable, detail)
         } else {
@@ -174,12 +179,12 @@ async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Opt
 }
 
 async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<CheckedAddresses, String> {
-    let (site, _) = site_of(app, account.site).map_err(|problem| problem.detail)?;
+    let (site, _) = site_email_settings(app, account.site).map_err(|problem| problem.detail)?;
     app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
 }
 
 fn smtp_failure(account: &Account, failure: &SmtpFailure) -> Failure {
-    let why = without_password(account, &failure.why);
+    let why = without_password(account, &failure.reason);
     match (failure.stage, failure.is_unsupported || failure.code.is_some_and(|code| code >= 500)) {
         (_, false) => Failure::retry(format!("SMTP: {why}")),
         (Stage::Recipient, true) => Failure::Refused(FailureReason::Unreachable, format!("SMTP: {why}")),

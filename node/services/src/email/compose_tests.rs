@@ -53,7 +53,7 @@ fn email(kind: EmailKind) -> Email {
         due_ms: 0,
         since_ms: 0,
         tries: 0,
-        why: String::new(),
+        reason: String::new(),
         stage: EmailStage::Sealed,
     }
 }

@@ -177,7 +177,7 @@ impl EmailWorker {
     /// that need an email.
     async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailCandidate>), chat::ApplyError> {
         let is_on = |site: SiteId| self.sites.contains_key(&site);
-        let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
+        let page = self.shard.peek_blocking(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
         let (missed, mut found) = (page.first.saturating_sub(after + 1), Vec::new());
         for item in page.events {
             let Some(event) = item.event else { continue };
@@ -327,7 +327,7 @@ impl EmailWorker {
     /// The site's name and settings, if it sends emails. The outer `None` means that this cannot be determined now.
     /// This node's copy of the meta group may be older than the email, so it catches up before a site counts as
     /// unknown.
-    async fn site_of(&self, site: SiteId) -> Option<Option<Cow<'_, SiteSettings>>> {
+    async fn load_site_settings(&self, site: SiteId) -> Option<Option<Cow<'_, SiteSettings>>> {
         if let Some(known) = self.sites.get(&site) {
             return Some(Some(Cow::Borrowed(known)));
         }
@@ -343,7 +343,7 @@ impl EmailWorker {
         let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
         let preferences = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
         let Some(view) = view else { return record(EmailOutcome::Finished) };
-        let Some(settings) = self.site_of(email.site).await? else { return record(EmailOutcome::Finished) };
+        let Some(settings) = self.load_site_settings(email.site).await? else { return record(EmailOutcome::Finished) };
         let (name, rules) = settings.as_ref();
         let is_stale = email.tries == 0 && email.due_ms + STALE_MS < now_ms();
         if email.stage == EmailStage::Dead || is_stale {
@@ -358,7 +358,7 @@ impl EmailWorker {
             return record(EmailOutcome::Finished);
         }
         // The address was not confirmed in time.
-        if email.why == AWAITING_CONFIRMATION_TEXT {
+        if email.reason == AWAITING_CONFIRMATION_TEXT {
             return record(EmailOutcome::Finished);
         }
         if email.stage == EmailStage::Collecting {
@@ -394,7 +394,7 @@ impl EmailWorker {
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
             None => return record(EmailOutcome::Finished),
-            Some(Err(why)) => return record(dead(why)),
+            Some(Err(reason)) => return record(dead(reason)),
             Some(Ok(message)) => message,
         };
         // Another task is already testing whether the server is back.
@@ -420,7 +420,7 @@ impl EmailWorker {
         while next <= upto {
             let page = self
                 .shard
-                .peek_in_place(|state, rows| state.events_between(rows, email.session, (next, upto), SCAN_MAX))?;
+                .peek_blocking(|state, rows| state.events_between(rows, email.session, (next, upto), SCAN_MAX))?;
             let page = page.map(|(_, events)| events).unwrap_or_default();
             let Some(last) = page.last() else { break };
             next = last.seq + 1;
@@ -448,10 +448,10 @@ fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {
 fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
     match sent {
         Ok(()) => EmailOutcome::Finished,
-        Err(SendError { why, fault: Fault::Email }) => dead(why),
+        Err(SendError { reason, fault: Fault::Email }) => dead(reason),
         // This does not count as a failure of the email.
         Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Postponed { due_ms: now_ms() + ACCOUNT_RETRY_MS },
-        Err(SendError { why, fault: Fault::Transient }) => failed(email, why),
+        Err(SendError { reason, fault: Fault::Transient }) => failed(email, reason),
     }
 }
 
@@ -464,16 +464,16 @@ fn has_no_recipient(view: &SessionView) -> bool {
     view.bot.is_none() && view.open.is_none_or(|open| open.agent.is_none())
 }
 
-fn dead(why: String) -> EmailOutcome {
-    EmailOutcome::Dead { why, due_ms: now_ms() + FAILED_RETENTION_MS }
+fn dead(reason: String) -> EmailOutcome {
+    EmailOutcome::Dead { reason, due_ms: now_ms() + FAILED_RETENTION_MS }
 }
 
-fn failed(email: &Email, why: String) -> EmailOutcome {
+fn failed(email: &Email, reason: String) -> EmailOutcome {
     let now = now_ms();
     if email.since_ms > 0 && now.saturating_sub(email.since_ms) >= GIVE_UP_MS {
-        return dead(why);
+        return dead(reason);
     }
-    EmailOutcome::Failed { why, due_ms: now + pause_ms(email) }
+    EmailOutcome::Failed { reason, due_ms: now + pause_ms(email) }
 }
 
 /// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together

@@ -81,7 +81,7 @@ pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply
 }
 
 /// A site's name and email settings.
-pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
+pub fn site_email_settings(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
     read_meta(app, |state| {
         let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
         (name, state.site_emails.get(&site).map(|row| row.rules.clone()).unwrap_or_default())

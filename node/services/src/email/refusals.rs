@@ -47,7 +47,7 @@ pub struct Refusals {
 struct Pause {
     until: Instant,
     length: Duration,
-    why: String,
+    reason: String,
 }
 
 impl Refusals {
@@ -61,7 +61,7 @@ impl Refusals {
             return Fault::Email;
         }
         let length = self.paused.as_ref().map_or(PAUSE_MIN, |pause| (pause.length * 2).min(PAUSE_MAX));
-        self.paused = Some(Pause { until: now + length, length, why: failure.why.clone() });
+        self.paused = Some(Pause { until: now + length, length, reason: failure.reason.clone() });
         self.to_requeue.extend(self.refused.iter_mut().filter_map(|(_, email)| Some((now, email.take()?))));
         Fault::Account
     }
@@ -69,7 +69,7 @@ impl Refusals {
     /// Whether this refusal is one of several in a row for different recipients.
     fn is_streak(&mut self, failure: &Failure, to: &str, email: Option<Refused>) -> bool {
         // The server blamed the recipient's address or mailbox, so the account is not at fault.
-        if is_about_recipient(&failure.why) {
+        if is_about_recipient(&failure.reason) {
             return false;
         }
         if self.refused.len() < REMEMBERED_MAX {
@@ -110,16 +110,16 @@ impl Refusals {
     }
 
     /// The server's reason for refusing the account.
-    pub fn why(&self) -> Option<&str> {
-        self.paused.as_ref().map(|pause| pause.why.as_str())
+    pub fn reason(&self) -> Option<&str> {
+        self.paused.as_ref().map(|pause| pause.reason.as_str())
     }
 }
 
 /// Whether the enhanced status code blames the recipient: 5.1.1 to 5.1.6 and 5.1.10 refer to the address, and 5.2.x to
 /// the mailbox.
 /// Source: RFC 3463, sections 3.2 and 3.3; RFC 7505.
-fn is_about_recipient(why: &str) -> bool {
-    let status = why.split([' ', '-', '\n']).find(|word| word.starts_with("5.") && word.matches('.').count() == 2);
+fn is_about_recipient(reason: &str) -> bool {
+    let status = reason.split([' ', '-', '\n']).find(|word| word.starts_with("5.") && word.matches('.').count() == 2);
     status.is_some_and(|status| {
         status.starts_with("5.2.")
             || matches!(status, "5.1.1" | "5.1.2" | "5.1.3" | "5.1.4" | "5.1.5" | "5.1.6" | "5.1.10")
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     fn failure(stage: Stage, code: u16, text: &str) -> Failure {
-        Failure { stage, code: Some(code), is_unsupported: false, why: format!("{code} {text}") }
+        Failure { stage, code: Some(code), is_unsupported: false, reason: format!("{code} {text}") }
     }
 
     #[test]

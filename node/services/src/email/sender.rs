@@ -80,7 +80,7 @@ pub struct Mailer {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SendError {
     /// The reason, as human-readable text.
-    pub why: String,
+    pub reason: String,
     pub fault: Fault,
 }
 
@@ -151,7 +151,7 @@ impl Mailer {
 
     /// Whether the account is refused, so that nothing can be sent until it is corrected.
     pub fn is_paused(&self) -> bool {
-        self.refusals.lock().why().is_some()
+        self.refusals.lock().reason().is_some()
     }
 
     /// The emails that failed before the account was known to be refused.
@@ -181,7 +181,7 @@ impl Mailer {
         is_trial: bool,
     ) -> Result<(), SendError> {
         if message.formatted().len() > EMAIL_BYTES_MAX {
-            return Err(SendError { why: "it is too long".to_owned(), fault: Fault::Email });
+            return Err(SendError { reason: "it is too long".to_owned(), fault: Fault::Email });
         }
         self.send_in_task(message, email, is_trial).await
     }
@@ -201,7 +201,7 @@ impl Mailer {
     ) -> Result<(), SendError> {
         let mailer = self.clone();
         let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
-        let ended = || Err(SendError { why: "this node is shutting down".to_owned(), fault: Fault::Transient });
+        let ended = || Err(SendError { reason: "this node is shutting down".to_owned(), fault: Fault::Transient });
         sending.await.unwrap_or_else(|_| ended())
     }
 
@@ -242,15 +242,15 @@ impl Mailer {
         // A server that refuses one email may accept another.
         self.breaker.lock().record_result(now, fault != Fault::Transient || is_healthy(failure.code), is_trial);
         if fault == Fault::Account {
-            self.warn(Some(&failure.why));
+            self.warn(Some(&failure.reason));
         }
-        Err(SendError { why: failure.why, fault })
+        Err(SendError { reason: failure.reason, fault })
     }
 
     /// Warns the operator that the account is refused, or removes the warning.
-    fn warn(&self, why: Option<&str>) {
-        metrics::gauge!("chat_email_account_refused").set(if why.is_some() { 1.0 } else { 0.0 });
-        let warning = why.map(|why| Warning::EmailAccount { why: why.to_owned() });
+    fn warn(&self, reason: Option<&str>) {
+        metrics::gauge!("chat_email_account_refused").set(if reason.is_some() { 1.0 } else { 0.0 });
+        let warning = reason.map(|reason| Warning::EmailAccount { why: reason.to_owned() });
         let is_about = |known: &Warning| matches!(known, Warning::EmailAccount { .. });
         warnings::update(warning, is_about, "the SMTP server is accepting email again");
     }

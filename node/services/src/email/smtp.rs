@@ -47,7 +47,7 @@ pub struct Failure {
     /// The server does not support something that is needed, e.g. TLS.
     pub is_unsupported: bool,
     /// The reason, as human-readable text.
-    pub why: String,
+    pub reason: String,
 }
 
 enum Encryption {
@@ -72,7 +72,7 @@ impl Server {
     /// # Errors
     /// A setting is not valid. The text names the flag.
     pub fn new(url: &str, password: Option<Secret>, from: &Address) -> Result<Server, String> {
-        let invalid = |why: &str| format!("--smtp-url {why}");
+        let invalid = |reason: &str| format!("--smtp-url {reason}");
         let url: Url = url.parse().map_err(|_| invalid("must be a valid URL"))?;
         if url.password().is_some() {
             return Err(invalid("must not contain the password: use --smtp-password-file"));
@@ -195,11 +195,11 @@ async fn within<T>(stage: Stage, time: Duration, answer: impl Future<Output = Re
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(error)) => {
             let code = error.status().map(u16::from);
-            Err(Failure { stage, code, is_unsupported: error.is_client(), why: reason(&error) })
+            Err(Failure { stage, code, is_unsupported: error.is_client(), reason: reason(&error) })
         }
         Err(_) => {
-            let why = "the server did not answer in time".to_owned();
-            Err(Failure { stage, code: None, is_unsupported: false, why })
+            let reason = "the server did not answer in time".to_owned();
+            Err(Failure { stage, code: None, is_unsupported: false, reason })
         }
     }
 }

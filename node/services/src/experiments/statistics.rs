@@ -58,14 +58,14 @@ type Metric = fn(&Metrics, f64) -> Option<Estimate>;
 /// The metrics of each variant. The first is the control. `ReportKind::Variant` explains the fields.
 pub fn compare(variants: &[Metrics]) -> Vec<VariantMetrics> {
     let z = Z_CORRECTED[variants.len().clamp(2, VARIANTS_MAX) - 2];
-    let metrics = |figures: &Metrics| {
+    let metrics = |variant_totals: &Metrics| {
         let mut has_difference = false;
         let mut estimate = |metric: Metric| {
             let is_above = |high, low| exceeds(metric, high, low, z) == Some(true);
-            let higher = is_above(figures, &variants[0]).then_some(Difference::Higher);
-            let difference = higher.or(is_above(&variants[0], figures).then_some(Difference::Lower));
+            let higher = is_above(variant_totals, &variants[0]).then_some(Difference::Higher);
+            let difference = higher.or(is_above(&variants[0], variant_totals).then_some(Difference::Lower));
             has_difference |= difference.is_some();
-            Some(Estimate { difference, ..metric(figures, Z_95)? })
+            Some(Estimate { difference, ..metric(variant_totals, Z_95)? })
         };
         VariantMetrics {
             converted: estimate(|of, z| share(of.labelled, of.opened, z)),
@@ -132,33 +132,33 @@ mod tests {
 
     /// Visitors with skewed ratings and long-tailed durations.
     fn simulate(random: &mut fastrand::Rng, visitors: u64, conversion: f64) -> Metrics {
-        let mut figures = Metrics { opened: visitors, ..Metrics::default() };
+        let mut variant_totals = Metrics { opened: visitors, ..Metrics::default() };
         for _ in 0..visitors {
-            figures.labelled += u64::from(random.f64() < conversion);
+            variant_totals.labelled += u64::from(random.f64() < conversion);
             if random.f64() < 0.4 {
                 continue;
             }
-            figures.assigned += 1;
-            figures.closed += 1;
-            figures.scores[[0, 2, 3, 3, 4, 4, 4, 4, 4, 4][random.usize(..10)]] += 1;
+            variant_totals.assigned += 1;
+            variant_totals.closed += 1;
+            variant_totals.scores[[0, 2, 3, 3, 4, 4, 4, 4, 4, 4][random.usize(..10)]] += 1;
             if random.f64() < 0.3 {
-                figures.from_system += 1;
+                variant_totals.from_system += 1;
             } else {
-                figures.requeued += 1;
-                figures.first_response.add((5_000.0 / (random.f64() + 0.001)) as u64);
-                figures.resolution.add((-600_000.0 * (1.0 - random.f64()).ln()) as u64);
+                variant_totals.requeued += 1;
+                variant_totals.first_response.add((5_000.0 / (random.f64() + 0.001)) as u64);
+                variant_totals.resolution.add((-600_000.0 * (1.0 - random.f64()).ln()) as u64);
             }
         }
-        figures
+        variant_totals
     }
 
     /// The percentage of 1,000 experiments whose report shows a difference.
     fn percent_with_difference(variants: &[(u64, f64)]) -> f64 {
         let mut random = fastrand::Rng::with_seed(1);
         let differs = |_: &u32| {
-            let figures: Vec<_> =
+            let variant_totals: Vec<_> =
                 variants.iter().map(|(visitors, rate)| simulate(&mut random, *visitors, *rate)).collect();
-            compare(&figures).iter().any(|metrics| metrics.has_difference)
+            compare(&variant_totals).iter().any(|metrics| metrics.has_difference)
         };
         let percent = (0..1_000).filter(differs).count() as f64 / 10.0;
         println!("{variants:?}: {percent}%");

@@ -2,7 +2,7 @@
 //! It also passes the free space and the copy rate to the cluster, which uses them to limit retained logs and
 //! snapshots.
 
-use crate::activity::recent_figures::{DiskSpace, disk_space};
+use crate::activity::recent_metrics::{DiskSpace, disk_space};
 use cluster::node::ClusterNode;
 use cluster::raft::Disk;
 use node_base::settings::{COPY_RATE, FREE_PERCENT_MIN, number};

@@ -38,7 +38,7 @@ impl GaugeCache {
 
 /// Sets the gauges if they are older than a second. A node that is stopping keeps its last values.
 pub async fn refresh(app: &App) {
-    app.figures.refresh(read(app)).await;
+    app.gauges.refresh(read(app)).await;
 }
 
 async fn read(app: &App) {

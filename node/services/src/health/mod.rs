@@ -69,7 +69,7 @@ pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
     if !can_read_metrics(&app.metrics_allow, address.filter(|_| !is_hidden)) {
         return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
     }
-    figures(app).await
+    render_metrics(app).await
 }
 
 fn can_read_metrics(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
@@ -77,7 +77,7 @@ fn can_read_metrics(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
 }
 
 /// All metrics, in the Prometheus text format.
-pub async fn figures(app: Data<App>) -> HttpResponse {
+pub async fn render_metrics(app: Data<App>) -> HttpResponse {
     crate::health::gauges::refresh(&app).await;
     metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app, true).is_empty())));
     let text = node_base::telemetry::metric_aliases::with_aliases(app.metrics.render())

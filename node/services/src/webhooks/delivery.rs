@@ -149,7 +149,7 @@ fn read_batches(
     }
     if let Some((after, limit)) = queue.next_read().filter(|_| !is_full(&batches)) {
         let site = target.row.site;
-        let page = shard.peek_in_place(|state, rows| state.feed(rows, site, after, capped(limit), BYTES_MAX))?;
+        let page = shard.peek_blocking(|state, rows| state.feed(rows, site, after, capped(limit), BYTES_MAX))?;
         is_behind = page.next < page.head;
         batches.extend(queue.take(page, wants));
     }
@@ -158,8 +158,8 @@ fn read_batches(
 
 /// The result for a dead letter whose event is no longer in the archive: it stays a dead letter.
 fn unreadable(number: u64, session: SessionId, seq: u64) -> DeliveryResult {
-    let why = Some("the archive does not have the event any more".to_owned());
-    DeliveryResult { source: BatchSource::Dead(number), session, next: seq, upto: seq, why, wait_ms: 0 }
+    let reason = Some("the archive does not have the event any more".to_owned());
+    DeliveryResult { source: BatchSource::Dead(number), session, next: seq, upto: seq, reason, wait_ms: 0 }
 }
 
 /// Reads a session's delayed events, and returns whether any of them is lost. Events of a deleted session are dropped.
@@ -185,9 +185,9 @@ fn read_delayed(
 /// Sends the events of a batch one after the other, until one fails.
 async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: bool) -> DeliveryResult {
     let EventBatch { source, session, visitor, events, upto } = batch;
-    let result = |next: u64, why: Option<String>, wait: Duration| {
+    let result = |next: u64, reason: Option<String>, wait: Duration| {
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(0);
-        DeliveryResult { source, session, next, upto, why, wait_ms }
+        DeliveryResult { source, session, next, upto, reason, wait_ms }
     };
     for event in events {
         let _permit = target.in_flight.acquire().await;

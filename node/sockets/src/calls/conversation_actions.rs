@@ -135,7 +135,7 @@ pub async fn take(
             {
                 return taken;
             }
-            Some(holder) if holder == agent => return Ok(()),
+            Some(assignee) if assignee == agent => return Ok(()),
             Some(_) => return taken,
             None if pause > longest => return taken.and(Err(ShardReply::Unknown)),
             None => {}
@@ -178,8 +178,8 @@ pub async fn close(
 
 /// Returns the party that is recorded as closing a conversation. With `can_manage_all`, other agents' conversations are
 /// closed on behalf of the site.
-pub fn closed_by(me: Party, holder: Option<AgentId>, can_manage_all: bool) -> Party {
-    let is_own = holder.map(Party::Agent) == Some(me);
+pub fn closed_by(me: Party, assignee: Option<AgentId>, can_manage_all: bool) -> Party {
+    let is_own = assignee.map(Party::Agent) == Some(me);
     if can_manage_all && !is_own { Party::System } else { me }
 }
 

@@ -66,9 +66,9 @@ impl Frames {
 /// An event or ack that waits for its turn in a session.
 pub enum Item {
     /// `own`: the key of the send that created this event, while that send waits for its ack.
-    Event { frame: Encoded, own: Option<u64>, ends: bool },
-    /// `again` holds the acks for retries of the same send, which must not overtake the first ack.
-    Ack { frame: Encoded, again: Vec<Encoded> },
+    Event { frame: Encoded, own: Option<u64>, ends_subscription: bool },
+    /// `duplicates` holds the acks for retries of the same send, which must not overtake the first ack.
+    Ack { frame: Encoded, duplicates: Vec<Encoded> },
 }
 
 impl Item {
@@ -274,9 +274,9 @@ impl Subscription {
         self.waiting_bytes += item.bytes();
         match (self.waiting.remove(&seq), item) {
             // The first ack replaces the event. Acks for retries of the send follow it.
-            (Some(Item::Ack { frame: first, mut again }), Item::Ack { frame, .. }) => {
-                again.push(frame);
-                self.waiting.insert(seq, Item::Ack { frame: first, again });
+            (Some(Item::Ack { frame: first, mut duplicates }), Item::Ack { frame, .. }) => {
+                duplicates.push(frame);
+                self.waiting.insert(seq, Item::Ack { frame: first, duplicates });
             }
             // Keep the existing item: an ack replaces the event, and the first copy of an event may be marked as
             // waiting for its ack.
@@ -319,15 +319,15 @@ impl Subscription {
             let item = entry.remove();
             self.waiting_bytes -= item.bytes();
             match item {
-                Item::Ack { frame, again } => {
+                Item::Ack { frame, duplicates } => {
                     done.overflow |= !frames.push(frame);
-                    for frame in again {
+                    for frame in duplicates {
                         done.overflow |= !frames.push(frame);
                     }
                 }
-                Item::Event { frame, ends, .. } => {
+                Item::Event { frame, ends_subscription, .. } => {
                     done.overflow |= !frames.push(frame);
-                    done.ended |= ends;
+                    done.ended |= ends_subscription;
                 }
             }
             cursor = cursor.max(seq);
@@ -348,10 +348,10 @@ mod tests {
     use super::*;
 
     fn event(text: &str) -> Item {
-        Item::Event { frame: Encoded::Text(text.into()), own: None, ends: false }
+        Item::Event { frame: Encoded::Text(text.into()), own: None, ends_subscription: false }
     }
     fn ack(text: &str) -> Item {
-        Item::Ack { frame: Encoded::Text(text.into()), again: Vec::new() }
+        Item::Ack { frame: Encoded::Text(text.into()), duplicates: Vec::new() }
     }
     fn written(frames: &mut Frames) -> Vec<String> {
         std::iter::from_fn(|| frames.pop()).collect()
@@ -443,7 +443,11 @@ mod tests {
     #[test]
     fn own_event_waits_for_its_pending_ack() {
         let (mut session, mut frames) = attached(0);
-        session.put(1, Item::Event { frame: Encoded::Text("1".into()), own: Some(7), ends: false }, &mut frames);
+        session.put(
+            1,
+            Item::Event { frame: Encoded::Text("1".into()), own: Some(7), ends_subscription: false },
+            &mut frames,
+        );
         assert_eq!(session.pump(&mut frames, |key| key == 7), FlushResult::default());
         assert!(frames.is_empty());
         session.pump(&mut frames, |_| false);

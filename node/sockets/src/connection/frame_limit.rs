@@ -19,13 +19,13 @@ const MASK_BYTES: u64 = 4;
 pub struct FrameLimitStream {
     inner: Payload,
     heads: HeaderScanner,
-    over: bool,
+    is_over_limit: bool,
     socket: Arc<Socket>,
 }
 
 impl FrameLimitStream {
     pub fn new(inner: Payload, socket: Arc<Socket>) -> Self {
-        FrameLimitStream { inner, heads: HeaderScanner::default(), over: false, socket }
+        FrameLimitStream { inner, heads: HeaderScanner::default(), is_over_limit: false, socket }
     }
 }
 
@@ -35,12 +35,12 @@ impl Stream for FrameLimitStream {
     fn poll_next(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
             let bytes = match ready!(Pin::new(&mut self.inner).poll_next(task)) {
-                Some(Ok(_)) if self.over => continue,
+                Some(Ok(_)) if self.is_over_limit => continue,
                 Some(Ok(bytes)) => bytes,
                 end => return Poll::Ready(end),
             };
             let Some(good) = self.heads.take(&bytes) else { return Poll::Ready(Some(Ok(bytes))) };
-            self.over = true;
+            self.is_over_limit = true;
             self.socket.frame_too_large();
             return Poll::Ready(Some(Ok(bytes.slice(..good))));
         }

@@ -297,12 +297,12 @@ impl Socket {
             if let Some(who) = who {
                 self.hub.trace.note(session, event.seq, Step::Delivered { to: who.party() });
             }
-            let ends = !sub.watching && ends_for(who, &event.body);
+            let ends_subscription = !sub.watching && ends_for(who, &event.body);
             sub.on_event(event.seq, &event.body);
             let for_agents = matches!(who, Some(Who::Agent { .. }));
             let body = Reply::Event(with_names(&self.hub, client_event(session, visitor, event, for_agents)));
             let frame = ServerFrame { id: None, body }.encode(self.format());
-            Some(state.put(index, event.seq, Item::Event { frame, own, ends }))
+            Some(state.put(index, event.seq, Item::Event { frame, own, ends_subscription }))
         });
         self.after(session, pumped.unwrap_or_default());
         self.hub.watch_position(self, session);
@@ -344,7 +344,7 @@ impl Socket {
                     if sent.is_message {
                         state.sessions[index].on_own_message(seq);
                     }
-                    state.put(index, seq, Item::Ack { frame, again: Vec::new() })
+                    state.put(index, seq, Item::Ack { frame, duplicates: Vec::new() })
                 }
                 // The socket no longer follows the session, so the ack is only a response.
                 None => FlushResult { overflow: !state.frames.push(frame), ..FlushResult::default() },

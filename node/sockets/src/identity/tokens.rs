@@ -56,8 +56,8 @@ pub enum IdentityError {
     #[error("{0}")]
     Unsigned(&'static str),
     /// A claim of a signed token is missing or wrong.
-    #[error("{claim} {why}")]
-    Claim { claim: &'static str, why: String },
+    #[error("{claim} {reason}")]
+    Claim { claim: &'static str, reason: String },
 }
 
 #[derive(Deserialize)]
@@ -173,8 +173,8 @@ fn verify_token(
     })
 }
 
-fn wrong(claim: &'static str, why: impl Into<String>) -> IdentityError {
-    IdentityError::Claim { claim, why: why.into() }
+fn wrong(claim: &'static str, reason: impl Into<String>) -> IdentityError {
+    IdentityError::Claim { claim, reason: reason.into() }
 }
 
 /// Checks the token's audience and validity period. Returns its expiry plus the leeway, in seconds since 1970.

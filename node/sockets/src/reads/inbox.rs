@@ -186,7 +186,7 @@ pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> 
     for shard in node.router.led() {
         found.shards.push(shard.id);
         for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
-            found.lines.extend(peek(&shard, |state, rows| state.line_of(rows, site, *session))?);
+            found.lines.extend(peek(&shard, |state, rows| state.session_summary(rows, site, *session))?);
         }
     }
     Ok(found)
@@ -345,7 +345,7 @@ pub fn local_changes(node: &ClusterNode, request: &ChangesRequest) -> Result<Cha
 }
 
 fn line(shard: &Shard, session: SessionId) -> Result<Option<InboxLine>, Problem> {
-    peek(shard, |state, rows| state.inbox_line(rows, session))
+    peek(shard, |state, rows| state.inbox_summary(rows, session))
 }
 
 impl PeerRequest for InboxRequest {

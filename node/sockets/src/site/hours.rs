@@ -94,7 +94,8 @@ impl HoursView {
         }
         let mut week: [Vec<TimeRange>; 7] = Default::default();
         for (line, WeeklyHours { day, from, to }) in (1..).zip(&self.week) {
-            let fault = |why: &str| Problem::refused(format!("hours.week, entry {line} ({day} {from} to {to}): {why}"));
+            let fault =
+                |reason: &str| Problem::refused(format!("hours.week, entry {line} ({day} {from} to {to}): {reason}"));
             let today = day_of(day).ok_or_else(|| fault("day must be one of mon tue wed thu fri sat sun"))?;
             let (shift, after_midnight) = shift(from, to).map_err(fault)?;
             week[today].push(shift);
@@ -112,11 +113,11 @@ fn days(given: &[DayView], week: &[Vec<TimeRange>; 7]) -> Result<Vec<Day>, Probl
     let mut days: BTreeMap<Date, Vec<TimeRange>> = BTreeMap::new();
     let mut after_midnight = Vec::new();
     for (line, DayView { date, open }) in (1..).zip(given) {
-        let fault = |why: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {why}"));
+        let fault = |reason: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {reason}"));
         let at = date_of(date).ok_or_else(|| fault("invalid date: use a date like 2026-12-25"))?;
         let shifts = days.entry(at).or_default();
         for TimeRangeView { from, to } in open {
-            let (today, tomorrow) = shift(from, to).map_err(|why| fault(&format!("{from} to {to}: {why}")))?;
+            let (today, tomorrow) = shift(from, to).map_err(|reason| fault(&format!("{from} to {to}: {reason}")))?;
             shifts.push(today);
             after_midnight.extend(tomorrow.and_then(|shift| Some((at.tomorrow().ok()?, shift))));
         }

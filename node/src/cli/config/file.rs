@@ -59,7 +59,8 @@ impl ConfigFile {
                 FILE_BYTES_MAX >> 10
             )));
         }
-        let entries = parse(&decode(&bytes)).map_err(|(line, why)| FileError(format!("{shown}:{line}: {why}")))?;
+        let entries =
+            parse(&decode(&bytes)).map_err(|(line, reason)| FileError(format!("{shown}:{line}: {reason}")))?;
         Ok(ConfigFile { path: path.to_owned(), entries })
     }
 }
@@ -90,7 +91,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, (usize, String)> {
     let keys = Key::all();
     let entries = pairs.into_iter().map(|(name, value)| {
         let line = line_at(name.span().start);
-        let (key, flags) = setting(name.get_ref(), value, text, &keys).map_err(|why| (line, why))?;
+        let (key, flags) = setting(name.get_ref(), value, text, &keys).map_err(|reason| (line, reason))?;
         Ok(Entry { id: key.id().to_owned(), line, flags, is_overridden: false })
     });
     entries.collect()
@@ -124,7 +125,7 @@ fn setting<'a>(
             return Err(format!("`{name}` must not contain line breaks, tabs or other control characters"));
         }
     }
-    Ok((key, key.flags(value.get_ref()).map_err(|why| format!("`{name}` {why}"))?))
+    Ok((key, key.flags(value.get_ref()).map_err(|reason| format!("`{name}` {reason}"))?))
 }
 
 /// Names the likely cause where the parser's message would not.

@@ -134,7 +134,7 @@ impl Site {
         }
         if field.name() == "conversations_send body react.emoji" {
             self._console
-                .wait("ann is assigned", |received| received.holder(new.session).filter(|agent| *agent == self.ann))
+                .wait("ann is assigned", |received| received.assignee(new.session).filter(|agent| *agent == self.ann))
                 .await?;
         }
         Ok(Setup { target, visitor: None })
@@ -189,13 +189,13 @@ impl Site {
             match result.with_context(|| format!("{} {text:.80?}", field.name())) {
                 Ok(true) => tally.accepted += 1,
                 Ok(false) => tally.refused += 1,
-                Err(error) => tally.wrong.push(format!("{error:#}")),
+                Err(error) => tally.failures.push(format!("{error:#}")),
             }
         }
         let is_open = form == Form::Open || form == Form::Secret && needs_bots(&field.operation);
         let is_read = is_open && matches!(field.location, Location::Body(_));
         ensure!(
-            !is_read || tally.accepted > 0 || !tally.wrong.is_empty(),
+            !is_read || tally.accepted > 0 || !tally.failures.is_empty(),
             "every text was refused: this proved nothing"
         );
         Ok(tally)

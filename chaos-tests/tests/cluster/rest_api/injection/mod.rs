@@ -29,24 +29,24 @@ use super::*;
 struct Tally {
     accepted: usize,
     refused: usize,
-    wrong: Vec<String>,
+    failures: Vec<String>,
 }
 
 /// Prints the result of each field, and fails if any was wrong. `interface` names the API that has the fields.
 fn summarize(results: Vec<(String, anyhow::Result<Tally>)>, interface: &str) -> anyhow::Result<()> {
-    let (mut wrong, mut accepted, mut refused, count) = (Vec::new(), 0, 0, results.len());
+    let (mut failures, mut accepted, mut refused, count) = (Vec::new(), 0, 0, results.len());
     for (name, tally) in results {
         match tally {
             Ok(mut tally) => {
                 println!("{name}: {} accepted, {} refused", tally.accepted, tally.refused);
                 accepted += tally.accepted;
                 refused += tally.refused;
-                wrong.append(&mut tally.wrong);
+                failures.append(&mut tally.failures);
             }
-            Err(error) => wrong.push(format!("{name}: {error:#}")),
+            Err(error) => failures.push(format!("{name}: {error:#}")),
         }
     }
     println!("{count} fields of {interface}, {} cases: {accepted} accepted, {refused} refused", accepted + refused);
-    ensure!(wrong.is_empty(), "{} of {count}: {wrong:#?}", wrong.len());
+    ensure!(failures.is_empty(), "{} of {count}: {failures:#?}", failures.len());
     Ok(())
 }

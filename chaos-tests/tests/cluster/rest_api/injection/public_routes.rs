@@ -87,7 +87,7 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
     let cluster = Cluster::start(1).await?;
     let new = http::create_visitor(&cluster.node(1).client, SITE).await?;
     let (session, mut client) = (new.session.to_string(), CheckedClient::new(&cluster.node(1).client));
-    let (mut wrong, mut cases, mut fields, mut usual_page) = (Vec::new(), 0, 0, None);
+    let (mut failures, mut cases, mut fields, mut usual_page) = (Vec::new(), 0, 0, None);
     for text in corpus::texts() {
         let all = requests(&text, &session, &new.token);
         fields = fields.max(all.len() + 2);
@@ -95,8 +95,8 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
             cases += 1;
             match client.call(&request).await {
                 Ok(response) if (400..500).contains(&response.status) => {}
-                Ok(response) => wrong.push(format!("{what} {text:.60?}: {}", response.status)),
-                Err(error) => wrong.push(format!("{what} {text:.60?}: {error:#}")),
+                Ok(response) => failures.push(format!("{what} {text:.60?}: {}", response.status)),
+                Err(error) => failures.push(format!("{what} {text:.60?}: {error:#}")),
             }
         }
         if text.len() > LINE_BYTES_MAX {
@@ -108,7 +108,7 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
         let page = client.call(&Request { method, path, ..Request::default() }).await?;
         let usual = usual_page.get_or_insert_with(|| page.body.clone());
         if page.status != 200 || page.body != *usual {
-            wrong.push(format!("the unsubscribe page {text:.60?}: {}", page.text()));
+            failures.push(format!("the unsubscribe page {text:.60?}: {}", page.text()));
         }
         // The number of uploads stays within a session's daily limit.
         let (method, path) = ("POST".to_owned(), format!("/v1/attachments?name={}", encoded(&text)));
@@ -119,7 +119,7 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
         let is_plain =
             !name.is_empty() && name.len() <= 255 && !name.contains(['/', '\\']) && !name.contains(char::is_control);
         if !is_plain {
-            wrong.push(format!("the name of a file {text:.60?}: {name:?}"));
+            failures.push(format!("the name of a file {text:.60?}: {name:?}"));
         }
         // Check the file's name in the `Content-Disposition` header.
         let url = file["url"].as_str().context("no url")?.to_owned();
@@ -133,10 +133,10 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
             plain.chars().chain(encoded.chars()).all(is_plain) && !plain.contains('%')
         });
         if !is_safe || saved.body != b"a text" {
-            wrong.push(format!("the header of a file {text:.60?}: {disposition}"));
+            failures.push(format!("the header of a file {text:.60?}: {disposition}"));
         }
     }
     println!("{fields} fields of public routes, {cases} cases");
-    ensure!(wrong.is_empty(), "{} of {cases}: {wrong:#?}", wrong.len());
+    ensure!(failures.is_empty(), "{} of {cases}: {failures:#?}", failures.len());
     Ok(())
 }

@@ -89,7 +89,7 @@ impl Site {
             match result.with_context(|| format!("{} {text:.80?}", field.name())) {
                 Ok(true) => tally.accepted += 1,
                 Ok(false) => tally.refused += 1,
-                Err(error) => tally.wrong.push(format!("{error:#}")),
+                Err(error) => tally.failures.push(format!("{error:#}")),
             }
         }
         Ok(tally)

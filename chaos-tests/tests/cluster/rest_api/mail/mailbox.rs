@@ -45,7 +45,7 @@ async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
     let first = email("ada@example.org", 1, "Where is my parcel?");
     let session = session_of(&mail, &bearer, &first).await?;
-    mail.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    mail.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
     ensure!(view["channel"] == "email" && view["attributes"]["conversation"]["subject"] == "Order 7", "{view}");
     for text in ["It has left.", "It arrives on Monday."] {
@@ -123,7 +123,7 @@ async fn reply_is_sent_through_the_smtp_server_of_the_account() -> anyhow::Resul
     ensure!(refused.contains("535") && !refused.contains("sesame"), "{refused}");
     own.refuse(None);
     let session = session_of(&mail, &bearer, &email("ada@example.org", 1, "Hello")).await?;
-    mail.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    mail.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
     mail.ann.client.send(session, "Hello Ada").await?;
     let delivery = first_email(&own).await?;
     ensure!(

@@ -106,8 +106,8 @@ fn summary(InboundEvent { id, from, at_ms, content }: &InboundEvent) -> Value {
             json!({ "text": text, "files": files.iter().map(|file| &file.id).collect::<Vec<_>>() })
         }
         Content::Echo(text) => json!({ "text": text, "files": [] }),
-        Content::Edit { of, text } => json!({ "of": of, "text": text }),
-        Content::Recall { of } => json!({ "of": of }),
+        Content::Edit { target, text } => json!({ "of": target, "text": text }),
+        Content::Recall { target } => json!({ "of": target }),
         Content::Receipt { is_read, .. } => json!({ "status": if *is_read { "read" } else { "delivered" } }),
         Content::Failed { .. } => json!({ "status": "failed" }),
         Content::Unsupported(_) | Content::Note { .. } => json!({}),

@@ -127,8 +127,8 @@ fn missing_file_leaves_the_text_and_a_note() {
 #[test]
 fn edit_or_recall_has_its_own_id() {
     let [edit, recall] = ["edit", "recall"].map(|name| recording().event(name));
-    assert_eq!((edit.id.as_str(), edit.content), ("e1", Content::Edit { of: "m1".into(), text: "Hi".into() }));
-    assert_eq!((recall.id.as_str(), recall.content), ("r1", Content::Recall { of: "m1".into() }));
+    assert_eq!((edit.id.as_str(), edit.content), ("e1", Content::Edit { target: "m1".into(), text: "Hi".into() }));
+    assert_eq!((recall.id.as_str(), recall.content), ("r1", Content::Recall { target: "m1".into() }));
 }
 
 #[test]
@@ -139,8 +139,8 @@ fn echoed_reply_is_not_a_visitor_message() {
 
 #[test]
 fn status_refers_to_the_sent_message() {
-    let of = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
-    let failed = Content::Failed { of, reason: FailureReason::Other, detail: "app deleted".into() };
-    let expected = [Content::Receipt { of, is_read: false }, Content::Receipt { of, is_read: true }, failed];
+    let target = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
+    let failed = Content::Failed { target, reason: FailureReason::Other, detail: "app deleted".into() };
+    let expected = [Content::Receipt { target, is_read: false }, Content::Receipt { target, is_read: true }, failed];
     assert_eq!(["delivered", "read", "failed"].map(|name| recording().event(name).content), expected);
 }

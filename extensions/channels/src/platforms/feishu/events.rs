@@ -24,9 +24,9 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
             (id.to_owned(), from, text(&message["create_time"]), parse_content(id, message))
         }
         "im.message.recalled_v1" => {
-            let of = event["message_id"].as_str()?;
+            let target = event["message_id"].as_str()?;
             let from = Sender::new(event["chat_id"].as_str()?);
-            (format!("{of}/recall"), from, text(&event["recall_time"]), Content::Recall { of: of.into() })
+            (format!("{target}/recall"), from, text(&event["recall_time"]), Content::Recall { target: target.into() })
         }
         "card.action.trigger" => {
             let from = sender(&event["context"]["open_chat_id"], &event["operator"])?;

@@ -164,5 +164,5 @@ fn groups_and_other_bots_are_ignored() {
 fn recall_finds_the_visitor_and_the_message() {
     let [original, recall] = ["text", "recall"].map(|name| recording().event(name));
     assert_ne!(recall.id, original.id);
-    assert_eq!((recall.from.user, recall.content), (original.from.user, Content::Recall { of: original.id }));
+    assert_eq!((recall.from.user, recall.content), (original.from.user, Content::Recall { target: original.id }));
 }

@@ -160,6 +160,6 @@ fn each_edit_has_own_id_and_references_original() {
     let recording = recording();
     let [original, first, second] = ["text", "edit", "second edit"].map(|name| recording.event(name));
     assert!(original.id != first.id && first.id != second.id);
-    assert_eq!(second.content, Content::Edit { of: original.id, text: "Hey".into() });
+    assert_eq!(second.content, Content::Edit { target: original.id, text: "Hey".into() });
     assert_eq!(recording.inbound("live location").events, []);
 }

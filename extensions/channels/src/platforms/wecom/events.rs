@@ -17,7 +17,7 @@ pub fn parse(entry: &Value) -> Option<InboundEvent> {
     let content = match (kind, entry["origin"].as_u64()) {
         ("event", _) if body["event_type"] == "user_recall_msg" => {
             id = format!("recall {}", field("recall_msgid"));
-            Content::Recall { of: field("recall_msgid") }
+            Content::Recall { target: field("recall_msgid") }
         }
         ("event", _) if body["event_type"] == "msg_send_fail" => failure(body)?,
         ("event", _) => return None,
@@ -47,7 +47,7 @@ fn message(kind: &str, body: &Value) -> Content {
 
 /// `None`: the message was not ours.
 fn failure(event: &Value) -> Option<Content> {
-    let (of, code) = (Reference::parse(event["fail_msgid"].as_str()?)?, event["fail_type"].as_u64().unwrap_or(0));
+    let (target, code) = (Reference::parse(event["fail_msgid"].as_str()?)?, event["fail_type"].as_u64().unwrap_or(0));
     let (reason, what) = match code {
         1 | 2 => (FailureReason::AccountOff, "the account or the app is turned off in WeCom"),
         4 | 5 => (FailureReason::WindowClosed, "the session has expired or was closed"),
@@ -58,5 +58,5 @@ fn failure(event: &Value) -> Option<Content> {
         12 => (FailureReason::Unsupported, "WeCom does not allow this type of message"),
         _ => (FailureReason::Other, "WeCom could not deliver the message"),
     };
-    Some(Content::Failed { of, reason, detail: format!("{what} (failure type {code})") })
+    Some(Content::Failed { target, reason, detail: format!("{what} (failure type {code})") })
 }

@@ -163,11 +163,11 @@ fn files_are_uploaded_as_the_type_that_wecom_accepts() {
 fn late_failure_is_reported_only_for_own_messages() {
     let failed = |id: &str| event(json!({ "event_type": "msg_send_fail", "fail_msgid": id, "fail_type": 6 }));
     let events = poll(&fixture(), &[failed("of-another-app"), failed(&text_part("", &[]).key)]);
-    let [InboundEvent { from, content: Content::Failed { of, reason, .. }, .. }] = &events[..] else {
+    let [InboundEvent { from, content: Content::Failed { target, reason, .. }, .. }] = &events[..] else {
         panic!("{events:?}")
     };
     let ours = Reference { session: None, seq: 5, attempt: 0 };
-    assert_eq!((from.user.as_str(), *of, *reason), ("u1", ours, FailureReason::QuotaUsed));
+    assert_eq!((from.user.as_str(), *target, *reason), ("u1", ours, FailureReason::QuotaUsed));
 }
 
 #[test]
@@ -257,7 +257,7 @@ fn bots_ignore_history_from_before_the_account() {
 #[test]
 fn recall_refers_to_the_original_and_has_its_own_id() {
     let recall = poll(&fixture(), &[event(json!({ "event_type": "user_recall_msg", "recall_msgid": "w1" }))]).remove(0);
-    assert_eq!((recall.from, recall.content), (Sender::new("u1"), Content::Recall { of: "w1".into() }));
+    assert_eq!((recall.from, recall.content), (Sender::new("u1"), Content::Recall { target: "w1".into() }));
     assert_ne!(recall.id, "w1");
 }
 

@@ -60,8 +60,8 @@ fn parse_message(message: &Value) -> Option<Content> {
     };
     Some(match kind {
         "image" | "audio" | "video" | "document" => file(&file_name(kind, &text(&body["mime_type"]))),
-        "edit" => Content::Edit { of: text(&body["original_message_id"]), text: message_text(&body["message"])? },
-        "revoke" => Content::Recall { of: text(&body["original_message_id"]) },
+        "edit" => Content::Edit { target: text(&body["original_message_id"]), text: message_text(&body["message"])? },
+        "revoke" => Content::Recall { target: text(&body["original_message_id"]) },
         "location" => {
             let [latitude, longitude, name, address] =
                 ["latitude", "longitude", "name", "address"].map(|field| text(&body[field]));
@@ -89,13 +89,14 @@ fn parse_echo(echo: &Value) -> Option<Content> {
 
 /// `None` also for the statuses of messages that another system sent.
 fn parse_status(status: &Value) -> Option<Content> {
-    let of = Reference::parse(status["biz_opaque_callback_data"].as_str()?).filter(|of| of.session.is_some())?;
+    let target =
+        Reference::parse(status["biz_opaque_callback_data"].as_str()?).filter(|target| target.session.is_some())?;
     match status["status"].as_str()? {
-        "delivered" => Some(Content::Receipt { of, is_read: false }),
-        "read" | "played" => Some(Content::Receipt { of, is_read: true }),
+        "delivered" => Some(Content::Receipt { target, is_read: false }),
+        "read" | "played" => Some(Content::Receipt { target, is_read: true }),
         "failed" => Some(match super::classify_error(&status["errors"][0]) {
-            Failure::Refused(reason, detail) => Content::Failed { of, reason, detail },
-            failure => Content::Failed { of, reason: FailureReason::Other, detail: failure.to_string() },
+            Failure::Refused(reason, detail) => Content::Failed { target, reason, detail },
+            failure => Content::Failed { target, reason: FailureReason::Other, detail: failure.to_string() },
         }),
         _ => None,
     }

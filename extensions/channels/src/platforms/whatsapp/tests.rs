@@ -160,8 +160,8 @@ fn group_messages_are_ignored() {
 fn edits_and_deletions_reference_the_original() {
     let [original, edit, revoke] = ["text", "edit", "revoke"].map(|name| recording().event(name));
     assert!(original.id != edit.id && original.id != revoke.id);
-    assert_eq!(edit.content, Content::Edit { of: original.id.clone(), text: "Hello".into() });
-    assert_eq!(revoke.content, Content::Recall { of: original.id });
+    assert_eq!(edit.content, Content::Edit { target: original.id.clone(), text: "Hello".into() });
+    assert_eq!(revoke.content, Content::Recall { target: original.id });
 }
 
 #[test]
@@ -179,12 +179,16 @@ fn echo_is_stored_as_outgoing_message() {
 fn every_entry_is_parsed_and_statuses_reference_sent_message() {
     let entries = ["read", "text", "sent", "delivered", "failed"].map(entry);
     let events = events::parse(&json!({ "entry": entries }), "1001");
-    let of = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
+    let target = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
     let expected = [
-        Content::Receipt { of, is_read: true },
+        Content::Receipt { target, is_read: true },
         Content::text("Olá 😀"),
-        Content::Receipt { of, is_read: false },
-        Content::Failed { of, reason: FailureReason::WindowClosed, detail: "WhatsApp error 131047: 24 hours".into() },
+        Content::Receipt { target, is_read: false },
+        Content::Failed {
+            target,
+            reason: FailureReason::WindowClosed,
+            detail: "WhatsApp error 131047: 24 hours".into(),
+        },
     ];
     assert_eq!(events.into_iter().map(|event| event.content).collect::<Vec<_>>(), expected);
     assert_eq!(changed("read", |value| value["statuses"][0]["biz_opaque_callback_data"] = json!("campaign.7")), []);

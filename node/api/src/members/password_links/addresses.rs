@@ -14,7 +14,7 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
-use node_services::email::{address, site_of};
+use node_services::email::{address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_services::resources;
 use node_sockets::calls::meta::{catch_up, read_meta};
@@ -86,7 +86,7 @@ impl AddressBook {
 
 /// The site's public URL, if this node can email links for the site.
 pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Problem> {
-    let (_, rules) = site_of(app, site)?;
+    let (_, rules) = site_email_settings(app, site)?;
     let can_send = app.mailer.is_some() && rules.on && app.cluster.version() >= KIND.version();
     Ok(Some(rules.base_url).filter(|url| can_send && !url.is_empty()))
 }
@@ -96,7 +96,7 @@ pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Proble
 /// The shard of the site's desk has no leader.
 pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem> {
     if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) && app.cluster.version() >= KIND.version() {
-        let (_, rules) = site_of(app, caller.site)?;
+        let (_, rules) = site_email_settings(app, caller.site)?;
         resources::put(app, caller.site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&rules.base_url)).await?;
     }
     Ok(())

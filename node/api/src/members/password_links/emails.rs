@@ -14,7 +14,7 @@ use node_base::http::problem::Problem;
 use node_base::util::client_address;
 use node_services::app::App;
 use node_services::auth::access::Caller;
-use node_services::email::{LinkEmail, LinkPurpose, address, site_of};
+use node_services::email::{LinkEmail, LinkPurpose, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
 use parking_lot::Mutex;
@@ -184,7 +184,7 @@ impl Recipient {
         language: Option<&str>,
     ) -> Result<(), Problem> {
         let (mailer, to) = app.mailer.clone().zip(address(&self.email)).ok_or_else(email_unavailable)?;
-        let (site_name, rules) = site_of(app, self.site)?;
+        let (site_name, rules) = site_email_settings(app, self.site)?;
         // With the site's name, the page can offer its single sign-on provider.
         let site: String = url::form_urlencoded::byte_serialize(site_name.as_bytes()).collect();
         let url = format!("{}/console/?site={site}#{}", self.base_url, created.link);
@@ -192,7 +192,7 @@ impl Recipient {
         let message = email.write(mailer.from(), &rules).map_err(Problem::fault)?;
         let reason = match tokio::time::timeout(SEND_TIMEOUT, mailer.send(message, None, false)).await {
             Ok(Ok(())) => return Ok(()),
-            Ok(Err(error)) => error.why,
+            Ok(Err(error)) => error.reason,
             Err(_) => "the SMTP server has not responded yet; the email may still be delivered".to_owned(),
         };
         Err(Problem::refused(format!("the email was not sent: {reason}")).of_kind("email-not-sent"))

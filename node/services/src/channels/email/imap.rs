@@ -108,8 +108,8 @@ impl Inbox {
         let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
         let login = format!("LOGIN {} {}", quoted(user), quoted(password));
         self.run(&login, RESPONSE_BYTES_MAX, |_| {}).await.map_err(|error| match error {
-            ImapError::Refused(why) => {
-                ImapError::Refused(format!("check username and password: {}", why.replace(&quoted(password), "***")))
+            ImapError::Refused(reason) => {
+                ImapError::Refused(format!("check username and password: {}", reason.replace(&quoted(password), "***")))
             }
             error => error,
         })?;

@@ -42,8 +42,11 @@ pub async fn poll(app: &Data<App>, account: &LiveAccount) -> Result<(), Error> {
     let Some(server) = MailServer::imap(account) else { return Ok(()) };
     let _turn = account.polls.acquire().await;
     let stored: Option<Cursor> = Statuses::read(app, account.site).await?.get(&account.name, "cursor");
-    let mut poll =
-        Poll { app, account, inbox: open(app, account, &server).await.map_err(|why| report(app, account, &why))? };
+    let mut poll = Poll {
+        app,
+        account,
+        inbox: open(app, account, &server).await.map_err(|reason| report(app, account, &reason))?,
+    };
     let user = Mailbox::login(account).map_or("", |(user, _)| user);
     let inbox = format!("{} {user} {}", server.host, poll.inbox.validity);
     let cursor = match stored {
@@ -59,7 +62,7 @@ pub async fn poll(app: &Data<App>, account: &LiveAccount) -> Result<(), Error> {
 /// The reason, for admins.
 pub async fn open(app: &App, account: &LiveAccount, server: &MailServer) -> Result<Inbox, String> {
     let login = Mailbox::login(account).ok_or("IMAP: enter the password")?;
-    let checked = resolve(app, account, server).await.map_err(|why| format!("IMAP: {why}"))?;
+    let checked = resolve(app, account, server).await.map_err(|reason| format!("IMAP: {reason}"))?;
     Inbox::open(server, &checked, login).await.map_err(|error| describe(account, &error))
 }
 

@@ -70,9 +70,9 @@ pub fn close(
     id: u64,
     (session, seen, reason): (SessionId, u64, String),
 ) {
-    let holder = socket.with(|state| state.subscription(session).and_then(|sub| sub.agent));
+    let assignee = socket.with(|state| state.subscription(session).and_then(|sub| sub.agent));
     let can_manage_all = watch::can_watch(&socket.hub, agent);
-    if holder == Some(agent) || !can_manage_all {
+    if assignee == Some(agent) || !can_manage_all {
         let close = Command::CloseIfUnchanged { session, by: Party::Agent(agent), seen, reason };
         return call_desk(socket, id, Target::Session(session), ShardCall::Propose(close));
     }

@@ -21,7 +21,7 @@ const TAKES_OVER_ONCE_IN: u64 = 3;
 
 /// Makes an agent take over the conversation in which the bot answered last. The checkers treat this as a move.
 async fn take_over<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, rng: &mut Rng) {
-    let login = shared.logins.lock().get(rng.below(shared.shape.agents)).cloned();
+    let login = shared.logins.lock().get(rng.below(shared.config.agents)).cloned();
     let session = shared.last_bot_session.lock().take();
     let (Some(session), Some(login)) = (session, login) else { return };
     let agent = AgentId::from(login.agent.to_string().as_str());
@@ -42,7 +42,7 @@ fn result_record(op: OpId, answer: Answer<()>) -> Body {
 /// Erases a visitor, whose clients then exit.
 async fn erase<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, session: SessionId, rng: &mut Rng) {
     let visitor = shared.visitors.lock().get(&session).copied();
-    let is_at_limit = shared.erased.lock().len() >= shared.shape.visitors.div_ceil(SESSIONS_PER_ERASED);
+    let is_at_limit = shared.erased.lock().len() >= shared.config.visitors.div_ceil(SESSIONS_PER_ERASED);
     let Some(visitor) = visitor.filter(|_| !is_at_limit && !shared.is_erased(session)) else { return };
     shared.erased.lock().insert(session);
     let op = shared.recorder.invoke(client, Request::Erase { session: name(session) });
@@ -52,27 +52,27 @@ async fn erase<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, sess
 }
 
 pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>) -> anyhow::Result<()> {
-    let mut rng = Rng::new(shared.shape.seed, 900_000);
+    let mut rng = Rng::new(shared.config.seed, 900_000);
     let client = ClientId(shared.clients.fetch_add(1, Ordering::Relaxed) + 1);
     shared.recorder.record(Body::Client { client, who: Actor::Operator });
-    if let Some(accept_within) = shared.shape.accept_within {
+    if let Some(accept_within) = shared.config.accept_within {
         for turn in 0.. {
             if shared.is_stopping()
                 || matches!(shared.access.set_team(node(&shared.access, turn), accept_within).await, Answer::Ok(()))
             {
                 break;
             }
-            tokio::time::sleep(rng.pause(shared.shape.move_every)).await;
+            tokio::time::sleep(rng.pause(shared.config.move_every)).await;
         }
     }
     while !shared.is_stopping() {
-        tokio::time::sleep(rng.pause(shared.shape.move_every)).await;
-        if shared.shape.has_bot && rng.once_in(TAKES_OVER_ONCE_IN) {
+        tokio::time::sleep(rng.pause(shared.config.move_every)).await;
+        if shared.config.has_bot && rng.once_in(TAKES_OVER_ONCE_IN) {
             take_over(&shared, client, &mut rng).await;
             continue;
         }
-        let session = { shared.sessions.lock().get(rng.below(shared.shape.visitors)).copied() };
-        let agent = { shared.agents.lock().get(rng.below(shared.shape.agents)).copied() };
+        let session = { shared.sessions.lock().get(rng.below(shared.config.visitors)).copied() };
+        let agent = { shared.agents.lock().get(rng.below(shared.config.agents)).copied() };
         let (Some(session), Some(agent)) = (session, agent) else { continue };
         if rng.once_in(ERASES_ONCE_IN) {
             erase(&shared, client, session, &mut rng).await;

@@ -121,7 +121,7 @@ pub async fn follow(app: Data<App>) {
             let seconds = at.duration_since(*since).as_secs_f64().max(f64::MIN_POSITIVE);
             let acks = bucket_deltas(known, &buckets);
             let count = acks.last().map_or(0, |bucket| bucket.count);
-            app.activity.figures.add(MetricsSample {
+            app.activity.recent_metrics.add(MetricsSample {
                 at_ms: now_ms(),
                 sockets: app.hub.sockets(0, 0).1 as u64,
                 acks_per_s: count as f64 / seconds,
@@ -217,16 +217,16 @@ mod tests {
 
     #[test]
     fn system_metrics_cover_this_process_and_its_disk() {
-        let figures = SystemMetrics::read(Path::new("/"));
-        assert!(figures.memory_bytes > 1 << 20, "{figures:?}");
-        assert!(figures.disk_free_bytes.unwrap() <= figures.disk_bytes.unwrap(), "{figures:?}");
+        let recorded = SystemMetrics::read(Path::new("/"));
+        assert!(recorded.memory_bytes > 1 << 20, "{recorded:?}");
+        assert!(recorded.disk_free_bytes.unwrap() <= recorded.disk_bytes.unwrap(), "{recorded:?}");
         let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 9 0 100 1000 100";
         assert_eq!(cpu_of(stat), Duration::from_secs(2));
     }
 
     #[test]
     fn oldest_samples_are_evicted_after_ten_minutes() {
-        let figures = RecentMetrics::default();
+        let recorded = RecentMetrics::default();
         let sample = |at_ms| MetricsSample {
             at_ms,
             sockets: 0,
@@ -238,8 +238,8 @@ mod tests {
             disk_free_bytes: None,
             disk_bytes: None,
         };
-        (0..=SAMPLES_MAX as u64).for_each(|at_ms| figures.add(sample(at_ms)));
-        let all = figures.all();
+        (0..=SAMPLES_MAX as u64).for_each(|at_ms| recorded.add(sample(at_ms)));
+        let all = recorded.all();
         assert_eq!((all.len(), all[0].at_ms), (SAMPLES_MAX, 1));
         assert_eq!(SAMPLE_INTERVAL * SAMPLES_MAX as u32, Duration::from_secs(600));
     }

@@ -20,7 +20,7 @@ const IN_FLIGHT_MAX: usize = 4;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
 pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: usize) -> anyhow::Result<()> {
-    let mut rng = Rng::new(shared.shape.seed, 1_000 + number as u64);
+    let mut rng = Rng::new(shared.config.seed, 1_000 + number as u64);
     let Some(me) = create_with_retries(&shared, number).await else { return Ok(()) };
     let session = me.session;
     shared.tokens.lock().insert(session, me.token.clone());
@@ -38,7 +38,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
             Some(session),
         );
         loop {
-            tokio::time::sleep(rng.pause(shared.shape.pace)).await;
+            tokio::time::sleep(rng.pause(shared.config.pace)).await;
             while let Ok(event) = client.unseen.try_recv() {
                 actions.remember(&event, Party::Visitor(me.visitor));
                 if event.bot.is_some() {
@@ -57,7 +57,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
                 continue;
             }
             match rng.below(400) {
-                0..160 if shared.shape.has_bot => client.send_text(session, Some(bot::known_question(&mut rng))).await,
+                0..160 if shared.config.has_bot => client.send_text(session, Some(bot::known_question(&mut rng))).await,
                 0..270 => client.send(session).await,
                 270..300 => {
                     if let Some(action) = actions.choose(session, &mut rng) {
@@ -69,13 +69,13 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
                     client.cursor(session, Some(head), rng.once_in(2).then_some(head));
                 }
                 340..370 => {
-                    let back = rng.below(30) as u64;
-                    client.history(session, client.head(session).saturating_sub(back), 100);
+                    let rewind = rng.below(30) as u64;
+                    client.history(session, client.head(session).saturating_sub(rewind), 100);
                 }
                 370..378 => client.close(session),
                 378..395 => client.hop().await,
                 395..398 => break,
-                _ => tokio::time::sleep(shared.shape.pace * 10).await,
+                _ => tokio::time::sleep(shared.config.pace * 10).await,
             }
         }
         client.abort().await;

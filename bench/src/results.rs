@@ -1,4 +1,4 @@
-//! The figures of one level, and how they are printed. Invariant: the JSON keys are stable.
+//! Benchmark results for one concurrency level, and how they are printed. Invariant: the JSON keys are stable.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,9 +9,9 @@ use serde::Serialize;
 use crate::Load;
 use crate::target::Counters;
 
-/// The figures of one level of one system.
+/// The throughput, latency and resource use of one system at one concurrency level.
 #[derive(Debug, Clone, Serialize)]
-pub struct Level {
+pub struct LevelResult {
     pub in_flight: usize,
     pub acked_per_s: f64,
     pub p50_ms: f64,
@@ -24,7 +24,7 @@ pub struct Level {
     /// User and system time of the load generator, which runs on the same cores.
     pub client_cpu_us_per_msg: f64,
     /// Time that the host gave to other machines, in percent of one core.
-    /// The higher it is, the less reliable the figures are.
+    /// The higher it is, the less reliable the results are.
     pub steal_percent: f64,
     pub sockets: usize,
     pub acked: u64,
@@ -32,7 +32,7 @@ pub struct Level {
     pub refused: u64,
 }
 
-impl Level {
+impl LevelResult {
     #[expect(clippy::too_many_arguments, reason = "the one place where the parts of a level come together")]
     pub fn new(
         in_flight: usize,
@@ -43,12 +43,12 @@ impl Level {
         latency_us: &Histogram<u64>,
         before: Counters,
         after: Counters,
-    ) -> Level {
+    ) -> LevelResult {
         let ms = |quantile| quantile_ms(latency_us, quantile);
         let per_message = |cpu: Duration| round(cpu.as_secs_f64() * 1e6 / acked.max(1) as f64, 2);
         let cpu = after.cpu.zip(before.cpu).map(|(after, before)| after.saturating_sub(before));
         let fsyncs = after.fsyncs.zip(before.fsyncs).map(|(after, before)| after - before);
-        Level {
+        LevelResult {
             in_flight,
             acked_per_s: round(acked as f64 / took.as_secs_f64(), 1),
             p50_ms: ms(0.5),
@@ -65,7 +65,7 @@ impl Level {
     }
 }
 
-impl fmt::Display for Level {
+impl fmt::Display for LevelResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let or_dash = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), |value| format!("{value:.1}"));
         write!(
@@ -89,7 +89,7 @@ impl fmt::Display for Level {
 /// Prints the levels, each on a line.
 /// # Errors
 /// Standard output is closed.
-pub fn print(levels: &[Level], load: &Load) -> anyhow::Result<()> {
+pub fn print(levels: &[LevelResult], load: &Load) -> anyhow::Result<()> {
     for level in levels {
         if load.json { println!("{}", serde_json::to_string(level)?) } else { println!("{level}") }
     }

@@ -130,7 +130,7 @@ impl ShardBuilder {
     }
 
     /// Writes all rows and changes to the table.
-    pub(super) fn settle(&mut self) -> Result<(), OfflineError> {
+    pub(super) fn flush(&mut self) -> Result<(), OfflineError> {
         self.write_rows()?;
         self.write_state()
     }
@@ -140,12 +140,12 @@ impl ShardBuilder {
             return Ok(());
         }
         self.bytes = 0;
-        Ok(self.table.checkpoint(std::mem::take(&mut self.rows), draft_header())?)
+        Ok(self.table.checkpoint(std::mem::take(&mut self.rows), placeholder_header())?)
     }
 
     fn write_state(&mut self) -> Result<(), OfflineError> {
         let Some(state) = &mut self.state else { return Ok(()) };
-        let written = self.table.checkpoint(state.begin_checkpoint(), draft_header());
+        let written = self.table.checkpoint(state.begin_checkpoint(), placeholder_header());
         state.end_checkpoint(written.is_ok());
         state.evict(DIRTY_BYTES_MAX);
         Ok(written?)
@@ -153,7 +153,7 @@ impl ShardBuilder {
 }
 
 /// A placeholder for the header until the shard is complete.
-fn draft_header() -> Vec<u8> {
+fn placeholder_header() -> Vec<u8> {
     codec::encode(&AppliedRow::default())
 }
 
@@ -161,5 +161,5 @@ fn draft_header() -> Vec<u8> {
 pub(super) const EMPTY_SHARD_POSITION: LogPoint = LogPoint { term: 1, index: 1 };
 
 #[cfg(test)]
-#[path = "shard_draft_tests.rs"]
+#[path = "shard_builder_tests.rs"]
 mod tests;

@@ -22,7 +22,7 @@ const CAPACITY: u32 = 12;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
 pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: usize) -> anyhow::Result<()> {
-    let mut rng = Rng::new(shared.shape.seed, 500_000 + number as u64);
+    let mut rng = Rng::new(shared.config.seed, 500_000 + number as u64);
     let Some(me) = create_and_log_in(&shared, number).await else { return Ok(()) };
     shared.agents.lock().push(me.agent);
     shared.logins.lock().push(me.clone());
@@ -36,7 +36,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
     // purpose, to check that late replies are rejected and not lost.
     let mut known = BTreeMap::<SessionId, u64>::new();
     for turn in 1.. {
-        tokio::time::sleep(rng.pause(shared.shape.pace)).await;
+        tokio::time::sleep(rng.pause(shared.config.pace)).await;
         while let Ok(event) = client.unseen.try_recv() {
             actions.remember(&event, Party::Agent(me.agent));
             if matches!(event.kind, EventKind::Closed { .. } | EventKind::Queued { .. }) && !rng.once_in(8) {
@@ -49,10 +49,10 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
             client.finish().await;
             return Ok(());
         }
-        if shared.shape.accept_within.is_some() {
+        if shared.config.accept_within.is_some() {
             handle_offers(&mut client, &mut rng);
         }
-        if shared.shape.accept_within.is_some()
+        if shared.config.accept_within.is_some()
             && rng.once_in(60)
             && let Some(session) = known.keys().next_back()
         {
@@ -81,7 +81,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
                 client.abort().await;
                 client = start(turn);
             }
-            _ => tokio::time::sleep(shared.shape.pace * 10).await,
+            _ => tokio::time::sleep(shared.config.pace * 10).await,
         }
     }
     Ok(())
@@ -124,7 +124,7 @@ async fn create_and_log_in<W: ClusterAccess>(shared: &SharedState<W>, number: us
             is_created = matches!(shared.access.add_agent(node, &agent).await, Answer::Ok(()) | Answer::Refused(_));
         }
         if is_created && let Answer::Ok(logged_in) = shared.access.log_in(node, &agent).await {
-            let has_seat = shared.shape.accept_within.is_none()
+            let has_seat = shared.config.accept_within.is_none()
                 || matches!(shared.access.set_seat(node, logged_in.agent, CAPACITY).await, Answer::Ok(()));
             if has_seat {
                 return Some(logged_in);

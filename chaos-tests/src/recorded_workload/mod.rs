@@ -56,7 +56,7 @@ pub struct WorkloadConfig {
 /// The state that all participants share.
 pub(crate) struct SharedState<W> {
     pub access: W,
-    pub shape: WorkloadConfig,
+    pub config: WorkloadConfig,
     pub recorder: Recorder,
     stop: AtomicBool,
     /// The number of participants that have no pending operation and are waiting for the others.
@@ -118,10 +118,10 @@ pub struct RecordedWorkload<W> {
 
 impl<W: ClusterAccess> RecordedWorkload<W> {
     /// Starts all participants. Each begins as soon as a node accepts it.
-    pub fn start(access: W, shape: WorkloadConfig, recorder: Recorder) -> RecordedWorkload<W> {
+    pub fn start(access: W, config: WorkloadConfig, recorder: Recorder) -> RecordedWorkload<W> {
         let shared = Arc::new(SharedState {
             access,
-            shape,
+            config,
             recorder,
             stop: AtomicBool::new(false),
             waiting: AtomicUsize::new(0),
@@ -138,10 +138,10 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
             follows: Mutex::default(),
         });
         let mut people = JoinSet::new();
-        for number in 0..shared.shape.agents {
+        for number in 0..shared.config.agents {
             people.spawn(agent::run(shared.clone(), number));
         }
-        for number in 0..shared.shape.visitors {
+        for number in 0..shared.config.visitors {
             people.spawn(visitor::run(shared.clone(), number));
         }
         people.spawn(operator::run(shared.clone()));
@@ -168,7 +168,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
     /// An operation times out, or a participant fails.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
         self.shared.stop.store(true, Ordering::Relaxed);
-        let within = self.shared.shape.drain_timeout;
+        let within = self.shared.config.drain_timeout;
         tokio::time::timeout(within, self.wait_for_operations())
             .await
             .context("timed out waiting for pending operations")??;
@@ -201,7 +201,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
         let mut last = self.shared.recorder.len();
         let mut since = tokio::time::Instant::now();
         // A pending question may end only at its deadline, or with an answer after it.
-        let quiet_for = if self.shared.shape.has_bot { bot::ANSWER_TIMEOUT + 2 * QUIET_FOR } else { QUIET_FOR };
+        let quiet_for = if self.shared.config.has_bot { bot::ANSWER_TIMEOUT + 2 * QUIET_FOR } else { QUIET_FOR };
         while since.elapsed() < quiet_for {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = self.shared.recorder.len();
@@ -225,7 +225,7 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
         let Some(agent) = agent else { return Ok(()) };
         let erased = erased.into_iter().map(|session| (session, agent.token.clone()));
         read_finals(&shared.access, recorder, erased.collect()).await?;
-        for session in tokens.into_keys().filter(|_| shared.shape.has_bot) {
+        for session in tokens.into_keys().filter(|_| shared.config.has_bot) {
             bot::read_records(shared, session, agent.token.clone()).await.context("the bot's records")?;
         }
         Ok(())
