@@ -1,4 +1,4 @@
-//! Tests that stored rows and sent frames keep their bytes, and that invalid bytes are refused.
+//! Tests that stored rows and sent frames keep their encoding, and that invalid bytes are refused.
 
 #[path = "../../proto/tests/bytes/golden.rs"]
 mod golden;

@@ -305,7 +305,7 @@ test('turning encryption off stops pages with a fingerprint, and open conversati
   await expectStopped(await visit('/bank'))
   const { length } = await encryptedIn(session)
   site.addShopPage('/sends', '', `["send","Still ${SECRET}"]`)
-  // Routing disables the browser's cache, which has the site's earlier settings.
+  // Playwright's `route()` disables the browser's cache, which has the site's earlier settings.
   await shop.route('**/widget', route => route.continue())
   await shop.goto(`${site.proxy.origin}/sends`)
   await expect.poll(() => encryptedIn(session)).toHaveLength(length + 1)

@@ -47,9 +47,8 @@ impl MetaState {
     }
 
     pub(super) fn dequeue_audit(&mut self, chain: SiteId, act: u128, phase: AuditPhase) -> MetaReply {
-        let last = self.queued_audit(chain).position(|row| (row.act.act, row.act.phase) == (act, phase));
-        let relayed = self.audit_queue.range((chain, 0)..).take(last.map_or(0, |last| last + 1));
-        for key in relayed.map(|(key, _)| *key).collect::<Vec<_>>() {
+        let mut queued = self.audit_queue.range((chain, 0)..=(chain, u64::MAX));
+        if let Some((&key, _)) = queued.find(|(_, row)| (row.act.act, row.act.phase) == (act, phase)) {
             self.audit_queue.remove(&key);
             self.changed(b'Q', &audit_queue_id(key));
         }
@@ -86,9 +85,8 @@ pub(crate) mod tests {
             reloaded.dequeue_audit(SITE, 7, phase);
         }
         assert_eq!(reloaded.queued_audit_chains().count(), 0);
-        state.queue_audit(5, SiteId(2), entry(7, DONE));
         state.dequeue_audit(SITE, 7, DONE);
-        assert!(state.queued_audit_chains().eq([SiteId(2)]), "earlier entries of the same chain are removed too");
+        assert!(state.queued_audit(SITE).map(|row| row.at_ms).eq([1]), "an earlier entry must stay");
     }
 
     #[test]

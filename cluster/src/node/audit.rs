@@ -42,11 +42,8 @@ impl ClusterNode {
         let is_first_entry_queued = matches!(act.phase, AuditPhase::Done { begun: QUEUED, .. });
         // Time never moves backward in a chain, so an entry that overtook queued ones would overwrite their times.
         let should_queue = self.can_queue_audit() && (self.is_desk_down(chain) || self.has_queued_audit(chain));
-        if (is_first_entry_queued || should_queue) && queue().await == MetaReply::Done {
-            return Ok(QUEUED);
-        }
-        if is_first_entry_queued || self.is_desk_down(chain) && should_queue {
-            return Err(AuditWriteError::Unavailable);
+        if is_first_entry_queued || should_queue {
+            return if queue().await == MetaReply::Done { Ok(QUEUED) } else { Err(AuditWriteError::Unavailable) };
         }
         match self.append_audit(chain, Command::Audit { site: chain, act: act.clone() }).await {
             ShardReply::Audited { seq } => Ok(seq),
@@ -56,13 +53,16 @@ impl ClusterNode {
         }
     }
 
-    /// Waits briefly until a chain has no queued entries. Returns false if it is still incomplete.
+    /// Waits briefly until a chain has all entries that are queued for it now. Returns false if some are still missing.
     pub async fn wait_for_queued_audit(&self, chain: SiteId) -> bool {
+        let newest_ms = self.with_meta(|state| state.queued_audit(chain).map(|row| row.at_ms).max()).flatten();
+        let is_waiting =
+            || self.with_meta(|state| state.queued_audit(chain).any(|row| Some(row.at_ms) <= newest_ms)) == Some(true);
         let until = Instant::now() + RELAY_WAIT_MAX;
-        while self.has_queued_audit(chain) && Instant::now() < until {
+        while is_waiting() && Instant::now() < until {
             tokio::time::sleep(RELAY_INTERVAL / 10).await;
         }
-        !self.has_queued_audit(chain)
+        !is_waiting()
     }
 
     fn has_queued_audit(&self, chain: SiteId) -> bool {
@@ -91,13 +91,14 @@ impl ClusterNode {
     async fn relay(&self, chain: SiteId) -> bool {
         let batch = self.with_meta(|state| state.queued_audit(chain).take(RELAY_BATCH).cloned().collect::<Vec<_>>());
         let batch = batch.unwrap_or_default();
-        let Some(QueuedAuditRow { act: last, .. }) = batch.last() else { return false };
-        let dequeue = MetaCommand::DequeueAudit { chain, act: last.act, phase: last.phase };
-        let appends = batch.into_iter().map(|QueuedAuditRow { at_ms, act }| {
+        let appends = batch.iter().cloned().map(|QueuedAuditRow { at_ms, act }| {
             self.append_audit(chain, Command::QueuedAudit { site: chain, act: Box::new(act), at_ms })
         });
+        let dequeue = |QueuedAuditRow { act, .. }: &QueuedAuditRow| {
+            self.meta_propose(MetaCommand::DequeueAudit { chain, act: act.act, phase: act.phase }, META_TIMEOUT)
+        };
         join_all(appends).await.iter().all(|reply| matches!(reply, ShardReply::Audited { .. }))
-            && self.meta_propose(dequeue, META_TIMEOUT).await == MetaReply::Done
+            && join_all(batch.iter().map(dequeue)).await.iter().all(|reply| *reply == MetaReply::Done)
     }
 
     /// Sends the command at once, so that commands keep the order of the calls.

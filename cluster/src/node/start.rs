@@ -84,7 +84,7 @@ pub enum StartError {
     )]
     NoCredentials,
     #[error(
-        "the data directory belonged to a node but has no `identity` file: restore that file, or start with an empty directory"
+        "the data directory belonged to a node but has no `identity` file: rejoin the cluster with an empty directory, or restore a backup if this is the only node"
     )]
     NoIdentity,
     #[error(

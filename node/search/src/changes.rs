@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// The change that an event makes to the index.
 pub enum Change {
-    Put { message: IndexedMessage<'static>, again: bool },
+    Put { message: IndexedMessage<'static>, replaces_existing: bool },
     Remove { session: SessionId, seq: u64 },
     RemoveSession { session: SessionId },
 }
@@ -20,7 +20,7 @@ pub enum Change {
 impl Change {
     pub fn write(&self, writer: &Writer) -> Result<(), IndexError> {
         match self {
-            Change::Put { message, again } => return writer.put(message, *again),
+            Change::Put { message, replaces_existing } => return writer.put(message, *replaces_existing),
             Change::Remove { session, seq } => writer.remove(*session, *seq),
             Change::RemoveSession { session } => writer.remove_session(*session),
         }
@@ -36,9 +36,9 @@ pub fn push_changes(
     session: SessionId,
     event: &Event,
 ) -> Result<(), IndexError> {
-    let put = |place: SearchPosition, by, text: &str, again| {
+    let put = |place: SearchPosition, by, text: &str, replaces_existing| {
         let message = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
-        Change::Put { message, again }
+        Change::Put { message, replaces_existing }
     };
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
     let change = match &event.body {
@@ -57,7 +57,7 @@ pub fn push_changes(
                 Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
                     let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
                     let message = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
-                    Change::Put { message, again: true }
+                    Change::Put { message, replaces_existing: true }
                 }
                 _ => Change::Remove { session, seq },
             }

@@ -146,7 +146,7 @@ pub enum MetaCommand {
     ChangeKeyring { site: SiteId, change: Box<KeyringChange> },
     /// Stores an audit entry until the shard of its chain is available. Idempotent.
     QueueAudit { chain: SiteId, act: Box<AuditAction> },
-    /// Removes the chain's queued entries up to the one with this ID and phase. Idempotent.
+    /// Removes the chain's queued entry with this ID and phase. Idempotent.
     DequeueAudit { chain: SiteId, act: u128, phase: AuditPhase },
 }
 

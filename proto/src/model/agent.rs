@@ -5,7 +5,7 @@ use crate::ids::SiteId;
 use crate::log::command::TokenHash;
 use bincode::{Decode, Encode};
 
-/// A change that the shard of the agent logs.
+/// A change that is recorded in the Raft log of the agent's shard.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AgentChange {
     /// Logs an agent in: creates the agent's row if there is none, and adds the token.

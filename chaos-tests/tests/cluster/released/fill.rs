@@ -17,7 +17,7 @@ pub struct Demo {
     pub requests: Vec<Request>,
 }
 
-/// A visitor of the release, who returns under the current build.
+/// A visitor who was created on the old release, and reconnects after the upgrade.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReturningVisitor {
     pub session: SessionId,

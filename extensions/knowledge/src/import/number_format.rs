@@ -8,8 +8,8 @@ use std::sync::LazyLock;
 
 /// Maximum length of a number format, in bytes. Longer ones are treated as General.
 const FORMAT_BYTES_MAX: usize = 255;
-/// The day with the serial number 0.
-const EPOCH: Date = Date::constant(1899, 12, 30);
+/// A day and its serial number. From the day with number 0, jiff could not add enough days to reach the year 9999.
+const EPOCH: (Date, i64) = (Date::constant(1970, 1, 1), 25_569);
 /// The serial number of the day after December 31, 9999.
 const DATE_SERIAL_END: f64 = 2_958_466.0;
 const MONTHS: &str = "January February March April May June July August September October November December";
@@ -100,7 +100,7 @@ fn digits(value: f64, pattern: &str) -> String {
 /// Returns `None` if the time rounds up to the year 10000.
 fn date(serial: f64, tokens: &[&str]) -> Option<String> {
     let seconds = (serial * 86_400.0).round() as i64;
-    let date = EPOCH.checked_add(SignedDuration::from_secs(seconds)).ok()?;
+    let date = EPOCH.0.checked_add(SignedDuration::from_hours((seconds / 86_400 - EPOCH.1) * 24)).ok()?;
     let (year, month, hour) = (date.year(), i64::from(date.month()), seconds / 3_600 % 24);
     let has_am_pm = tokens.iter().any(|token| token.eq_ignore_ascii_case("am/pm"));
     let mut text = String::new();

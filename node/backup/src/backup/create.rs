@@ -16,7 +16,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -68,6 +68,15 @@ async fn run(
     let (name, cluster_version) = identity.ok_or_else(|| {
         BackupError::Busy("this node has not loaded the cluster's state yet: try again in a moment".into())
     })?;
+    // An audit entry that moved from the meta group to its shard during the backup would be in neither part.
+    let chains: BTreeSet<_> = node.with_meta(|state| state.queued_audit_chains().collect()).unwrap_or_default();
+    for chain in chains {
+        if !node.wait_for_queued_audit(chain).await {
+            return Err(BackupError::Busy(
+                "audit entries are waiting for their shard: try again when it is back".into(),
+            ));
+        }
+    }
     let mut known = HashSet::new();
     if !options.full {
         known.extend(referenced(place).await?);

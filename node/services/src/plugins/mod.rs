@@ -1,5 +1,5 @@
 //! Runs the plug-ins of all sites on this node. The crate `plugins` has the sandbox.
-//! Invariant: the meta group is authoritative. Each lookup compares with it, so a run that starts after an upload uses
+//! Invariant: the meta group is authoritative. Each lookup checks the cached plug-in against it, so a run that starts after an upload uses
 //! the new module.
 
 mod activity;
@@ -75,7 +75,7 @@ impl Plugins {
             plugin.health = old.health.clone();
         }
         if let Some(sibling) = loaded.values().find(|other| other.key.site == key.site) {
-            plugin.turns = sibling.turns.clone();
+            plugin.thread_permits = sibling.thread_permits.clone();
         }
         Some(loaded.entry(row.id).insert_entry(Arc::new(plugin)).get().clone())
     }

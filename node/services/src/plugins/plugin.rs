@@ -32,7 +32,7 @@ pub struct Plugin {
     pub secrets: BTreeMap<String, String>,
     pub health: Arc<Health>,
     /// The site's share of `THREADS`.
-    pub(super) turns: [Arc<Semaphore>; 2],
+    pub(super) thread_permits: [Arc<Semaphore>; 2],
     /// The settings and secrets as they are stored, which show whether they have changed.
     stored: (String, Option<ConnectorSecretRow>),
     pub(super) code: Arc<Code>,
@@ -68,7 +68,7 @@ impl Plugin {
             settings: serde_json::from_str(settings).ok()?,
             secrets: secrets.and_then(|row| serde_json::from_slice(&row.secret.0).ok()).unwrap_or_default(),
             health: Arc::default(),
-            turns: [1, 1].map(|threads| Arc::new(Semaphore::new(threads))),
+            thread_permits: [1, 1].map(|threads| Arc::new(Semaphore::new(threads))),
             stored: (settings.clone(), secrets.cloned()),
             code: code.unwrap_or_else(load),
             outbound,
@@ -124,7 +124,7 @@ impl Plugin {
 
     /// Waits for the site's turn first, so that a site has only one slot in the node's queue.
     pub(super) async fn turn(&self, is_filter: bool) -> Option<ThreadPermit> {
-        let site_permit = self.turns[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
+        let site_permit = self.thread_permits[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
         Some((site_permit, THREADS[usize::from(is_filter)].acquire().await.ok()?))
     }
 }
