@@ -51,7 +51,7 @@ async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) 
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     if !app.cluster.wait_for_queued_audit(site).await {
         return Err(Problem::unavailable(format!(
-            "entries of this log are still waiting for {shard}: try again later"
+            "entries of this log are waiting for {shard} to have a leader: try again later"
         )));
     }
     match call_shard(app, shard, ShardCall::Audit { site, after: after.unwrap_or(0), limit }).await {
