@@ -47,8 +47,16 @@ pub fn damaged_files(index: &tantivy::Index, dir: &Path) -> tantivy::Result<Hash
         .directory()
         .list_managed_files()
         .into_iter()
-        .filter(|file| is_used(file) && verify(file).is_err())
+        .filter(|file| is_used(file) && verify(file).is_err_and(|error| !is_out_of_resources(&error)))
         .collect())
+}
+
+/// Whether the system lacks memory or file descriptors, so that the error does not indicate a damaged file.
+pub fn is_out_of_resources(error: &io::Error) -> bool {
+    // `ErrorKind` has no variants for these.
+    const ENFILE: i32 = 23;
+    const EMFILE: i32 = 24;
+    error.kind() == ErrorKind::OutOfMemory || matches!(error.raw_os_error(), Some(ENFILE | EMFILE))
 }
 
 fn read_error(error: io::Error, path: &Path) -> OpenReadError {

@@ -3,14 +3,16 @@
 //! ends.
 
 use super::collect::{Candidate, NewestCollector};
-use super::disk::UnsyncedDirectory;
+use super::disk::{UnsyncedDirectory, is_out_of_resources};
 use super::query::{ParsedQuery, query};
 use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, lowest_order_key};
 use super::word_list::{TOKENIZER, WordList};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 use serde::{Deserialize, Serialize};
+use std::io::ErrorKind;
 use std::path::Path;
+use tantivy::directory::error::OpenReadError;
 use tantivy::index::SegmentId;
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, PreparedCommit};
 use tantivy::query::{EnableScoring, Query, TermQuery};
@@ -40,12 +42,17 @@ pub enum IndexError {
 
 impl From<TantivyError> for IndexError {
     fn from(error: TantivyError) -> IndexError {
-        match error {
+        match &error {
+            TantivyError::OpenReadError(OpenReadError::IoError { io_error, .. }) if is_out_of_resources(io_error) => {
+                IndexError::Failed(error.to_string())
+            }
             TantivyError::DataCorruption(_)
             | TantivyError::IncompatibleIndex(_)
             | TantivyError::SchemaError(_)
             | TantivyError::OpenReadError(_) => IndexError::Damaged(error.to_string()),
-            TantivyError::IoError(ref cause) if cause.kind() == std::io::ErrorKind::InvalidData => {
+            TantivyError::IoError(cause)
+                if matches!(cause.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) =>
+            {
                 IndexError::Damaged(error.to_string())
             }
             _ => IndexError::Failed(error.to_string()),
@@ -144,7 +151,7 @@ impl Index {
     }
 
     /// # Errors
-    /// `IndexError`: another writer is open, or there are no threads.
+    /// `IndexError`: another writer is open, there are no threads, or the disk fails.
     pub fn writer(&self) -> Result<Writer, IndexError> {
         let options = IndexWriterOptions::builder()
             .memory_budget_per_thread(WRITER_BYTES)
@@ -152,6 +159,8 @@ impl Index {
             .num_merge_threads(1)
             .build();
         let inner: IndexWriter = self.inner.writer_with_options(options)?;
+        // The files of a failed commit take up space, and its retry would fail to create files with the same names.
+        inner.garbage_collect_files().wait()?;
         let mut policy = LogMergePolicy::default();
         policy.set_min_num_segments(MERGE_SEGMENTS_MIN);
         policy.set_max_docs_before_merge(MERGE_DOCUMENTS_MAX);

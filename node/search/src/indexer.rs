@@ -38,8 +38,6 @@ const PURGE_AFTER: Duration = Duration::from_secs(600);
 const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
 /// The delay before events are requested again from an unavailable archive.
 const ARCHIVE_RETRY_AFTER: Duration = Duration::from_secs(10);
-/// After this many failures in a row the index is deleted and rebuilt.
-const FAILURES_MAX: u32 = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Turn {
@@ -115,7 +113,11 @@ impl ReplicaIndexer {
         }
         match self.try_turn(now) {
             Ok(turn) => {
-                (self.failures, self.retry_at) = (0, None);
+                self.retry_at = None;
+                // Changes that are only in memory do not show that the disk works again.
+                if self.open.as_ref().is_some_and(|open| !open.is_changed) {
+                    self.failures = 0;
+                }
                 turn
             }
             Err(IndexError::ArchiveUnavailable) => {
@@ -135,15 +137,14 @@ impl ReplicaIndexer {
         let pause = RETRY_AFTER.0.saturating_mul(1 << self.failures.min(16)).min(RETRY_AFTER.1);
         metrics::counter!("chat_search_errors_total").increment(1);
         tracing::warn!(shard = %self.shard.id, %error, pause_ms = pause.as_millis() as u64, "search indexing is paused after an error");
-        self.needs_rebuild |= matches!(error, IndexError::Damaged(_)) || self.failures >= FAILURES_MAX;
         self.retry_at = Some(now + pause);
-        self.close();
-    }
-
-    fn close(&mut self) {
+        // The retry reopens the index and verifies its checksums. Until then, searches use the last commit.
         self.open = None;
-        *self.searchable.index.write() = None;
-        self.searchable.known.store(0, Ordering::Release);
+        if matches!(error, IndexError::Damaged(_)) {
+            self.needs_rebuild = true;
+            *self.searchable.index.write() = None;
+            self.searchable.known.store(0, Ordering::Release);
+        }
         self.searchable.is_built.store(false, Ordering::Release);
     }
 
@@ -170,10 +171,10 @@ impl ReplicaIndexer {
                 self.open.insert(open)
             }
         };
-        let turn = open.turn(&self.shard, now)?;
+        let turn = open.turn(&self.shard, now);
         self.searchable.head.store(open.head, Ordering::Release);
         self.searchable.known.store(open.known(), Ordering::Release);
-        Ok(turn)
+        turn
     }
 }
 
@@ -330,7 +331,7 @@ impl OpenIndex {
     }
 
     /// Runs `work` with the writer. If it fails, the writer and everything uncommitted are dropped, and the caller
-    /// closes the index.
+    /// reopens the index.
     fn with_writer<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Writer) -> Result<T, IndexError> + Send + 'static,

@@ -342,3 +342,33 @@ async fn index_that_is_ahead_or_damaged_is_rebuilt() {
     drop(indexer);
     node.cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn index_stays_searchable_while_it_cannot_be_written() {
+    let node = Node::start().await;
+    node.send_message(1, 1, "early parcel").await;
+    node.send_message(1, 2, "never mind").await;
+    let (mut indexer, mut now) = (node.indexer(), Instant::now());
+    catch_up(&mut indexer);
+    // Each commit fails at its last step and leaves its files behind, as on a full disk.
+    let obstacle = node.dir().join("meta.json.new");
+    std::fs::create_dir(&obstacle).unwrap();
+    node.act(3, Act::Recall { seq: 2 }).await;
+    node.send_message(1, 4, "late parcel").await;
+    let mut retry = |indexer: &mut ReplicaIndexer| {
+        now += Duration::from_secs(600);
+        indexer.turn(now);
+        let (index, known) = indexer.searchable().index().unwrap();
+        assert!(known > 0);
+        (found(&index, SITE, "parcel"), indexer.searchable().behind() > 0)
+    };
+    for _ in 0..5 {
+        assert_eq!(retry(&mut indexer), (vec![1], true));
+    }
+    indexer = node.indexer();
+    assert_eq!(retry(&mut indexer), (vec![1], true), "after a restart");
+    std::fs::remove_dir(&obstacle).expect("the index was not deleted");
+    assert_eq!(retry(&mut indexer), (vec![4, 1], false));
+    drop(indexer);
+    node.cluster.stop().await;
+}

@@ -6,7 +6,10 @@ use super::query::ParsedQuery;
 use super::schema::IndexedMessage;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
+use rustix::io::Errno;
 use std::path::Path;
+use tantivy::TantivyError;
+use tantivy::directory::error::OpenReadError;
 
 pub(super) const SITE: SiteId = SiteId(1);
 const OTHER: SiteId = SiteId(17);
@@ -248,4 +251,14 @@ fn damaged_foreign_or_outdated_index_is_detected() {
     assert!(is_damaged(OF), "the format version differs");
     std::fs::write(meta, "{").unwrap();
     assert!(is_damaged(OF), "the metadata is malformed");
+}
+
+#[test]
+fn lack_of_space_memory_or_file_descriptors_is_not_damage() {
+    let is_damage = |error: TantivyError| matches!(IndexError::from(error), IndexError::Damaged(_));
+    assert!(!is_damage(std::io::Error::from(Errno::NOSPC).into()));
+    for (errno, expected) in [(Errno::NOMEM, false), (Errno::NFILE, false), (Errno::MFILE, false), (Errno::IO, true)] {
+        let error = OpenReadError::wrap_io_error(errno.into(), "a.term".into());
+        assert_eq!(is_damage(error.into()), expected, "{errno}");
+    }
 }
