@@ -238,13 +238,18 @@ impl Shard {
         })
     }
 
-    /// Whether only agents may see the event at `seq`. An archived event counts as visible.
+    /// Whether only agents may see the event at `seq`. Of the archived events, only messages count as visible. The
+    /// range's metadata identifies them, so this does not read the archive.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn is_internal_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
-        let find = |session: &Session| (seq > session.log.archived.last()).then(|| session.log.find(rows, id, seq));
-        let event = self.with_session(rows, id, find)?.flatten().transpose()?.flatten();
-        Ok(event.is_some_and(|event| event.body.is_internal()))
+        let is_internal = |session: &Session| {
+            if seq <= session.log.archived.last() {
+                return Ok(!session.log.archived.is_message(seq));
+            }
+            session.log.find(rows, id, seq).map(|event| event.is_some_and(|event| event.body.is_internal()))
+        };
+        self.with_session(rows, id, is_internal)?.unwrap_or(Ok(false))
     }
 
     /// A session's site, and whether it has an open conversation.

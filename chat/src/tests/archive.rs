@@ -1,9 +1,10 @@
 //! Tests of archived events. The objects are kept in memory.
 
+use super::attachments::{send, upload_small};
 use super::world::*;
 use crate::limits::{ARCHIVE_EVENTS_MAX, WINDOW_EVENTS};
 use crate::{ApplyError, Archived, HistoryRange, Rejection, Reply, WithObjects, archived_range, is_worth_archiving};
-use proto::ids::AgentId;
+use proto::ids::{AgentId, AttachmentId};
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
@@ -382,4 +383,33 @@ fn feed_reads_archived_events_and_reports_a_missing_object() {
     assert!(matches!(missing, Err(ApplyError::Archived(object)) if object.name == "o1"));
     let rows = WithObjects::new(&world.rows.map, &objects);
     assert_eq!(world.shard.feed(&rows, SITE, 0, 1_000, usize::MAX).unwrap(), before);
+}
+
+#[test]
+fn file_of_a_note_stays_hidden_from_the_visitor_when_archived() {
+    let mut world = with_conversation(1);
+    world.apply(Command::SetShardVersion { version: 4 });
+    upload_small(&mut world, 1, 7, ADA);
+    upload_small(&mut world, 1, 8, Party::System);
+    world.apply(Command::NoteWithFiles {
+        session: session(1),
+        site: SITE,
+        from: ADA,
+        device: "d".into(),
+        cid: "n".into(),
+        text: "a scan".into(),
+        mentions: Vec::new(),
+        attachments: vec![AttachmentId(7)],
+    });
+    world.apply(send(1, Party::System, "m", "", &[8]));
+    let hidden = |world: &World| {
+        [7, 8].map(|id| {
+            let file = world.shard.attachment(&world.rows, session(1), AttachmentId(id)).unwrap().unwrap();
+            world.shard.is_internal_event(&world.rows, session(1), file.seq.unwrap()).unwrap()
+        })
+    };
+    assert_eq!(hidden(&world), [true, false]);
+    assert_eq!(archive(&mut world, &mut Objects::new(), 64), Reply::Done);
+    world.checkpoint_and_evict();
+    assert_eq!(hidden(&world), [true, false]);
 }
