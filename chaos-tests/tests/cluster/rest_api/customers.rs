@@ -156,10 +156,21 @@ async fn reopen_and_forced_transfer_ignore_capacity_and_reopen_ends_a_snooze() -
     let (events, now_s) = (format!("/v1/conversations/{first}/events"), std::time::UNIX_EPOCH.elapsed()?.as_secs());
     let snooze = |until: u64| Some(json!({ "snooze": { "conversation": 1, "until": until } }));
     ensure!(desk.call(&desk.ann_token, "POST", &events, snooze(now_s + 600)).await?.text().contains("milliseconds"));
+    let (addr, reopen) = (&desk.cluster.node(1).client, json!({ "reopen": { "conversation": 1 } }));
+    let mut wakes = Vec::new();
     for (token, state) in [(&desk.ann_token, "open"), (&desk.owner, "waiting")] {
         desk.call_ok(&desk.ann_token, "POST", &events, snooze((now_s + 600) * 1_000)).await?;
-        desk.call_ok(token, "POST", &events, Some(json!({ "reopen": { "conversation": 1 } }))).await?;
-        ensure!(desk.show(first).await?["state"] == state);
+        let sent = json_of(&call_with_key(addr, token, "POST", &events, Some(&reopen), Some("wake")).await?)?;
+        ensure!(sent["dup"] == false && desk.show(first).await?["state"] == state, "{sent}");
+        wakes.push((token, sent));
     }
+
+    // A late retry of either request does not reopen the resolved conversation.
+    desk.call_ok(&desk.owner, "POST", &format!("/v1/conversations/{first}/close"), Some(json!({}))).await?;
+    for (token, sent) in wakes {
+        let again = json_of(&call_with_key(addr, token, "POST", &events, Some(&reopen), Some("wake")).await?)?;
+        ensure!(again["dup"] == true && again["seq"] == sent["seq"], "{again}");
+    }
+    ensure!(desk.show(first).await?["state"] == "closed");
     Ok(())
 }

@@ -118,7 +118,25 @@ impl<'a> SessionWriter<'a> {
     /// # Errors
     /// The conversation's rules do not allow the write.
     pub async fn write_event(&mut self, part: &str, kind: WriteKind) -> Result<SentView, Problem> {
-        let (from, n, session, cid) = (self.caller.party(), 0, self.view.session, self.cid(part).into());
+        self.write_as(self.caller.party(), part, kind).await
+    }
+
+    /// Reopens or wakes a conversation. A supervisor wakes a colleague's conversation on behalf of the site.
+    async fn reopen(&mut self, part: &str, conversation: u64) -> Result<SentView, Problem> {
+        let reopen = || WriteKind::Act(Act::Reopen { conversation });
+        let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
+        // The shard stores its refusal, so a retry takes the same path even if the conversation has changed since.
+        match self.write_event(part, reopen()).await {
+            Err(problem) if problem.status == 403 && can_manage_all => {
+                self.write_as(Party::System, part, reopen()).await
+            }
+            sent => sent,
+        }
+    }
+
+    /// Duplicates are detected per sender, so `from` must be the same when the request is retried.
+    async fn write_as(&mut self, from: Party, part: &str, kind: WriteKind) -> Result<SentView, Problem> {
+        let (n, session, cid) = (0, self.view.session, self.cid(part).into());
         let device = match &self.caller.who {
             Who::Agent { .. } => DEVICE.into(),
             // Each API key has its own device.
@@ -143,9 +161,6 @@ impl<'a> SessionWriter<'a> {
                 let site = self.caller.site;
                 Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments }
             }
-            WriteKind::Act(act @ Act::Reopen { .. }) if self.can_wake_for_colleague() => {
-                Command::Act { session, site: Some(self.caller.site), from: Party::System, device, n, cid, act }
-            }
             WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };
         let (command, is_too_large) = message_size::limit(command);
@@ -162,12 +177,6 @@ impl<'a> SessionWriter<'a> {
         // The leader does not push the event to the node that sent it, so this node notifies its own sockets.
         self.app.hub.deliver_up_to(session, sent.seq);
         Ok(sent)
-    }
-
-    /// Whether the caller may wake the conversation although a colleague has snoozed it.
-    fn can_wake_for_colleague(&self) -> bool {
-        let is_own = self.view.last_agent.map(Party::Agent) == Some(self.caller.party());
-        self.view.snoozed_until_ms.is_some() && !is_own && self.caller.role() >= AgentRole::Supervisor
     }
 
     fn is_own(&self) -> bool {
@@ -291,7 +300,11 @@ pub async fn send(
     let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     // A different text with the same key is a different message.
     let part = format!("say {}", kind.name());
-    Ok(Json(writer.write_event(&part, kind).await?))
+    let sent = match kind {
+        WriteKind::Act(Act::Reopen { conversation }) => writer.reopen(&part, conversation).await,
+        kind => writer.write_event(&part, kind).await,
+    };
+    sent.map(Json)
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
