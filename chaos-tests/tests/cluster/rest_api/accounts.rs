@@ -105,7 +105,7 @@ async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyh
     expect_disconnected(&desk.ann).await?;
     ensure!(desk.status(3, &desk.ann_token).await? == 200, "the other login must stay valid");
 
-    let new = "a longer passphrase";
+    let new = "a longer passphras\u{e9}";
     let wrong = json!({ "old": "not this one", "new": new });
     ensure!(desk.call(&desk.ann_token, "PUT", "/v1/me/password", Some(wrong)).await?.status == 422);
     let right = json!({ "old": PASSWORD, "new": new });
@@ -120,6 +120,7 @@ async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyh
     }
     ensure!(http::login(&address, SITE, "ann", PASSWORD).await.is_err(), "the old password must be invalid");
     http::login(&address, SITE, "Ann", new).await.context("names must be case-insensitive")?;
+    http::login(&address, SITE, "ann", "a longer passphrase\u{301}").await.context("a separate accent must match")?;
 
     // An invited colleague sets a password through a link, which works once.
     let created = desk.call_ok(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;

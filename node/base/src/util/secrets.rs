@@ -5,10 +5,12 @@ use super::saved_text;
 use actix_web::http::header::{AUTHORIZATION, HeaderMap};
 use argon2::password_hash::{Ident, PasswordHash, PasswordHasher, PasswordVerifier, SaltString};
 use argon2::{Algorithm, Argon2, Params, Version};
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use proto::client::limits::TOKEN_BYTES_MAX;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{SecretBytes, TokenHash};
 use sha2::{Digest, Sha256};
+use std::borrow::Cow;
 use std::fmt;
 use std::io::Read;
 use std::path::Path;
@@ -220,8 +222,9 @@ pub fn hash_password(password: &str) -> Result<String, AuthError> {
     Ok(hasher().hash_password(password.as_bytes(), &salt).map_err(to_error)?.to_string())
 }
 
-/// Checks a password. Without a stored hash it takes the same time and returns false, so that timing does not reveal
-/// which accounts exist. Never call it on an async thread.
+/// Checks a password in each of its `password_forms`, so it computes up to three hashes. Without a stored hash it
+/// takes the same time and returns false, so that timing does not reveal which accounts exist. Never call it on an
+/// async thread.
 /// # Errors
 /// `Hash` if the stored text is not an argon2id hash.
 pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, AuthError> {
@@ -230,11 +233,29 @@ pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, Aut
     if parsed.algorithm != Ident::new_unwrap("argon2id") {
         return Err(AuthError::Hash("stored hash is not argon2id".into()));
     }
-    match hasher().verify_password(password.as_bytes(), &parsed) {
-        Ok(()) => Ok(stored.is_some()),
-        Err(argon2::password_hash::Error::Password) => Ok(false),
-        Err(error) => Err(to_error(error)),
+    for form in password_forms(password) {
+        match hasher().verify_password(form.as_bytes(), &parsed) {
+            Ok(()) => return Ok(stored.is_some()),
+            Err(argon2::password_hash::Error::Password) => {}
+            Err(error) => return Err(to_error(error)),
+        }
     }
+    Ok(false)
+}
+
+/// Normalizes a password to NFC, as RFC 8265 does: `e` followed by an accent becomes `é`.
+pub fn normalize_password(password: &str) -> Cow<'_, str> {
+    ComposingNormalizerBorrowed::new_nfc().normalize(password)
+}
+
+/// The distinct forms in which a password may have been hashed: NFC, NFD and as typed. Earlier releases did not
+/// normalize passwords.
+fn password_forms(password: &str) -> Vec<Cow<'_, str>> {
+    let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(password);
+    let mut forms = vec![normalize_password(password), Cow::Borrowed(password), decomposed];
+    forms.sort_unstable();
+    forms.dedup();
+    forms
 }
 
 /// The hash that is checked for accounts that do not exist.
@@ -332,6 +353,18 @@ mod tests {
         assert!(!verify_password("correct horsf", Some(&hash)).expect("verify"));
         assert!(!verify_password("", None).expect("verify"), "the dummy hash never matches");
         assert!(verify_password("x", Some("plain")).is_err());
+    }
+
+    #[test]
+    fn password_matches_in_composed_and_decomposed_form() {
+        let (nfc, nfd, mixed) = ("Vi\u{1ec7}t", "Vie\u{323}\u{302}t", "Vi\u{ea}\u{323}t");
+        for (stored, typed) in [(nfc, nfd), (nfc, mixed), (nfd, nfc), (nfd, nfd), (mixed, mixed)] {
+            let hash = hash_password(stored).expect("hash");
+            assert!(verify_password(typed, Some(&hash)).expect("verify"), "{stored:?} {typed:?}");
+        }
+        assert!(!verify_password("Viet", Some(&hash_password(nfc).expect("hash"))).expect("verify"));
+        // The cost of a failed check depends only on the typed password.
+        assert_eq!(["Viet", nfc, nfd, mixed].map(|typed| password_forms(typed).len()), [1, 2, 2, 3]);
     }
 
     #[test]

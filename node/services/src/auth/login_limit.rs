@@ -30,7 +30,7 @@ const COUNTS_MAX: usize = 32_768;
 const KNOWN_ADDRESS_TTL: Duration = Duration::from_secs(30 * 86_400);
 /// The maximum number of known addresses.
 const KNOWN_MAX: usize = 16_384;
-/// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core.
+/// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core, or up to 90 ms with accents.
 const CHECKS_MAX: usize = 4;
 /// The maximum number of waiting or running checks in one queue, such as when a whole team starts its shift.
 const QUEUED_MAX: usize = 256;

@@ -19,6 +19,8 @@ const EXTRA_COMMON_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 const AFFIX_CHARS_MAX: usize = 6;
 /// The same limit for symbols in and around the name of the site or the account.
 const NAME_SYMBOLS_MAX: usize = 6;
+/// The first version in which passwords are normalized before hashing. Earlier releases check them only as typed.
+const NORMALIZED_SINCE: u16 = 5;
 
 /// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be
 /// that site's name either.
@@ -41,10 +43,12 @@ pub async fn hash_for_site(
     (site, name): (&str, &str),
     password: String,
 ) -> Result<String, Problem> {
-    let (site, name) = (site.to_owned(), name.to_owned());
+    let (site, name, version) = (site.to_owned(), name.to_owned(), app.cluster.version());
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
     // The check scans the list of common passwords, which is too slow for an HTTP thread.
-    let hash = turn.run(move || check(&password, [&site, &name]).map(|()| secrets::hash_password(&password))).await;
+    let hash = turn
+        .run(move || text_to_hash(&password, [&site, &name], version).map(|text| secrets::hash_password(&text)))
+        .await;
     let hash = hash.transpose().map_err(Problem::refused)?;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
 }
@@ -52,6 +56,13 @@ pub async fn hash_for_site(
 /// The error for a full password queue.
 pub fn busy() -> Problem {
     Problem::unavailable("too many concurrent password checks: try again")
+}
+
+/// Checks a new password, and returns the form to hash. The rules apply to the normalized form, which also signs in.
+fn text_to_hash(password: &str, names: [&str; 2], version: u16) -> Result<String, &'static str> {
+    let normalized = secrets::normalize_password(password);
+    check(&normalized, names)?;
+    Ok(if version >= NORMALIZED_SINCE { normalized.into_owned() } else { password.to_owned() })
 }
 
 fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
@@ -101,6 +112,15 @@ mod tests {
             assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
         }
         assert_eq!(check("admin-73#90/512"), Ok(()));
+    }
+
+    #[test]
+    fn new_password_is_normalized_from_version_5() {
+        let text = |password: &str, version: u16| super::text_to_hash(password, ["pine-moss", "Lin.Wang"], version);
+        let typed = "cafe\u{301} by the river";
+        assert_eq!(text(typed, 4).as_deref(), Ok(typed));
+        assert_eq!(text(typed, 5).as_deref(), Ok("caf\u{e9} by the river"));
+        assert!(text("k7#pq2e\u{301}", 4).is_err_and(|reason| reason.contains("8 characters")));
     }
 
     #[test]
