@@ -13,6 +13,7 @@ const FOLDER: &str = "sso-and-sm";
 /// A stored identity includes its provider's URL, so the port is fixed. Nothing else uses this loopback address.
 const PROVIDER: &str = "127.0.4.1:18465";
 const ALLOW_PROVIDER: [&str; 2] = ["--webhook-allow", "127.0.4.1/32"];
+const FINISH_PATH: &str = "/v1/agents/login/sso";
 
 #[derive(Serialize, Deserialize)]
 struct Credentials {
@@ -57,7 +58,21 @@ async fn third_release_sso_link_and_sm_keys_work() -> anyhow::Result<()> {
     check().await?;
     ensure!(finalize(&cluster).await?, "the data was in the newest version already");
     check().await.context("after the upgrade was finalized")?;
-    compare(&cluster, &read::<Vec<Recorded>>(&folder, "answers.json")?).await
+    compare(&cluster, &read::<Vec<Recorded>>(&folder, "answers.json")?).await?;
+    Box::pin(check_only_failures_count(&cluster, &provider)).await
+}
+
+async fn check_only_failures_count(cluster: &Cluster, provider: &Provider) -> anyhow::Result<()> {
+    let result = provider.authorize(cluster, "ida@shop.example").await?;
+    let at_once = (0..20).map(|_| call_ok(cluster, "", "POST", FINISH_PATH, Some(result.clone())));
+    futures_util::future::try_join_all(at_once).await?;
+    provider.mock.state().pages.insert("/token", (400, json!({ "error": "invalid_grant" })));
+    for number in 0..=10 {
+        let refused = call(&cluster.node(1).client, "", "POST", FINISH_PATH, Some(&result)).await?;
+        let expected = if number < 10 { 422 } else { 429 };
+        ensure!(refused.status == expected, "attempt {number}: {}", refused.text());
+    }
+    Ok(())
 }
 
 /// An OpenID Connect provider with one user.
@@ -84,6 +99,12 @@ impl Provider {
 
     /// Signs the user in to the site `vault`, and returns their agent ID.
     async fn sign_in(&self, cluster: &Cluster, email: &str) -> anyhow::Result<Value> {
+        let result = self.authorize(cluster, email).await?;
+        Ok(call_ok(cluster, "", "POST", FINISH_PATH, Some(result)).await?["agent"].take())
+    }
+
+    /// Starts a sign-in and prepares its ID token. Returns the body that finishes it.
+    async fn authorize(&self, cluster: &Cluster, email: &str) -> anyhow::Result<Value> {
         let started = call_ok(cluster, "", "POST", "/v1/sites/vault/sso", Some(json!({}))).await?;
         let url = reqwest::Url::parse(started["url"].as_str().context("no URL")?)?;
         let parameter = |name: &str| url.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value);
@@ -96,7 +117,7 @@ impl Provider {
         self.mock.state().pages.insert("/token", (200, tokens));
 
         let result = json!({ "flow": started["flow"], "site": "vault", "code": "1", "state": parameter("state") });
-        Ok(call_ok(cluster, "", "POST", "/v1/agents/login/sso", Some(result)).await?["agent"].take())
+        Ok(result)
     }
 }
 

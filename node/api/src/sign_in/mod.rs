@@ -10,6 +10,7 @@ mod routes;
 mod second_step;
 mod site;
 mod sso;
+mod sso_limit;
 
 pub use gate::{Denied, Proof, admit, check_passwords_allowed};
 pub use routes::{open_routes, operator_routes, site_routes};

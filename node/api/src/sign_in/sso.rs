@@ -8,7 +8,8 @@ use super::gate::{Denied, Proof, SIGNED_IN, admit, audit_step};
 use super::own::{ConfirmedBody, check_confirmation};
 use super::provider::{self, failed};
 use super::site::redirect_uri;
-use crate::{LoggedIn, agent_of_link, revoke_link, signed_in_agent, too_many};
+use super::sso_limit::SsoLimit;
+use crate::{LoggedIn, agent_of_link, revoke_link, signed_in_agent};
 use actix_web::http::header;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -17,7 +18,6 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
 use node_services::app::App;
 use node_services::auth::access::Caller;
-use node_services::auth::login_limit::Account as Counter;
 use node_services::auth::sign_in_store::{self, Account, Policy, SsoSettings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
@@ -28,12 +28,14 @@ use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use signin::oidc::{self, Attempt, Client, Identity, Provider};
 use signin::signer::Signed;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 use utoipa::ToSchema;
 
 pub const FINISH_PATH: &str = "/v1/agents/login/sso";
 pub const LINK_PATH: &str = "/v1/me/sso";
+
+static LIMIT: LazyLock<SsoLimit> = LazyLock::new(SsoLimit::default);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Flow {
@@ -99,13 +101,12 @@ impl Sso {
             return Err(expired());
         }
         let address = node_base::util::client_address::of(request, &app.trusted_proxies);
-        let counted = app.logins.admit(Counter::Provider(site), address, Instant::now());
-        let counted = counted.map_err(|wait| too_many("too many failed sign-ins", wait))?;
+        let mut counted = LIMIT.admit(site, address, Instant::now())?;
         let sso = Sso::of(app, site).await?;
         let exchange = sso.provider.token_request(&sso.client, &attempt, &result.code).map_err(failed)?;
         let tokens = provider::fetch(app, &sso.site_name, exchange).await?;
         let identity = sso.provider.identity(&sso.client, &attempt, &tokens).map_err(failed)?;
-        app.logins.passed(&counted, Instant::now());
+        counted.pass();
         catch_up(app).await;
         Ok((sso, identity))
     }

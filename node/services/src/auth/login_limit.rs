@@ -49,8 +49,6 @@ pub enum Account<'a> {
     /// A logged-in agent who enters the password again. This is counted separately, so that a stolen login cannot lock
     /// its owner out.
     LoggedIn(AgentId),
-    /// A user who returns from a site's single sign-on provider.
-    Provider(SiteId),
     Operator,
     /// A caller with an invalid setup link for the first owner.
     Setup,
@@ -66,7 +64,6 @@ impl Account<'_> {
                 format!("agent/{address}/{}/{site}{name}", site.len())
             }
             Account::LoggedIn(agent) => format!("own/{address}/{agent}"),
-            Account::Provider(site) => format!("provider/{address}/{site}"),
             Account::Operator => format!("operator/{address}"),
             Account::Setup => format!("setup/{address}"),
         })
