@@ -272,6 +272,7 @@ fn link_messages_match_their_golden_bytes() {
         ("leads", MessageKind::LeaderAnnouncement),
         ("cut", MessageKind::BackupCall),
         ("node call", MessageKind::NodeCall),
+        ("incarnation", MessageKind::Incarnation),
     ];
     let message = |kind| {
         let mut out = Vec::new();

@@ -77,7 +77,7 @@ fn body(message: &Message) -> bool {
         MessageKind::BackupCall => same::<BackupCall>(bytes).is_ok(),
         // Only the caller knows which kind of answer it waits for; `proto` reads each of them.
         MessageKind::Answer => proto::testing::fuzzing::value(bytes).is_ok(),
-        MessageKind::NodeCall | MessageKind::LeaderAnnouncement => true,
+        MessageKind::NodeCall | MessageKind::LeaderAnnouncement | MessageKind::Incarnation => true,
         #[cfg(feature = "next")]
         MessageKind::Tallied => true,
     }

@@ -270,6 +270,8 @@ fn node_with_damaged_files_recovers_or_reports_the_cause() -> anyhow::Result<()>
         }
         if !rig.is_ready(3) {
             rig.kill(3);
+            // The damaged run wrote no entries, but peers would refuse the saved directory as an older copy.
+            std::fs::copy(data.join("incarnations"), saved.join("incarnations"))?;
             std::fs::remove_dir_all(&data)?;
             copy_dir(&saved, &data)?;
             rig.start(3)?;

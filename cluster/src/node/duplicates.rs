@@ -1,41 +1,71 @@
-//! Refuses a copy of a data directory that runs beside its original, or that is older than the original's last start.
-//! Either would vote without the entries that the original has acknowledged.
+//! Refuses a copy of a data directory that runs beside its original, or that is older than the original. Either would
+//! vote without the entries that the original has acknowledged.
+//!
+//! While a node has a link, it regularly stores a higher generation and then announces it. A process that starts with
+//! a lower generation than its peers have stored runs from a copy or a disk snapshot.
 //! Invariant: the check ends before any replica starts. If no peer is reachable then, one later refuses the link, and
 //! the node stops. A refused directory stays refused, so that an automatic restart cannot take the original's place.
 
 use super::{ClusterNode, StartError};
-use crate::transport::DUPLICATE_TEXT;
+use crate::atomic_file::{self, FileError};
+use crate::transport::{DUPLICATE_TEXT, Lane, MessageKind};
 use futures_util::future::join_all;
-use proto::ids::NodeId;
+use proto::ids::{META_SHARD, NodeId};
 use proto::log::command::NodeAddress;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// A peer that hangs delays the start by this time.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// A snapshot is recognized as outdated if its node has run for twice this time afterward.
+const GENERATION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// This file exists in a data directory whose node was refused as a duplicate.
 const MARKER: &str = "duplicate";
+/// Has a line for this node and for each peer, with its ID and its latest incarnation.
+const INCARNATIONS: &str = "incarnations";
 
-/// Has a line for each peer, with its ID and the incarnation that it last connected with.
-const INCARNATIONS: &str = "peer-incarnations";
+/// Identifies a process and the age of its data. The upper half is the generation, and the lower half is random.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Incarnation(pub u64);
 
-/// The last incarnation of each peer.
-pub(super) type Incarnations = BTreeMap<NodeId, u64>;
+impl Incarnation {
+    /// Release 0.3.0 and earlier always have generation 0, and do not accept announcements.
+    fn generation(self) -> u64 {
+        self.0 >> 32
+    }
 
-/// Identifies a process: the upper half counts the node's starts, and the lower half is random. Release 0.3.0 and
-/// earlier leave the upper half at zero.
-pub(super) fn new_incarnation(starts: u64) -> Result<u64, StartError> {
-    Ok(starts << 32 | u64::from(super::start::random_u128()? as u32))
+    fn next_generation(self) -> Incarnation {
+        Incarnation(self.0.saturating_add(1 << 32))
+    }
+
+    fn is_same_process(self, other: Incarnation) -> bool {
+        self.0 as u32 == other.0 as u32
+    }
 }
 
-/// A missing or damaged file only disables the check until each peer has connected again.
-pub(super) fn load_incarnations(data_dir: &Path) -> Incarnations {
-    let text = std::fs::read_to_string(data_dir.join(INCARNATIONS)).unwrap_or_default();
-    let fields = text.lines().filter_map(|line| line.split_once(' '));
-    fields.filter_map(|(node, incarnation)| Some((NodeId(node.parse().ok()?), incarnation.parse().ok()?))).collect()
+/// The latest incarnation of each node.
+pub(super) type Incarnations = BTreeMap<NodeId, Incarnation>;
+
+/// Reads the stored incarnations, and gives the node `me` a new one with its stored generation. Without
+/// one, the age of its data is unknown, so it gets the lowest.
+pub(super) fn load_incarnations(data_dir: &Path, me: NodeId) -> Result<Incarnations, StartError> {
+    let text = match std::fs::read(data_dir.join(INCARNATIONS)) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
+        Err(cause) => return Err(FileError::Io { what: "cannot read", file: INCARNATIONS, cause }.into()),
+    };
+    let parse = |line: &str| {
+        let (node, incarnation) = line.split_once(' ')?;
+        Some((NodeId(node.parse().ok()?), Incarnation(incarnation.parse().ok()?)))
+    };
+    let mut all: Incarnations = text.lines().filter_map(parse).collect();
+    let generation = all.get(&me).map_or(1, |own| own.generation());
+    all.insert(me, Incarnation(generation << 32 | u64::from(super::start::random_u128()? as u32)));
+    Ok(all)
 }
 
 pub(super) fn check_not_marked(data_dir: &Path) -> Result<(), StartError> {
@@ -43,8 +73,8 @@ pub(super) fn check_not_marked(data_dir: &Path) -> Result<(), StartError> {
 }
 
 impl ClusterNode {
-    /// Asks all peers whether they know another process with this node's identity and the same or a later start.
-    pub(super) async fn check_not_running(&self, peers: &[(NodeId, NodeAddress)]) -> Result<(), StartError> {
+    /// Asks all peers whether they know another process of this node that is running or had newer data.
+    pub(super) async fn check_not_duplicate(&self, peers: &[(NodeId, NodeAddress)]) -> Result<(), StartError> {
         let requests = peers.iter().map(|(node, address)| self.transport.fetch_refusal_reason(*node, &address.peer));
         let refusals = join_all(requests.map(|request| tokio::time::timeout(CHECK_TIMEOUT, request))).await;
         if refusals.into_iter().flatten().flatten().any(|reason| reason == DUPLICATE_TEXT) {
@@ -55,35 +85,68 @@ impl ClusterNode {
         Ok(())
     }
 
-    /// Whether a peer has already connected from the same or a later start of its data directory.
-    pub(super) fn is_older_copy(&self, node: NodeId, incarnation: u64) -> bool {
-        let is_newer = |last: &u64| *last != incarnation && (1..=last >> 32).contains(&(incarnation >> 32));
-        self.peer_incarnations.lock().get(&node).is_some_and(is_newer)
+    /// Whether another process of a peer has announced a later generation than the one that `started` has.
+    pub(super) fn is_older_copy(&self, node: NodeId, started: Incarnation) -> bool {
+        let is_newer = |last: &Incarnation| {
+            !last.is_same_process(started) && (1..last.generation()).contains(&started.generation())
+        };
+        self.incarnations.lock().get(&node).is_some_and(is_newer)
     }
 
-    pub(super) fn record_incarnation(&self, node: NodeId, incarnation: u64) {
-        self.peer_incarnations.lock().insert(node, incarnation);
-        self.incarnations_changed.notify_one();
+    /// Records the process at the other end of a new link. Its handshake has the generation that it started with.
+    pub(super) fn record_link(&self, node: NodeId, started: Incarnation) {
+        let mut all = self.incarnations.lock();
+        if all.get(&node).is_none_or(|last| !last.is_same_process(started)) {
+            all.insert(node, started);
+        }
+        self.link_opened.notify_one();
     }
 
-    pub(super) async fn save_incarnations_loop(self: Arc<Self>) {
-        let mut saved = load_incarnations(&self.data_dir);
-        while self.stop.run_until_cancelled(self.incarnations_changed.notified()).await.is_some() {
-            let (dir, current) = (self.data_dir.clone(), self.peer_incarnations.lock().clone());
-            if current == saved {
-                continue;
+    pub(super) fn record_incarnation(&self, node: NodeId, announced: Incarnation) {
+        self.incarnations.lock().insert(node, announced);
+    }
+
+    /// Stores this node's next generation together with those of its peers, and then announces it. An isolated node
+    /// keeps its generation, so that a copy cannot overtake its original by running alone.
+    pub(super) async fn advance_generation_loop(self: Arc<Self>) {
+        let mut saved = self.incarnations.lock().clone();
+        loop {
+            let wait = tokio::time::timeout(GENERATION_INTERVAL, self.link_opened.notified());
+            let is_stopping = self.stop.run_until_cancelled(wait).await.is_none();
+            let mut all = self.incarnations.lock().clone();
+            if !is_stopping && self.transport.peers().iter().any(|peer| peer.is_up()) {
+                all.entry(self.me).and_modify(|own| *own = own.next_generation());
             }
-            let text: String =
-                current.iter().map(|(node, incarnation)| format!("{} {incarnation}\n", node.0)).collect();
-            match super::on_disk(move || crate::atomic_file::replace(&dir, INCARNATIONS, &[text.as_bytes()])).await {
-                Ok(()) => saved = current,
-                Err(error) => tracing::error!(%error, "failed to save the incarnations of peers"),
+            if all != saved && self.save_incarnations(&all).await {
+                self.announce_incarnation(all[&self.me]);
+                saved = all;
+            }
+            if is_stopping {
+                return;
+            }
+        }
+    }
+
+    /// Returns whether they are on the disk.
+    async fn save_incarnations(&self, all: &Incarnations) -> bool {
+        let text: String = all.iter().map(|(node, incarnation)| format!("{} {}\n", node.0, incarnation.0)).collect();
+        let dir = self.data_dir.clone();
+        let saved = super::on_disk(move || atomic_file::replace(&dir, INCARNATIONS, &[text.as_bytes()])).await;
+        saved.inspect_err(|error| tracing::warn!(%error, "failed to save the incarnations of the nodes")).is_ok()
+    }
+
+    fn announce_incarnation(&self, own: Incarnation) {
+        self.record_incarnation(self.me, own);
+        for peer in self.transport.peers() {
+            if Incarnation(peer.incarnation.load(Ordering::SeqCst)).generation() > 0 {
+                // If the link is down, the next generation is announced when it is up again.
+                let _ = peer.send(Lane::Control, MessageKind::Incarnation, META_SHARD.0, own.0, |_| {});
             }
         }
     }
 
     pub(super) fn stop_as_duplicate(&self) {
-        if let Err(error) = crate::atomic_file::replace(&self.data_dir, MARKER, &[]) {
+        if let Err(error) = atomic_file::replace(&self.data_dir, MARKER, &[]) {
             tracing::error!(%error, "failed to mark the data directory as a duplicate");
         }
         self.request_shutdown(&StartError::Duplicate.to_string());
@@ -107,10 +170,42 @@ mod tests {
         (cluster, copy)
     }
 
+    /// Like `with_copy_of`, but the copy's generation does not reveal it.
+    async fn with_current_copy_of(number: usize) -> (TestCluster, usize) {
+        let (cluster, copy) = with_copy_of(number).await;
+        let line = format!("{number} {}", 1_u64 << 60);
+        std::fs::write(cluster.machines[copy - 1].dir.path().join(INCARNATIONS), line).unwrap();
+        (cluster, copy)
+    }
+
+    /// Waits until all nodes know a later generation of node `number` than the machine `copy` has.
+    async fn wait_until_outdated(cluster: &TestCluster, number: usize, copy: usize) {
+        let id = NodeId(number as u32);
+        let started = load_incarnations(cluster.machines[copy - 1].dir.path(), id).unwrap()[&id];
+        until("the copy is outdated", || cluster.nodes().all(|node| node.is_older_copy(id, started)).then_some(()))
+            .await;
+    }
+
+    /// Stops all nodes, so that node 2 lacks entries that only nodes 1 and 3 have.
+    async fn stop_with_node_2_behind(cluster: &mut TestCluster) {
+        cluster.write(20).await;
+        cluster.stop(2).await;
+        cluster.write(20).await;
+        cluster.stop(1).await;
+        cluster.stop(3).await;
+    }
+
+    async fn assert_refused_by_node_2(cluster: &mut TestCluster, copy: usize) {
+        cluster.run(copy).await.unwrap();
+        cluster.run(2).await.unwrap();
+        until("the copy stops", || cluster.node(copy).watch_shutdown().borrow().clone()).await;
+        assert!(cluster.leader(SHARD).is_none(), "the copy took part in an election");
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn a_copy_of_a_running_node_does_not_start() {
         for number in 1..=3 {
-            let (mut cluster, copy) = with_copy_of(number).await;
+            let (mut cluster, copy) = with_current_copy_of(number).await;
             assert!(matches!(cluster.run(copy).await, Err(StartError::Duplicate)), "a copy of node {number}");
             cluster.write(20).await;
             assert!(cluster.nodes().all(|node| node.watch_shutdown().borrow().is_none()));
@@ -123,16 +218,27 @@ mod tests {
     async fn an_older_copy_cannot_form_a_majority_with_a_node_that_is_behind() {
         for number in [1, 3] {
             let (mut cluster, copy) = with_copy_of(number).await;
-            cluster.write(20).await;
-            cluster.stop(2).await;
-            cluster.write(20).await;
-            cluster.stop(1).await;
-            cluster.stop(3).await;
-            cluster.run(copy).await.unwrap();
-            cluster.run(2).await.unwrap();
-            until("the copy stops", || cluster.node(copy).watch_shutdown().borrow().clone()).await;
-            assert!(cluster.leader(SHARD).is_none(), "a copy of node {number} took part in an election");
+            wait_until_outdated(&cluster, number, copy).await;
+            stop_with_node_2_behind(&mut cluster).await;
+            // The copy now starts more often than its original has.
+            for _ in 0..3 {
+                cluster.run(copy).await.unwrap();
+                cluster.stop(copy).await;
+            }
+            assert_refused_by_node_2(&mut cluster, copy).await;
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_snapshot_of_a_running_node_cannot_form_a_majority_with_a_node_that_is_behind() {
+        let (mut cluster, copy) = with_copy_of(3).await;
+        for file in ["identity", INCARNATIONS] {
+            let [from, to] = [3, copy].map(|number| cluster.machines[number - 1].dir.path().join(file));
+            std::fs::copy(from, to).unwrap();
+        }
+        wait_until_outdated(&cluster, 3, copy).await;
+        stop_with_node_2_behind(&mut cluster).await;
+        assert_refused_by_node_2(&mut cluster, copy).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -144,7 +250,7 @@ mod tests {
         cluster.run(number).await.unwrap();
         cluster.write(50).await;
         cluster.stop(number).await;
-        // Like a snapshot of a running machine, this keeps the count of starts.
+        // Like a snapshot from the node's last seconds, this keeps the generation.
         cluster.machines[number - 1].engine = cluster.machines[copy - 1].engine.clone();
         cluster.run(number).await.unwrap();
         until("the follower has caught up", || cluster.node(number).has_caught_up().then_some(())).await;
@@ -154,7 +260,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_copy_stops_when_its_silent_original_responds_again() {
         for number in [1, 3] {
-            let (mut cluster, copy) = with_copy_of(number).await;
+            let (mut cluster, copy) = with_current_copy_of(number).await;
             cluster.node(number).transport.peers().iter().for_each(|peer| peer.pause(CHECK_TIMEOUT));
             // On a slow machine, the pause ends before the check.
             if cluster.run(copy).await.is_ok() {

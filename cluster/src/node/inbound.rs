@@ -2,6 +2,7 @@
 //! Invariant: messages of one group and kind are passed on in the order in which they arrived.
 
 use super::ClusterNode;
+use super::duplicates::Incarnation;
 use super::identity::REMOVED_TEXT;
 use crate::raft::Group;
 use crate::raft::inbound::{AppendQueue, election, refuse, take_replica, wait_link_down};
@@ -132,6 +133,7 @@ impl Inbound for NodeInbound {
                 }
                 MessageKind::BackupCall => Self::backup_call(&node, caller, message),
                 MessageKind::NodeCall => Self::node_call(&node, caller, message),
+                MessageKind::Incarnation => node.record_incarnation(peer.node, Incarnation(message.call)),
                 MessageKind::Answer => {}
                 #[cfg(feature = "next")]
                 MessageKind::Tallied => metrics::counter!("chat_next_tallied_total").increment(message.call),
@@ -147,7 +149,7 @@ impl Inbound for NodeInbound {
         }
         node.router.peer_changed(peer.node, up);
         if up {
-            node.record_incarnation(peer.node, peer.incarnation.load(Ordering::SeqCst));
+            node.record_link(peer.node, Incarnation(peer.incarnation.load(Ordering::SeqCst)));
             for local in node.router.locals() {
                 // Send the announcement that the other peers already got, even if the shard is not ready for calls yet.
                 let now = local.group.leadership();
@@ -169,7 +171,7 @@ impl Inbound for NodeInbound {
     }
 
     fn is_older_copy(&self, peer: NodeId, incarnation: u64) -> bool {
-        self.node.upgrade().is_some_and(|node| node.is_older_copy(peer, incarnation))
+        self.node.upgrade().is_some_and(|node| node.is_older_copy(peer, Incarnation(incarnation)))
     }
 
     fn version(&self) -> u16 {

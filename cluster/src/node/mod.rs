@@ -98,8 +98,8 @@ pub struct ClusterNode {
     pub(crate) shutdown_reason: watch::Sender<Option<String>>,
     /// When this node learned of the removal of each removed node.
     pub(crate) removals: Mutex<BTreeMap<NodeId, Instant>>,
-    peer_incarnations: Mutex<duplicates::Incarnations>,
-    incarnations_changed: tokio::sync::Notify,
+    incarnations: Mutex<duplicates::Incarnations>,
+    link_opened: tokio::sync::Notify,
     pub(crate) running: RwLock<BTreeMap<ReplicaId, Running>>,
     /// The queues of incoming Raft calls, by link and replica. Each keeps its replica in memory.
     feeds: Mutex<BTreeMap<(u64, ReplicaId), inbound::InboundQueues>>,

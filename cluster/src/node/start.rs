@@ -96,7 +96,7 @@ pub enum StartError {
     )]
     ExpectedByCluster,
     #[error(
-        "this data directory is a copy, and the cluster has seen this node run from another one: use that directory, or join with an empty directory and remove this node"
+        "this data directory is a copy or a snapshot, and the cluster has seen this node run from a newer one: use that directory, or join with an empty directory and remove this node"
     )]
     Duplicate,
     #[error("{REMOVED_TEXT}")]
@@ -176,7 +176,7 @@ impl ClusterNode {
         FailPoint::AfterIdentitySaved.pass();
         let node = assemble(&config, (identity.clone(), credentials, version), engine, writer, make_hooks)?;
         node.transport.serve(listener);
-        node.check_not_running(&identity.peers).await?;
+        node.check_not_duplicate(&identity.peers).await?;
         for (peer, address) in &identity.peers {
             node.transport.add_peer(*peer, &address.peer);
         }
@@ -257,7 +257,7 @@ impl ClusterNode {
         self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.spawn(self.clone().relay_audit_loop());
-        self.maintenance.spawn(self.clone().save_incarnations_loop());
+        self.maintenance.spawn(self.clone().advance_generation_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().check_membership_while_unlinked(peer_address));
         self.tasks.spawn(self.shutdown_on_panic(self.clone().wake_log_writer()));
@@ -343,14 +343,14 @@ fn assemble(
     let stop = CancellationToken::new();
     let cluster = ClusterId(identity.cluster);
     let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
-    let incarnation = duplicates::new_incarnation(identity.incarnation)?;
+    let incarnations = duplicates::load_incarnations(&config.data_dir, identity.node)?;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
         let transport = Transport::new(
             TransportConfig {
                 cluster,
                 node: identity.node,
-                incarnation,
+                incarnation: incarnations[&identity.node].0,
                 keepalive: config.timings.heartbeat,
                 tls: tls.clone(),
             },
@@ -377,8 +377,8 @@ fn assemble(
             marked: AtomicU16::new(version),
             shutdown_reason: watch::channel(None).0,
             removals: Mutex::default(),
-            peer_incarnations: Mutex::new(duplicates::load_incarnations(&config.data_dir)),
-            incarnations_changed: Default::default(),
+            incarnations: Mutex::new(incarnations),
+            link_opened: Default::default(),
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),

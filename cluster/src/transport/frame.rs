@@ -43,6 +43,8 @@ pub enum MessageKind {
     BackupCall = 12,
     /// An admin request for this specific node, encoded by the `node` crate.
     NodeCall = 13,
+    /// The sender has stored a new generation. The field `call` holds its incarnation.
+    Incarnation = 14,
     /// A message of the next release, used only in upgrade tests.
     #[cfg(feature = "next")]
     Tallied = 240,
@@ -66,6 +68,7 @@ impl MessageKind {
             K::LeaderAnnouncement,
             K::BackupCall,
             K::NodeCall,
+            K::Incarnation,
         ];
         #[cfg(feature = "next")]
         if byte == K::Tallied as u8 {

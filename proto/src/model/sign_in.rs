@@ -20,7 +20,7 @@ pub enum SignInOwner {
 pub struct SignInRow {
     /// Counts the changes, from 1.
     pub revision: u64,
-    /// Random, so that a retry can be told apart from an identical change by another node.
+    /// Random, so that a retry can be distinguished from an identical change by another node.
     pub writer: [u8; 32],
     /// The hash of an agent's identity at a provider. No two agents have the same one.
     pub identity: Option<TokenHash>,

@@ -60,7 +60,9 @@ static int is_below(int fd) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t length = readlink(link, path, sizeof path);
     uint64_t wanted = control->below_len;
-    return length > 0 && (uint64_t)length >= wanted && memcmp(path, control->below, wanted) == 0;
+    /* A node saves `incarnations` and syncs its directory every few seconds, which would use up a single fault. */
+    return length > 0 && (uint64_t)length > wanted && memcmp(path, control->below, wanted) == 0 &&
+           !memmem(path, length, "/incarnations", strlen("/incarnations"));
 }
 
 /* Returns -1 and sets errno if this sync must fail. A call without a file (msync) counts as under the directory. */
