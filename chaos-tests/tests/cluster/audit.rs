@@ -2,6 +2,7 @@
 //! killed, and `everdesk audit verify` confirms it.
 
 use crate::requests::{call, json_of};
+use crate::rest_api::restores::{backup_dir, restore};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::replicas;
@@ -372,5 +373,33 @@ async fn audit_log_continues_after_a_recovery_and_records_it() -> anyhow::Result
         at("everdesk recover")? < listed.rfind("/admin/v1/sites").context("no entry after the recovery")?,
         "{listed}"
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_has_an_entry_for_every_change_that_it_contains() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (admin, token) = (&cluster.node(1).admin, cluster.admin_token()?);
+    let add_sites = async {
+        for number in 0..2_000 {
+            call(admin, &token, "POST", "/admin/v1/sites", Some(&json!({ "name": format!("s{number}") }))).await?;
+        }
+        std::future::pending::<anyhow::Result<()>>().await
+    };
+    let create = ["backup", "create", &backup_dir(&cluster)];
+    tokio::select! {
+        added = add_sites => added?,
+        created = cluster.command(&create, "") => drop(created?),
+    }
+    let (restored, _) = restore(&cluster, &[]).await?;
+    restored.command(&["audit", "verify"], "").await?;
+    let lines = restored.command(&["audit", "export"], "").await?;
+    let entries: Vec<EntryView> = lines.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    check_requests(&entries, &BTreeMap::new(), &BTreeSet::from(["n1".to_owned()]))?;
+    let logged = entries.iter().filter(|entry| entry.route == "/admin/v1/sites" && entry.phase == "begun").count();
+    // Sites are numbered in the order of their creation, and the first one was created without a request.
+    let path = format!("/admin/v1/sites?after={}", SiteId(logged as u32 + 1));
+    let unlogged = json_of(&call(&restored.node(1).admin, &restored.admin_token()?, "GET", &path, None).await?)?;
+    ensure!(logged > 0 && unlogged["sites"] == json!([]), "{logged} sites are in the log, but not {unlogged}");
     Ok(())
 }

@@ -3,14 +3,27 @@
 
 use super::rows::QueuedAuditRow;
 use super::state::{MetaState, refused};
-use super::stored::audit_queue_id;
+use super::stored::{audit_queue_id, site_key};
+use proto::codec;
 use proto::ids::SiteId;
-use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
+use proto::model::audit::{AuditAction, AuditEntry, AuditPhase, OPERATORS};
 use proto::peer::MetaReply;
+use std::collections::BTreeMap;
 
 /// A chain's queue accepts new actions while it has fewer entries than this. All sites share one such limit and the
 /// operators have their own, so that sites cannot block operators.
 const QUEUED_MAX: usize = 10_000;
+
+/// Adds entries to the front of a chain's queue in the encoded `rows` of a meta group, unless they lack the site.
+pub fn prepend_queued_audit(rows: &mut BTreeMap<Vec<u8>, Vec<u8>>, chain: SiteId, entries: Vec<AuditEntry>) {
+    if chain != OPERATORS && !rows.contains_key(&site_key(chain)) {
+        return;
+    }
+    let key = |position| [b"Q", &audit_queue_id((chain, position))[..]].concat();
+    let queued: Vec<_> = rows.extract_if(key(0)..=key(u64::MAX), |_, _| true).map(|(_, row)| row).collect();
+    let added = entries.into_iter().map(|entry| codec::encode(&QueuedAuditRow { at_ms: entry.ts_ms, act: entry.act }));
+    rows.extend((0..).map(key).zip(added.chain(queued)));
+}
 
 impl MetaState {
     /// The queued entries of a chain, oldest first.
@@ -87,6 +100,20 @@ pub(crate) mod tests {
         assert_eq!(reloaded.queued_audit_chains().count(), 0);
         state.dequeue_audit(SITE, 7, DONE);
         assert!(state.queued_audit(SITE).map(|row| row.at_ms).eq([1]), "an earlier entry must stay");
+    }
+
+    #[test]
+    fn prepended_entries_come_first_and_need_their_site() {
+        let mut state = MetaState::default();
+        state.queue_audit(9, OPERATORS, entry(3, AuditPhase::Begun));
+        let mut rows = state.take_changes().into_iter().map(|(key, row)| (key, row.unwrap())).collect();
+        for chain in [OPERATORS, SITE] {
+            let entries = [1, 2].map(|seq| AuditEntry { seq, ts_ms: seq, act: entry(seq.into(), AuditPhase::Begun) });
+            prepend_queued_audit(&mut rows, chain, entries.into());
+        }
+        let mut restored = MetaState::default();
+        rows.iter().for_each(|(key, row)| restored.load(key, row).unwrap());
+        assert!(restored.audit_queue.values().map(|row| row.at_ms).eq([1, 2, 9]));
     }
 
     #[test]

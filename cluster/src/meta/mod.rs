@@ -28,6 +28,7 @@ mod versions;
 mod webhooks;
 
 pub use access::IDEMPOTENCY_BODY_BYTES_MAX;
+pub use audit_queue::prepend_queued_audit;
 pub use machine::MetaMachine;
 pub use plan::{
     GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, next_placements, preferred_leaders, replicas_on,

@@ -1,13 +1,14 @@
 //! Writes audit entries to their chains. While a chain's shard is unavailable, its entries wait in the meta group.
-//! Invariant: a queued entry is removed only after its chain has it, and the chain ignores a repeated entry.
+//! Invariant: a queued entry is removed only after its chain has it, and no entry is added twice.
 
 use super::ClusterNode;
 use crate::meta::QueuedAuditRow;
 use futures_util::future::join_all;
 use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
+use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditEntry, AuditPage, AuditPhase};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -18,6 +19,9 @@ const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RELAY_INTERVAL: Duration = Duration::from_millis(500);
 /// A batch may be repeated, so it must be well below the number of entries that a chain deduplicates.
 const RELAY_BATCH: usize = chat::limits::AUDIT_DEDUP_MAX / 4;
+/// How much earlier than its queued copy an entry may have reached its chain, including clock skew.
+const RETRY_WINDOW_MS: u64 = 60_000;
+const PAGE_ENTRIES: u32 = 256;
 const RELAY_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Why an entry was not written. After `Unavailable`, it may still have been written.
@@ -91,7 +95,11 @@ impl ClusterNode {
     async fn relay(&self, chain: SiteId) -> bool {
         let batch = self.with_meta(|state| state.queued_audit(chain).take(RELAY_BATCH).cloned().collect::<Vec<_>>());
         let batch = batch.unwrap_or_default();
-        let appends = batch.iter().cloned().map(|QueuedAuditRow { at_ms, act }| {
+        // An entry is also queued when its write timed out, or when it was written during a backup.
+        let since_ms = batch.iter().map(|row| row.at_ms.saturating_sub(RETRY_WINDOW_MS)).min().unwrap_or(u64::MAX);
+        let Some(written) = self.audit_keys_since(chain, since_ms).await else { return false };
+        let missing = batch.iter().filter(|row| !written.contains(&key_of(&row.act)));
+        let appends = missing.cloned().map(|QueuedAuditRow { at_ms, act }| {
             self.append_audit(chain, Command::QueuedAudit { site: chain, act: Box::new(act), at_ms })
         });
         let dequeue = |QueuedAuditRow { act, .. }: &QueuedAuditRow| {
@@ -101,8 +109,78 @@ impl ClusterNode {
             && join_all(batch.iter().map(dequeue)).await.iter().all(|reply| *reply == MetaReply::Done)
     }
 
+    /// Identifies the entries of a chain from `since_ms` on, and some earlier ones.
+    async fn audit_keys_since(&self, chain: SiteId, since_ms: u64) -> Option<HashSet<(u128, bool)>> {
+        let (mut keys, mut after) = (HashSet::new(), self.audit_head(chain).await?);
+        while after > 0 {
+            let until = after;
+            after = after.saturating_sub(PAGE_ENTRIES.into());
+            let entries = self.audit_entries(chain, after, until).await?;
+            keys.extend(entries.iter().map(|entry| key_of(&entry.act)));
+            if entries.first().is_none_or(|oldest| oldest.ts_ms < since_ms) {
+                break;
+            }
+        }
+        Some(keys)
+    }
+
+    /// The seq of a chain's newest entry. Returns `None` if the chain's shard is unavailable.
+    pub async fn audit_head(&self, chain: SiteId) -> Option<u64> {
+        Some(self.audit_page(chain, 0, 0).await?.head.seq)
+    }
+
+    /// The retained entries of a chain with a seq above `after` and at most `until`. Returns `None` if the chain's
+    /// shard is unavailable.
+    pub async fn audit_entries(&self, chain: SiteId, mut after: u64, until: u64) -> Option<Vec<AuditEntry>> {
+        let mut entries = Vec::new();
+        while after < until {
+            let lines = self.audit_page(chain, after, PAGE_ENTRIES).await?.lines;
+            after = lines.last().map_or(until, |last| last.entry.seq);
+            entries.extend(lines.into_iter().map(|line| line.entry).filter(|entry| entry.seq <= until));
+        }
+        Some(entries)
+    }
+
+    async fn audit_page(&self, site: SiteId, after: u64, limit: u32) -> Option<AuditPage> {
+        let shard = self.router.shard_of(Target::Desk(site));
+        match self.router.call(shard, ShardCall::Audit { site, after, limit }).await {
+            ShardReply::Audit(page) => Some(page),
+            _ => None,
+        }
+    }
+
     /// Sends the command at once, so that commands keep the order of the calls.
     fn append_audit(&self, chain: SiteId, command: Command) -> impl Future<Output = ShardReply> + use<> {
         self.router.call(self.router.shard_of(Target::Desk(chain)), ShardCall::Propose(command))
+    }
+}
+
+/// The two entries of an action share its ID.
+fn key_of(act: &AuditAction) -> (u128, bool) {
+    (act.act, matches!(act.phase, AuditPhase::Done { .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::meta::audit_queue::tests::entry;
+    use crate::node::test_cluster::TestCluster;
+    use crate::node::test_node::until;
+    use proto::model::audit::OPERATORS;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_queued_entry_that_its_chain_has_is_not_added_again() {
+        let cluster = TestCluster::start(1).await;
+        let (node, count) = (cluster.node(1), chat::limits::AUDIT_DEDUP_MAX as u128 * 3);
+        for act in 1..=count {
+            node.write_audit(OPERATORS, entry(act, AuditPhase::Begun)).await.unwrap();
+        }
+        for act in [1, count + 1] {
+            let queue = MetaCommand::QueueAudit { chain: OPERATORS, act: Box::new(entry(act, AuditPhase::Begun)) };
+            assert_eq!(node.meta_propose(queue, META_TIMEOUT * 10).await, MetaReply::Done);
+        }
+        until("the queue is empty", || (!node.has_queued_audit(OPERATORS)).then_some(())).await;
+        let entries = node.audit_entries(OPERATORS, 0, u64::MAX).await.unwrap();
+        assert!(entries.iter().map(|entry| entry.act.act).eq(1..=count + 1));
     }
 }

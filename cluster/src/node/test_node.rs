@@ -12,13 +12,13 @@ use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId, ShardId};
 use proto::log::command::NodeAddress;
 use proto::model::archive::ArchivedObject;
-use proto::peer::{Pushes, ShardCall};
+use proto::peer::{Pushes, ShardCall, ShardReply};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Hooks that only pass reports between the nodes that share them.
+/// Hooks that serve proposals and audit reads, and pass reports between the nodes that share them.
 #[derive(Default)]
 pub(crate) struct TestHooks {
     pub nodes: Mutex<BTreeMap<NodeId, Weak<ClusterNode>>>,
@@ -35,7 +35,22 @@ impl Hooks for TestHooks {
         let node = shard.group.members().1.get(&u64::from(shard.group.replica.0)).copied();
         node.is_some_and(|node| self.rebuilding.lock().contains(&node))
     }
-    fn call(&self, _: &Arc<Shard>, _: NodeId, _: Arc<ShardCall>, _: ReplyTo) {}
+    fn call(&self, shard: &Arc<Shard>, _: NodeId, call: Arc<ShardCall>, reply: ReplyTo) {
+        let shard = shard.clone();
+        #[expect(clippy::disallowed_methods, reason = "ends with the test's runtime")]
+        tokio::spawn(async move {
+            reply.send(match *call {
+                ShardCall::Propose(ref command) => shard.propose_and_wait(command).await,
+                ShardCall::Audit { site, after, limit } => {
+                    let page = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
+                        state.audit(rows, site, after, limit as usize, usize::MAX)
+                    };
+                    shard.read_or_halt(page, ShardReply::Audit).await
+                }
+                _ => ShardReply::Unknown,
+            });
+        });
+    }
     fn effects(&self, _: &Arc<Shard>, _: Epoch, _: Option<u64>, _: Vec<(Option<NodeId>, Effect)>) {}
     fn serving(&self, _: &Arc<Shard>, _: Option<Epoch>) {}
     fn pushes(&self, _: NodeId, _: Pushes) {}

@@ -40,7 +40,7 @@ mod plugin_samples;
 mod reports;
 mod reports_sla;
 /// Changes that a restore replays, and data that it keeps.
-mod restores;
+pub mod restores;
 mod search;
 /// An agent's actions on their own seat.
 mod seat;

@@ -2,6 +2,7 @@
 //! manifest.
 //! Invariant: the manifest is written last.
 
+use super::audit_tail::AuditTail;
 use super::chunk::{self, Chunk};
 use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
 use super::work::{Job, JobKind, Progress, mark, remove_marker};
@@ -16,7 +17,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -68,15 +69,6 @@ async fn run(
     let (name, cluster_version) = identity.ok_or_else(|| {
         BackupError::Busy("this node has not loaded the cluster's state yet: try again in a moment".into())
     })?;
-    // An audit entry that moved from the meta group to its shard during the backup would be in neither part.
-    let chains: BTreeSet<_> = node.with_meta(|state| state.queued_audit_chains().collect()).unwrap_or_default();
-    for chain in chains {
-        if !node.wait_for_queued_audit(chain).await {
-            return Err(BackupError::Busy(
-                "audit entries are waiting for their shard: try again when it is back".into(),
-            ));
-        }
-    }
     let mut known = HashSet::new();
     if !options.full {
         known.extend(referenced(place).await?);
@@ -87,6 +79,7 @@ async fn run(
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
         options,
+        audit_tail: AuditTail::begin(node, cluster_version).await?,
         started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
@@ -137,6 +130,7 @@ struct BackupWriter {
     known: Arc<Mutex<HashSet<String>>>,
     job: Arc<Job>,
     options: BackupOptions,
+    audit_tail: Option<AuditTail>,
     started: Instant,
     /// The master key as of the start of the backup.
     key: Option<(Key, Cipher)>,
@@ -171,8 +165,14 @@ impl BackupWriter {
         loop {
             let page = self.node.next_chunk(snapshot).await?;
             let is_last = page.is_none();
+            if let Some(tail) = self.audit_tail.as_ref().filter(|_| is_last && shard == META_SHARD) {
+                tail.add_to(&self.node, &mut packer.meta_rows).await?;
+            }
             let pack = tokio::task::spawn_blocking(move || {
-                let packed = packer.page(page.as_deref());
+                let packed = match page {
+                    Some(page) => packer.page(&page),
+                    None => Ok(packer.finish()),
+                };
                 (packer, packed)
             });
             let (returned, packed) = pack.await.map_err(|error| snapshot_error(&error.to_string()))?;
@@ -233,6 +233,8 @@ struct Packer {
     fresh: HashSet<String>,
     key: Option<(Key, Cipher)>,
     open: Chunk,
+    /// The rows of the meta group, which are packed at the end so that audit entries can be added.
+    meta_rows: BTreeMap<Vec<u8>, Vec<u8>>,
     chunks: Vec<ChunkRef>,
     rows: u64,
     bytes: u64,
@@ -244,32 +246,44 @@ struct Packer {
 }
 
 impl Packer {
-    /// Takes the next page of rows, or `None` after the last. Returns the chunks to store. This takes some milliseconds
-    /// of CPU time.
-    fn page(&mut self, page: Option<&[u8]>) -> Result<Vec<(String, Vec<u8>)>, String> {
+    /// Takes the next page of rows, and returns the chunks to store. This takes some milliseconds of CPU time.
+    fn page(&mut self, page: &[u8]) -> Result<Vec<(String, Vec<u8>)>, String> {
         let mut out = Vec::new();
-        let Some(page) = page else {
-            if self.open.rows > 0 {
-                self.seal(&mut out);
-            }
-            return Ok(out);
-        };
         let mut failed = None;
         let read = storage::decode_chunk(page, &mut |key, value| {
-            if self.shard != META_SHARD && self.state_hash.is_none() {
+            if self.shard == META_SHARD {
+                if !key.first().is_some_and(|kind| SECRET_KINDS.contains(kind)) {
+                    self.meta_rows.insert(key.to_vec(), value.to_vec());
+                }
+                return Ok(());
+            }
+            if self.state_hash.is_none() {
                 match chat::read_header(key, value) {
                     Ok(header) => self.state_hash = header.map(|(_, hash)| format!("{hash:016x}")),
                     Err(error) => failed = Some(error.to_string()),
                 }
             }
-            let is_secret = self.shard == META_SHARD && key.first().is_some_and(|kind| SECRET_KINDS.contains(kind));
-            if !is_secret && self.open.push(key, value) {
+            if self.open.push(key, value) {
                 self.seal(&mut out);
             }
             Ok(())
         });
         read.map_err(|error| error.to_string())?;
         failed.map_or(Ok(out), Err)
+    }
+
+    /// Returns the remaining chunks to store.
+    fn finish(&mut self) -> Vec<(String, Vec<u8>)> {
+        let mut out = Vec::new();
+        for (key, value) in std::mem::take(&mut self.meta_rows) {
+            if self.open.push(&key, &value) {
+                self.seal(&mut out);
+            }
+        }
+        if self.open.rows > 0 {
+            self.seal(&mut out);
+        }
+        out
     }
 
     fn seal(&mut self, out: &mut Vec<(String, Vec<u8>)>) {
