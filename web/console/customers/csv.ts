@@ -1,8 +1,12 @@
 import { yieldEvery } from '../../ui/import/yield.ts'
 
 /** Spreadsheets run a cell that starts like this as a formula. `readTable` removes the apostrophe that prevents it. */
-const FORMULA = /^[=+\-@＝＋－＠\t\r]/
+const FORMULA = /^(?:[ "]*[=+\-@＝＋－＠]|[\t\r\n])/
+/** In many regions Excel splits lines at semicolons and ignores our quotes, so a cell can also start inside a text. */
+const INNER_FORMULA = /[;\t\r\n](?=[ "]*[=+\-@＝＋－＠])/g
 const CHUNK_ROWS = 2000
+
+const escapeParts = (cell: unknown) => (typeof cell === 'string' ? cell.replace(INNER_FORMULA, "$&'") : cell)
 
 /** A CSV file with a byte order mark, which Excel needs to read it as UTF-8. */
 export async function writeCsv<Item>(
@@ -11,7 +15,10 @@ export async function writeCsv<Item>(
   cellsOf: (item: Item) => readonly unknown[],
 ): Promise<Blob> {
   const { unparse } = (await import('papaparse')).default
-  const format = (rows: (readonly unknown[])[]) => new Blob([unparse(rows, { escapeFormulae: FORMULA }), '\r\n'])
+  const format = (rows: (readonly unknown[])[]) => {
+    const escaped = rows.map(cells => cells.map(escapeParts))
+    return new Blob([unparse(escaped, { escapeFormulae: FORMULA }), '\r\n'])
+  }
   const parts = ['\ufeff', format([header])]
   const pause = yieldEvery()
   for (let at = 0; at < items.length; at += CHUNK_ROWS) {

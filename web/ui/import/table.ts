@@ -50,8 +50,8 @@ const TOTALS = new Set([
 const DELIMITERS = [',', ';', '\t', '|']
 /** The number of rows at the start of the file that are searched for the header. */
 const HEADER_ROW_MAX = 100
-/** Exports put an apostrophe before text that a spreadsheet would run as a formula. */
-const FORMULA_GUARD = /^'(?=[=+\-@＝＋－＠])/
+/** Exports put an apostrophe before text that a spreadsheet would run as a formula, also after a separator. */
+const FORMULA_GUARD = /(^|[;\t\n])'(?=[ "]*[=+\-@＝＋－＠])|^'(?=[\t\n])/g
 
 /** Converts full-width letters and digits, such as Ａ and ４, which Chinese input methods produce. */
 export const toHalfWidth = (text: string) => text.normalize('NFKC')
@@ -98,7 +98,7 @@ export async function readTable<Key extends string>(
     else if (cells.slice(width).some(cell => cell.trim()))
       faults.push({ row, text: 'csv.extra_cells', placeholders: { name: header.delimiter.replace('\t', 'Tab') } })
     else {
-      const cellOf = (key: Key) => cells[header.positions.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '') ?? ''
+      const cellOf = (key: Key) => cells[header.positions.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '$1') ?? ''
       rows.push({ row, cells: Object.fromEntries(columns.map(({ key }) => [key, cellOf(key)])) as Record<Key, string> })
     }
   }
