@@ -47,7 +47,8 @@ pub struct NewEmailBody {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct NewEmail {
-    /// Messages in this session are sent to the recipient.
+    /// Messages in this session are sent to the recipient. If no conversation is open, an agent must first send
+    /// `reopen` and be assigned.
     #[schema(value_type = String)]
     session: SessionId,
 }

@@ -86,6 +86,8 @@ async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
     };
     let session = open("Your refund\r\nBcc: eve@example.org").await?;
     let events = format!("/v1/conversations/{session}/events");
+    let too_early = mail.call(&mail.owner, "POST", &events, Some(json!({ "text": "Hello" }))).await?;
+    ensure!(too_early.status == 422, "an agent must send `reopen` first: {}", too_early.text());
     mail.call_ok("POST", &events, Some(json!({ "reopen": { "conversation": 0 } }))).await?;
     ensure!(open("Another subject").await? == session);
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
