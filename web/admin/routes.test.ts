@@ -63,7 +63,7 @@ const PAGES: Record<string, readonly string[]> = {
     ...['POST /v1/mail/queue/{session}/{number}/retry', 'DELETE /v1/mail/queue/{session}/{number}'],
   ],
   retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
-  visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
+  visitors: ['GET /v1/customers', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   encryption: ['* /v1/end-to-end*'],
   audit: ['GET /v1/audit'],
@@ -82,7 +82,7 @@ const PAGES: Record<string, readonly string[]> = {
 /** The routes without an admin page, grouped by reason. `*` is a wildcard. */
 const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
-    ...['* /v1/conversations*', '* /v1/inbox/*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
+    ...['* /v1/conversations*', '* /v1/inbox*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
     ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*', '* /v1/mailboxes*'],
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],

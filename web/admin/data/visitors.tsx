@@ -1,20 +1,19 @@
 import { useState } from 'preact/hooks'
-import type { SiteSchema } from '../../api/schemas.ts'
-import type { InboxPage } from '../../api/types.ts'
-import type { LineView } from '../../protocol/agent-frames.ts'
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { visitorName } from '../../ui/names.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { TextField } from '../components/form.tsx'
 import { EmptyState, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
 import type { Site } from '../site/site.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { findCustomers, type SearchResult } from './find-customers.ts'
 
 type ExportPage = SiteSchema<'Export'>
-
-const RESULTS_MAX = 20
+type Customer = SiteResponse<'Customer'>
 
 /** Fetches all stored data of a visitor page by page, and combines it into one JSON document. */
 async function fetchExport(site: Site, visitor: string): Promise<string> {
@@ -32,19 +31,13 @@ export function Visitors() {
   const t = useWords()
   const site = useSite()
   const [query, setQuery] = useState('')
-  const [found, setFound] = useState<readonly LineView[] | null>(null)
+  const [found, setFound] = useState<SearchResult | null>(null)
   const { act, problem } = useAction()
-  const search = async () => {
-    const params = new URLSearchParams({
-      who: query.trim(),
-      state: 'open,waiting,snoozed,closed',
-      limit: String(RESULTS_MAX),
-    })
-    const { lines } = await site.api.get<InboxPage>(`inbox?${params}`)
-    setFound(lines)
-  }
-  const erase = async (line: LineView) => {
-    const name = visitorName(line, line.session, t)
+  const search = async () => setFound(await findCustomers(site.api, query))
+  const nameOf = ({ session, name, email, phone, user }: Customer) =>
+    visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
+  const erase = async (customer: Customer) => {
+    const name = nameOf(customer)
     const question = {
       title: t('erase.confirm', { name }),
       text: t('erase.warning'),
@@ -52,11 +45,11 @@ export function Visitors() {
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
-    const isErased = await act(() => site.write('DELETE', `visitors/${line.visitor}`))
-    if (isErased) setFound((found ?? []).filter(each => each.visitor !== line.visitor))
+    const isErased = await act(() => site.write('DELETE', `visitors/${customer.visitor}`))
+    if (isErased && found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }
-  const save = (line: LineView) =>
-    act(async () => saveFile(`visitor-${line.visitor}.json`, await fetchExport(site, line.visitor), 'application/json'))
+  const save = ({ visitor }: Customer) =>
+    act(async () => saveFile(`visitor-${visitor}.json`, await fetchExport(site, visitor), 'application/json'))
   return (
     <>
       <SectionTitle text={t('tab.visitors')} />
@@ -76,22 +69,23 @@ export function Visitors() {
         </p>
       </form>
       <ErrorMessage problem={problem} />
-      {found?.length === 0 && <EmptyState title={t('empty.no_results')} />}
+      {found?.partial && <Warning>{t('reports.partial')}</Warning>}
+      {found?.customers.length === 0 && <EmptyState title={t('empty.no_results')} />}
       <ul class="rows">
-        {(found ?? []).map(line => (
-          <li key={line.session}>
+        {found?.customers.map(customer => (
+          <li key={customer.session}>
             <div>
-              <b dir="auto">{visitorName(line, line.session, t)}</b>{' '}
-              <span class="muted">{timeFormats(t.locale).ago(line.at_ms, t('now'))}</span>
+              <b dir="auto">{nameOf(customer)}</b>{' '}
+              <span class="muted">{timeFormats(t.locale).ago(customer.at_ms, t('now'))}</span>
               <span class="truncate" dir="auto">
-                {line.email ?? line.text}
+                {customer.email ?? customer.phone ?? customer.user}
               </span>
             </div>
             <span class="actions">
-              <button type="button" class="btn small" onClick={() => void save(line)}>
+              <button type="button" class="btn small" onClick={() => void save(customer)}>
                 {t('erase.export')}
               </button>
-              <button type="button" class="btn small danger" onClick={() => void erase(line)}>
+              <button type="button" class="btn small danger" onClick={() => void erase(customer)}>
                 {t('erase.submit')}
               </button>
             </span>

@@ -229,15 +229,14 @@ export const initialData = () => ({
       { name: 'crawler', network: '192.0.2.0/24' },
     ],
   },
-  inbox: {
-    lines: [
+  customers: {
+    customers: [
       {
         session: 's1',
         visitor: 'v1',
         state: 'closed',
         name: 'Lin',
         email: 'lin@example.com',
-        text: '',
         at_ms: Date.now() - 7_200_000,
       },
     ],
