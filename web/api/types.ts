@@ -51,7 +51,8 @@ export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>
 export type DeskView = Override<
   SiteResponse<'DeskView', 'teams' | 'seats' | 'queued' | 'aside'>,
   { teams: readonly TeamView[]; seats: readonly SeatView[] }
->
+> &
+  Partial<SiteResponse<'DeskView', 'rules'>>
 export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'>
 
 /** A page of the inbox. Its rows have the same type as those that the socket sends. */

@@ -3,7 +3,7 @@ import type { Bots, BotReport as Report } from '../bots/types.ts'
 import { SectionTitle } from '../components/section.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { formatPercent, ratio } from './report.ts'
+import { formatPercent, ratio, reportPath } from './report.ts'
 
 const COLUMNS = ['conversations', 'answers', 'resolved', 'handed_off'] as const
 const NAMES = {
@@ -14,9 +14,9 @@ const NAMES = {
 } as const
 
 /** The metrics of the site's bots. Renders nothing if no bot was active in the period. */
-export function BotReport({ from, to }: { from: number; to: number }) {
+export function BotReport(period: { from: number; to: number; zone: string }) {
   const t = useWords()
-  const report = useResource<Report>(`reports/bots?from=${from}&to=${to}`).value
+  const report = useResource<Report>(reportPath(period, 'bots')).value
   const bots = useResource<Bots>(useSite().role === 'viewer' ? null : 'bots').value?.bots ?? []
   const rows = (report?.bots ?? [])
     .filter(row => COLUMNS.some(column => row[column] > 0))

@@ -1,4 +1,5 @@
-// The time range of a report, in whole days of the user's calendar.
+// The time range of a report, in whole days of the site's calendar.
+import { DAY_MS, fromWallTime, toWallTime, wallMidnight } from '../../ui/site-days.ts'
 
 export const PRESETS = ['today', 'yesterday', '7', '30', '90'] as const
 export type Preset = (typeof PRESETS)[number]
@@ -18,32 +19,27 @@ export interface Period {
   previous: { from: number; to: number }
 }
 
-const DAY_MS = 86_400_000
 /** The server's limits are 400 days, 100 days with a dimension, and 1,000 hours. Rounding can lengthen a range. */
 export const DAYS_MAX = 399
 export const DAYS_MAX_BY_DIMENSION = 99
 export const DAYS_MAX_BY_HOUR = 31
 
-/** Adds calendar days, which can have 23 or 25 hours. */
-function addDays(time: number, days: number): number {
-  const date = new Date(time)
-  return date.setDate(date.getDate() + days)
-}
+const dateOf = (wall: number) => new Date(wall).toISOString().slice(0, 10)
+const startOf = (date: string) => Date.parse(`${date}T00:00Z`)
 
-const dateOf = (time: number) => new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10)
-const startOf = (date: string) => new Date(`${date}T00:00`).getTime()
-
-export function rangeOf(preset: Preset, now: number): DateRange {
-  const last = preset === 'yesterday' ? addDays(now, -1) : now
-  return { first: dateOf(addDays(last, 1 - (Number(preset) || 1))), last: dateOf(last) }
+export function rangeOf(preset: Preset, now: number, zone: string): DateRange {
+  const last = wallMidnight(now, zone) - (preset === 'yesterday' ? DAY_MS : 0)
+  return { first: dateOf(last - ((Number(preset) || 1) - 1) * DAY_MS), last: dateOf(last) }
 }
 
 /** Returns null if the range is incomplete, reversed, in the future or too long. */
-export function periodOf({ first, last }: DateRange, now: number): Period | null {
-  const from = startOf(first)
-  const end = Math.min(addDays(startOf(last), 1), addDays(startOf(dateOf(now)), 1))
-  const days = Math.round((end - from) / DAY_MS)
-  if (!(days >= 1 && days <= DAYS_MAX && from > 0)) return null
-  const to = Math.min(end, now)
-  return { from, to, days, previous: { from: addDays(from, -days), to: addDays(to, -days) } }
+export function periodOf({ first, last }: DateRange, now: number, zone: string): Period | null {
+  const start = startOf(first)
+  const end = Math.min(startOf(last), wallMidnight(now, zone)) + DAY_MS
+  const days = (end - start) / DAY_MS
+  if (!(days >= 1 && days <= DAYS_MAX && start > 0)) return null
+  const to = Math.min(fromWallTime(end, zone), now)
+  const earlier = (wall: number) => fromWallTime(wall - days * DAY_MS, zone)
+  const previous = { from: earlier(start), to: earlier(Math.min(end, toWallTime(now, zone))) }
+  return { from: fromWallTime(start, zone), to, days, previous }
 }

@@ -17,24 +17,25 @@ it('durations are shown with their units', () => {
   ])
 })
 
-const now = new Date(2026, 4, 14, 15, 30).getTime()
-const may = (day: number, hours = 0, minutes = 0) => new Date(2026, 4, day, hours, minutes).getTime()
+const zone = 'Pacific/Kiritimati'
+const may = (day: number, hours = 0, minutes = 0) => Date.UTC(2026, 4, day, hours - 14, minutes)
+const now = may(14, 9, 30)
 
 it.each([
-  ['today', { from: may(14), to: now, days: 1, previous: { from: may(13), to: may(13, 15, 30) } }],
+  ['today', { from: may(14), to: now, days: 1, previous: { from: may(13), to: may(13, 9, 30) } }],
   ['yesterday', { from: may(13), to: may(14), days: 1, previous: { from: may(12), to: may(13) } }],
-  ['7', { from: may(8), to: now, days: 7, previous: { from: may(1), to: may(7, 15, 30) } }],
-] as const)('the preset %s covers whole days up to now', (preset, period) => {
-  expect(periodOf(rangeOf(preset, now), now)).toEqual(period)
+  ['7', { from: may(8), to: now, days: 7, previous: { from: may(1), to: may(7, 9, 30) } }],
+] as const)('the preset %s covers the site’s days up to now', (preset, period) => {
+  expect(periodOf(rangeOf(preset, now, zone), now, zone)).toEqual(period)
 })
 
 it('a custom range includes its last day, and ends now at the latest', () => {
-  expect(periodOf({ first: '2026-05-02', last: '2026-05-03' }, now)).toMatchObject({
+  expect(periodOf({ first: '2026-05-02', last: '2026-05-03' }, now, zone)).toMatchObject({
     from: may(2),
     to: may(4),
     days: 2,
   })
-  expect(periodOf({ first: '2026-05-13', last: '2030-01-01' }, now)).toMatchObject({ to: now, days: 2 })
+  expect(periodOf({ first: '2026-05-13', last: '2030-01-01' }, now, zone)).toMatchObject({ to: now, days: 2 })
 })
 
 it.each([
@@ -44,7 +45,7 @@ it.each([
   ['2026-05-15', '2026-05-16'],
   ['2024-01-01', '2026-05-03'],
 ])('the range from "%s" to "%s" is invalid', (first, last) => {
-  expect(periodOf({ first, last }, now)).toBeNull()
+  expect(periodOf({ first, last }, now, zone)).toBeNull()
 })
 
 it('axis ticks are round numbers', () => {

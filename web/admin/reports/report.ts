@@ -38,8 +38,6 @@ export type Report = Override<SiteResponse<'ReportView', 'partial' | 'rows'>, { 
 
 export type Query = Readonly<Record<string, string | number>>
 
-export const localTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
-
 export const reportPath = (query: Query, route = 'summary') =>
   `reports/${route}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`
 

@@ -1,4 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
+import type { DeskView } from '../../api/types.ts'
+import { siteZone } from '../../ui/site-days.ts'
 import { SegmentedControl, SelectField, TextField } from '../components/form.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
@@ -19,20 +21,26 @@ import {
   periodOf,
   rangeOf,
 } from './period.ts'
-import { localTimeZone, type Report, reportPath } from './report.ts'
+import { type Report, reportPath } from './report.ts'
 import './reports.css'
 import { SummaryCards } from './summary-cards.tsx'
 import { type Interval, Trends } from './trends.tsx'
 
 /** The site's metrics for a date range, optionally for one agent, team, label or channel. */
 export function Reports() {
+  const { value: desk, problem } = useResource<DeskView>('desk')
+  const zone = siteZone(desk?.rules?.hours)
+  return desk || problem ? <ReportsInZone key={zone} zone={zone} /> : null
+}
+
+function ReportsInZone({ zone }: { zone: string }) {
   const t = useWords()
   const [preset, setPreset] = useState<Preset | 'custom'>('7')
-  const [range, setRange] = useState<DateRange>(() => rangeOf('7', Date.now()))
+  const [range, setRange] = useState<DateRange>(() => rangeOf('7', Date.now(), zone))
   /** `team:t1`, or empty for all conversations. */
   const [filter, setFilter] = useState('')
   const names = useDimensions()
-  const period = useMemo(() => periodOf(range, Date.now()), [range])
+  const period = useMemo(() => periodOf(range, Date.now(), zone), [range, zone])
   const dimension = DIMENSIONS.find(each => filter.startsWith(`${each}:`))
   const filters = DIMENSIONS.flatMap(each =>
     [...names[each]].map(
@@ -41,7 +49,7 @@ export function Reports() {
   )
   const pickPreset = (next: Preset | 'custom') => {
     setPreset(next)
-    if (next !== 'custom') setRange(rangeOf(next, Date.now()))
+    if (next !== 'custom') setRange(rangeOf(next, Date.now(), zone))
   }
   const presetName = (each: Preset) =>
     each === 'today' || each === 'yesterday' ? t(`reports.${each}`) : t('reports.days', { n: Number(each) })
@@ -80,6 +88,7 @@ export function Reports() {
       {period && period.days <= daysMax ? (
         <Results
           period={period}
+          zone={zone}
           dimension={dimension}
           filter={dimension ? { [dimension]: filter.slice(dimension.length + 1) } : {}}
         />
@@ -94,18 +103,19 @@ export function Reports() {
 
 interface ResultsProps {
   period: Period
+  zone: string
   /** The dimension that `filter` applies to. */
   dimension: Dimension | undefined
   filter: Readonly<Record<string, string>>
 }
 
-function Results({ period, dimension, filter }: ResultsProps) {
+function Results({ period, zone, dimension, filter }: ResultsProps) {
   const t = useWords()
   const { from, to, days, previous } = period
   const [chosenInterval, chooseInterval] = useState<Interval>('day')
   const [breakdown, setBreakdown] = useState<Dimension>('agent')
   const interval = days === 1 ? 'hour' : days > DAYS_MAX_BY_HOUR ? 'day' : chosenInterval
-  const query = { from, to, zone: localTimeZone(), ...filter }
+  const query = { from, to, zone, ...filter }
   const trendsPath = reportPath({ ...query, group_by: interval })
   const trends = useResource<Report>(trendsPath)
   const total = useResource<Report>(reportPath(query)).value?.rows[0]
@@ -132,7 +142,7 @@ function Results({ period, dimension, filter }: ResultsProps) {
           <>
             {partial && <Warning>{t('reports.partial')}</Warning>}
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
-              <Trends rows={rows} interval={interval} count={countMetricOf(dimension)} />
+              <Trends rows={rows} zone={zone} interval={interval} count={countMetricOf(dimension)} />
             ) : (
               <EmptyState title={t('reports.empty')} />
             )}
@@ -140,7 +150,7 @@ function Results({ period, dimension, filter }: ResultsProps) {
         )}
       </AsyncContent>
       {hasBreakdown && <Breakdown query={query} dimension={breakdown} onDimension={setBreakdown} />}
-      {hasBreakdown && <BotReport from={from} to={to} />}
+      {hasBreakdown && <BotReport from={from} to={to} zone={zone} />}
     </>
   )
 }

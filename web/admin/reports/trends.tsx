@@ -6,16 +6,17 @@ export type Interval = 'hour' | 'day'
 
 interface Props {
   rows: readonly ReportMetrics[]
+  zone: string
   interval: Interval
   count: 'opened' | 'closed'
 }
 
 /** Volume and first response time per hour or day, as charts and as a table. */
-export function Trends({ rows, interval, count }: Props) {
+export function Trends({ rows, zone, interval, count }: Props) {
   const t = useWords()
   const numbers = new Intl.NumberFormat(t.locale)
-  const date = { day: 'numeric', month: 'short' } as const
-  const hour = { hour: '2-digit', minute: '2-digit' } as const
+  const date = { day: 'numeric', month: 'short', timeZone: zone } as const
+  const hour = { hour: '2-digit', minute: '2-digit', timeZone: zone } as const
   const isHourly = interval === 'hour'
   const short = new Intl.DateTimeFormat(t.locale, isHourly && rows.length <= 25 ? hour : date)
   const long = new Intl.DateTimeFormat(t.locale, { weekday: 'short', ...date, ...(isHourly && hour) })

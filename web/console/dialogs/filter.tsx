@@ -6,6 +6,7 @@ import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import type { Group, Option } from '../../ui/picker.tsx'
+import { siteZone, startOfDay } from '../../ui/site-days.ts'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
@@ -38,6 +39,7 @@ export function Filter() {
   const [query, setQuery] = useState('')
   const own: Filters = view === 'mine' ? { state: 'open', agent: me.agent } : {}
   const filters = filtersOf(view, saved) ?? own
+  const zone = siteZone(site?.rules?.hours)
 
   /** Builds an option that replaces the filters in `names`, or clears them if it is already selected. */
   const option = (
@@ -83,7 +85,7 @@ export function Filter() {
     ),
     group(
       'filter.last_activity',
-      DAYS.map(([days, word]) => option(t(word), { from: midnight(days) }, ['from'])),
+      DAYS.map(([days, word]) => option(t(word), { from: startOfDay(Date.now(), days, zone) }, ['from'])),
     ),
     group(
       'transfer.teammates',
@@ -112,6 +114,3 @@ export function Filter() {
     </Picker>
   )
 }
-
-/** Returns the start of the day that was `days` days ago. */
-const midnight = (days: number) => new Date(new Date().setHours(0, 0, 0, 0) - days * 86_400_000).setHours(0, 0, 0, 0)

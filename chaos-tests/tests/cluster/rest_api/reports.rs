@@ -115,6 +115,25 @@ async fn check_csv(desk: &Desk, token: &str, range: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
+/// At any time, the date in at least one of the two zones differs from the date in UTC.
+async fn check_lists_use_the_days_of_reports(desk: &Desk, token: &str) -> anyhow::Result<()> {
+    for (route, list, time) in [("/v1/inbox", "lines", "at_ms"), ("/v1/search", "hits", "ts")] {
+        let newest = wait::until("the list has a row", DEFAULT_TIMEOUT, async || {
+            let response = desk.get(0, token, route).await.ok()?;
+            json_of(&response).ok()?[list][0][time].as_u64()
+        });
+        let at_ms = newest.await?;
+        for zone in ["Pacific/Kiritimati", "Pacific/Pago_Pago"] {
+            let report = desk.report(token, &format!("group_by=day&zone={zone}&from={at_ms}&to={}", at_ms + 1)).await?;
+            let date = only_row(&report)?["time"].as_str().context("no date")?;
+            let path = format!("{route}?from={date}&to={date}&zone={zone}");
+            let found = json_of(&desk.get(0, token, &path).await?)?;
+            ensure!(found[list][0].is_object(), "{path}: {found}");
+        }
+    }
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Result<()> {
     let began_ms = now_ms()?;
@@ -171,6 +190,7 @@ async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Res
     let team_total: u64 = rows.iter().filter_map(|row| row["opened"].as_u64()).sum();
     ensure!(team_total == VISITORS as u64 + 1, "{hours}");
     check_csv(&desk, &sue_token, &range).await?;
+    check_lists_use_the_days_of_reports(&desk, &sue_token).await?;
     ensure!(desk.get(0, &ann_token, "/v1/reports/summary").await?.status == 403);
     let wrong = desk.get(0, &sue_token, "/v1/reports/summary?group_by=agent,team").await?;
     ensure!(wrong.status == 400, "{}", wrong.text());

@@ -6,13 +6,12 @@ use crate::conversations::search::ratings;
 use crate::names::{agent_filter, team_filter};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
-use jiff::tz::TimeZone;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_services::http::query::QueryTime;
+use node_services::http::query::{QueryTime, range_ms};
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
@@ -56,12 +55,16 @@ pub struct InboxQuery {
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_max: Option<u8>,
     /// Return only conversations last active at or after this time: milliseconds since 1970, a timestamp like
-    /// `2026-12-17T08:00:00Z`, or a date (UTC).
+    /// `2026-12-17T08:00:00Z`, or a date in `zone`.
     #[param(value_type = Option<u64>, nullable = false)]
     from: Option<QueryTime>,
     /// Return only conversations last active before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
+    /// The IANA time zone of dates. If it is given, the same date in `from` and `to` selects that whole day. Default:
+    /// UTC.
+    #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
+    zone: Option<String>,
     /// Filter by visitor. Each word must appear in the visitor's name, email address, attributes or form fields.
     /// Partial words match.
     #[param(max_length = 128, nullable = false)]
@@ -93,6 +96,7 @@ pub struct InboxView {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
+    let (from_ms, to_ms) = range_ms(query.from, query.to, query.zone.as_deref())?;
     let request = InboxRequest {
         site,
         states: states(query.state.as_deref())?,
@@ -101,8 +105,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
         label: query.label.clone(),
         channel: query.channel,
         rating: ratings(query.rating_min, query.rating_max)?,
-        from_ms: query.from.map(|from| from.ms(&TimeZone::UTC)),
-        to_ms: query.to.map(|to| to.ms(&TimeZone::UTC)),
+        from_ms,
+        to_ms,
         who: words("who", query.who.as_deref())?,
         sla: query.sla,
         sort: query.sort.unwrap_or_default(),

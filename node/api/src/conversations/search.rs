@@ -8,12 +8,11 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use futures_util::future::join_all;
-use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
 use node_search::ParsedQuery;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_services::http::query::QueryTime;
+use node_services::http::query::{QueryTime, range_ms};
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::calls::shards::{call_shard, refusal};
 use node_sockets::site::desk::ChannelName;
@@ -53,12 +52,16 @@ pub struct SearchQuery {
     #[param(inline, nullable = false)]
     by: Option<AuthorKind>,
     /// Match only text written at or after this time: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`,
-    /// or a date (UTC).
+    /// or a date in `zone`.
     #[param(value_type = Option<u64>, nullable = false)]
     from: Option<QueryTime>,
     /// Match only text written before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
+    /// The IANA time zone of dates. If it is given, the same date in `from` and `to` selects that whole day. Default:
+    /// UTC.
+    #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
+    zone: Option<String>,
     /// Filter by the current or last assigned agent.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
@@ -242,9 +245,9 @@ impl Filters {
 
 pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
     let allow_partial = query.allow_partial.unwrap_or(false);
-    let SearchQuery {
-        q, by, from, to, agent, team, label, state, rating_min, rating_max, channel, after, limit, ..
-    } = query.into_inner();
+    let (from, to) = range_ms(query.from, query.to, query.zone.as_deref())?;
+    let SearchQuery { q, by, agent, team, label, state, rating_min, rating_max, channel, after, limit, .. } =
+        query.into_inner();
     let limit = limit.unwrap_or(LIMIT_DEFAULT);
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 100"));
@@ -256,8 +259,6 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
                 .ok_or_else(|| Problem::bad_request("after must be the `next` value of an earlier page"))?,
         ),
     };
-    let ms = |time: QueryTime| time.ms(&TimeZone::UTC);
-    let (from, to) = (from.map(ms), to.map(ms));
     let filters = Filters { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel };
     let request = filters.to_request(&app, site).await?;
     let states = states(filters.state.as_deref())?;

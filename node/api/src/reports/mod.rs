@@ -20,6 +20,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::http::query::parse_zone;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::reads::reports::TIME_RANGES_MAX;
@@ -203,8 +204,8 @@ pub(super) async fn time_zone(app: &App, site: SiteId, name: Option<String>) -> 
             zone.filter(|zone| business_hours::is_zone(zone)).unwrap_or_else(|| "UTC".to_owned())
         }
     };
-    let zone = business_hours::zone(&name);
-    Ok((name, zone.ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?))
+    let zone = parse_zone(&name)?;
+    Ok((name, zone))
 }
 
 /// Whether the request comes from a browser, whose user will open the file in a spreadsheet. Other clients get plain

@@ -3,7 +3,6 @@
 use super::sheet::SheetLanguage;
 use super::time::Unit;
 use crate::names::{agent_filter, team_filter};
-use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
@@ -152,12 +151,7 @@ impl ReportQuery {
 
     /// Start and end, in milliseconds since 1970.
     pub(super) fn times(&self, now_ms: u64, zone: &TimeZone) -> (u64, u64) {
-        let to = match self.to {
-            Some(QueryTime::Local(day)) if self.from == self.to && day.time() == Time::midnight() => {
-                QueryTime::Local(day.tomorrow().unwrap_or(day)).ms(zone)
-            }
-            to => to.map_or(now_ms, |to| to.ms(zone)),
-        };
+        let to = self.to.map_or(now_ms, |to| to.end_of_range(self.from).ms(zone));
         (self.from.map_or(to.saturating_sub(HOURS_DEFAULT * HOUR_MS), |from| from.ms(zone)), to)
     }
 

@@ -4,9 +4,10 @@
 use actix_web::HttpRequest;
 use actix_web::error::QueryPayloadError;
 use jiff::Timestamp;
-use jiff::civil::DateTime;
+use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
+use node_sockets::site::business_hours;
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeSet;
 use std::str::FromStr;
@@ -28,6 +29,39 @@ impl QueryTime {
             QueryTime::Local(time) => time.to_zoned(zone.clone()).map_or(0, |at| unix_ms(at.timestamp())),
         }
     }
+
+    /// This time as the end of a range that starts at `from`. The same date in both means that whole day.
+    pub fn end_of_range(self, from: Option<QueryTime>) -> QueryTime {
+        match self {
+            QueryTime::Local(day) if from == Some(self) && day.time() == Time::midnight() => {
+                QueryTime::Local(day.tomorrow().unwrap_or(day))
+            }
+            _ => self,
+        }
+    }
+}
+
+/// Looks up the `zone` parameter.
+/// # Errors
+/// 400: the time zone is unknown.
+pub fn parse_zone(name: &str) -> Result<TimeZone, Problem> {
+    business_hours::zone(name).ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))
+}
+
+/// Converts a list's `from` and `to` to milliseconds since 1970. With a `zone`, dates mean the same as in reports.
+/// Without one, a date is midnight UTC, which released clients rely on.
+/// # Errors
+/// 400: the time zone is unknown.
+pub fn range_ms(
+    from: Option<QueryTime>,
+    to: Option<QueryTime>,
+    zone: Option<&str>,
+) -> Result<(Option<u64>, Option<u64>), Problem> {
+    let (zone, to) = match zone {
+        Some(name) => (parse_zone(name)?, to.map(|to| to.end_of_range(from))),
+        None => (TimeZone::UTC, to),
+    };
+    Ok((from.map(|from| from.ms(&zone)), to.map(|to| to.ms(&zone))))
 }
 
 /// Times before 1970 count as 1970.
@@ -119,6 +153,23 @@ mod tests {
         for wrong in ["", "yesterday", "17.12.2026", "-1", "2026-13-01"] {
             assert!(wrong.parse::<QueryTime>().unwrap_err().contains("2026-12-17"), "{wrong}");
         }
+    }
+
+    #[test]
+    fn dates_of_a_range_are_in_its_zone_or_else_in_utc() {
+        let ms = |time: &str| Some(unix_ms(time.parse().unwrap()));
+        let kiritimati = Some("Pacific/Kiritimati");
+        for (to, zone, start, end) in [
+            ("2026-12-18", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T10:00:00Z"),
+            ("2026-12-17", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T10:00:00Z"),
+            ("2026-12-17T08:00:00Z", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T08:00:00Z"),
+            ("2026-12-18", None, "2026-12-17T00:00:00Z", "2026-12-18T00:00:00Z"),
+            ("2026-12-17", None, "2026-12-17T00:00:00Z", "2026-12-17T00:00:00Z"),
+        ] {
+            let range = range_ms("2026-12-17".parse().ok(), to.parse().ok(), zone).unwrap();
+            assert_eq!(range, (ms(start), ms(end)), "{to} {zone:?}");
+        }
+        assert!(range_ms(None, None, Some("Mars/Olympus")).is_err());
     }
 
     #[test]
