@@ -21,7 +21,7 @@ import { assistIcon } from './conversation/assist-menu.tsx'
 import { ASSIST_TASKS, type AssistTask } from './conversation/assist-tasks.ts'
 import type { ViewId } from './desk/views.ts'
 import { isSupervisor } from './permissions.ts'
-import type { BulkDialog, Screen } from './screen.ts'
+import type { Advance, BulkDialog, Screen } from './screen.ts'
 
 export interface Command {
   name: ConsoleKey
@@ -30,6 +30,8 @@ export interface Command {
   key?: string
   /** The shortcut waits a moment, in case its letter is the start of a word. */
   isDelayed?: boolean
+  /** A delayed shortcut is ignored if its key was pressed right after this advanced. */
+  advances?: Advance
   group: 'conversation' | 'list' | 'bulk' | 'go' | 'other'
   /** Whether the command is available. Default: always. */
   can?(screen: Screen): boolean
@@ -96,6 +98,7 @@ export const COMMANDS: readonly Command[] = [
     icon: check,
     key: 'a',
     isDelayed: true,
+    advances: 'queue',
     group: 'list',
     can: ({ desk }) => desk.state.offers.length > 0,
     run: screen => void screen.accept(),
@@ -105,6 +108,7 @@ export const COMMANDS: readonly Command[] = [
     icon: clock,
     key: 'd',
     isDelayed: true,
+    advances: 'queue',
     group: 'list',
     can: ({ desk }) => desk.state.offers.length > 0,
     run: screen => screen.decline(),
@@ -130,6 +134,7 @@ export const COMMANDS: readonly Command[] = [
     icon: check,
     key: 'e',
     isDelayed: true,
+    advances: 'conversation',
     group: 'conversation',
     can: s => s.can('resolve'),
     run: s => s.resolve(),

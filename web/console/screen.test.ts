@@ -5,6 +5,9 @@ import { Desk } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
 import { Screen } from './screen.ts'
 import { FakeSite } from './testing/fake-site.ts'
+import { useShortcuts } from './use-shortcuts.ts'
+
+vi.mock('preact/hooks', async original => ({ ...(await original()), useEffect: (effect: () => void) => effect() }))
 
 let site: FakeSite
 let screen: Screen
@@ -77,4 +80,86 @@ test('resolving an answered conversation opens the one that has waited longest',
   await show('answered')
   screen.resolve()
   expect(screen.state.activeSession).toBe('oldest')
+})
+
+async function showFirstOfThree() {
+  for (const session of ['s3', 's2', 's1']) {
+    site.visitor(session, 'Hello', 9000 - Number(session[1]) * 1000)
+    site.assign(session)
+    await show(session)
+  }
+}
+
+const ADVANCING = {
+  resolve: () => screen.resolve(),
+  snooze: () => screen.snooze(Date.now() + 3_600_000),
+  transfer: () => screen.transfer({}),
+}
+
+test.each(Object.entries(ADVANCING))('a repeated %s leaves the next conversation alone', async (_, act) => {
+  await showFirstOfThree()
+  vi.spyOn(screen.desk, 'transfer').mockResolvedValue()
+  act()
+  for (const wait_ms of [120, 130]) {
+    await vi.advanceTimersByTimeAsync(wait_ms)
+    for (const again of Object.values(ADVANCING)) again()
+    expect(screen.state.activeSession).toBe('s2')
+  }
+  await vi.advanceTimersByTimeAsync(250)
+  act()
+  expect(screen.state.activeSession).toBe('s3')
+})
+
+test('a second click cannot hit another button of the next conversation', async () => {
+  await showFirstOfThree()
+  screen.resolve()
+  vi.spyOn(screen, 'can').mockReturnValue(true)
+  const before = screen.state
+  screen.takeOver()
+  void Promise.all([screen.take(), screen.reopen(), screen.startConversation()])
+  await vi.advanceTimersByTimeAsync(100)
+  expect(screen.state).toBe(before)
+})
+
+test('undo, and a conversation that the agent opens, need no pause', async () => {
+  await showFirstOfThree()
+  screen.resolve()
+  screen.undo()
+  expect(screen.state.activeSession).toBe('s1')
+  screen.select('s2')
+  screen.resolve()
+  screen.select('s1')
+  expect(screen.hasJustAdvanced('conversation')).toBe(false)
+})
+
+test.each(['accept', 'decline'] as const)('a repeated %s leaves the next offer alone', async action => {
+  for (const session of ['s1', 's2']) {
+    site.visitor(session, 'Hello')
+    site.offer(session)
+  }
+  await vi.advanceTimersByTimeAsync(100)
+  vi.stubGlobal('matchMedia', () => ({ matches: false }))
+  const send = vi.spyOn(screen.desk, action)
+  for (const [wait_ms, calls] of [
+    [0, 1],
+    [250, 1],
+    [250, 2],
+  ] as const) {
+    await vi.advanceTimersByTimeAsync(wait_ms)
+    void screen[action]()
+    expect(send).toHaveBeenCalledTimes(calls)
+  }
+})
+
+test('a key that is pressed right after the advance is ignored', async () => {
+  await showFirstOfThree()
+  const page = Object.assign(new EventTarget(), { querySelector: () => null })
+  vi.stubGlobal('document', page)
+  vi.stubGlobal('HTMLElement', class {})
+  useShortcuts(screen)
+  for (const session of ['s2', 's2', 's3']) {
+    page.dispatchEvent(Object.assign(new Event('keydown'), { key: 'e' }))
+    await vi.advanceTimersByTimeAsync(700)
+    expect(screen.state.activeSession).toBe(session)
+  }
 })

@@ -1,6 +1,7 @@
 // The console's UI state and the agent's actions, including the choice of which conversation opens next.
 
 import type { SiteResponse } from '../api/schemas.ts'
+import type { Offer } from '../protocol/agent-frames.ts'
 import { Observable } from '../protocol/observable.ts'
 import { type BulkAction, BulkRunner } from './bulk/runner.ts'
 import { Selection } from './bulk/selection.ts'
@@ -49,7 +50,12 @@ export interface Undo {
   view: ViewId
 }
 
+/** An action can put the next conversation, or the next offer from the queue, in the place of the previous one. */
+export type Advance = 'conversation' | 'queue'
+
 const UNDO_MS = 6000
+/** The usual double-click time of operating systems. */
+const REPEAT_MS = 500
 
 /** Lets other components control the composer of the open conversation. */
 export interface ComposerHandle {
@@ -90,6 +96,7 @@ export class Screen extends Observable<ScreenState> {
     actionError: null,
   }
   #undoTimer: ReturnType<typeof setTimeout> | undefined
+  #advancedAt: Record<Advance, number> = { conversation: -REPEAT_MS, queue: -REPEAT_MS }
 
   constructor(desk: Desk, lists: Lists) {
     super()
@@ -164,6 +171,7 @@ export class Screen extends Observable<ScreenState> {
     const claimedSession = this.#state.claimedSession === session ? session : null
     const target = seq ? { seq } : null
     this.wantsFocus = false
+    if (session !== this.#state.activeSession) this.#advancedAt.conversation = -REPEAT_MS
     this.#set({
       activeSession: session,
       target,
@@ -287,6 +295,18 @@ export class Screen extends Observable<ScreenState> {
     }
   }
 
+  /** While this is true, actions are ignored: a second click or key would hit something that the agent has not seen. */
+  hasJustAdvanced(kind: Advance): boolean {
+    return performance.now() - this.#advancedAt[kind] < REPEAT_MS
+  }
+
+  /** Returns false if the action only repeats the previous one. */
+  #tryAdvance(kind: Advance): boolean {
+    if (this.hasJustAdvanced(kind)) return false
+    this.#advancedAt[kind] = performance.now()
+    return true
+  }
+
   resolve(): void {
     this.#actAndAdvance('resolve', 'resolved', session => this.desk.resolve(session))
   }
@@ -312,9 +332,10 @@ export class Screen extends Observable<ScreenState> {
   ) {
     const session = this.#state.activeSession
     const conversation = session && this.desk.conversation(session).state.view?.conversation
-    if (!session || !conversation || !this.can(kind)) return
+    if (!session || !conversation || !this.can(kind) || this.hasJustAdvanced('conversation')) return
     const name = this.lists.row(session)?.name ?? null
     this.select(this.#nextAfter(session))
+    if (this.#state.activeSession) this.#advancedAt.conversation = performance.now()
     this.#offerUndo(undo && { session, conversation, outcome: undo, name, view: this.lists.state.view })
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
@@ -344,12 +365,13 @@ export class Screen extends Observable<ScreenState> {
     const { undo } = this.#state
     if (!undo) return
     this.#offerUndo(null)
+    this.#advancedAt.conversation = -REPEAT_MS
     void this.reopen(undo.session, undo.conversation)
   }
 
   /** Reopens the session's last conversation, whether it was resolved or snoozed. */
   async reopen(session = this.#state.activeSession, conversation?: number): Promise<void> {
-    if (!session) return
+    if (!session || this.hasJustAdvanced('conversation')) return
     const last = conversation ?? (await this.desk.conversation(session).lastConversation())
     if (!last) return this.#set({ actionError: 'failed' })
     void this.desk.reopen(session, last)
@@ -361,7 +383,7 @@ export class Screen extends Observable<ScreenState> {
   /** Starts a conversation with an offline visitor, who reads it when they return, and focuses the composer. */
   async startConversation(): Promise<void> {
     const { activeSession } = this.#state
-    if (!activeSession || !this.can('start')) return
+    if (!activeSession || !this.can('start') || this.hasJustAdvanced('conversation')) return
     // The mode is left unchanged, because the agent may have started a note meanwhile.
     if ((await this.reclaim(activeSession)) && this.#state.activeSession === activeSession) this.write()
   }
@@ -380,8 +402,12 @@ export class Screen extends Observable<ScreenState> {
 
   // --- Accepting and taking conversations
 
-  async accept(offer = this.desk.state.offers[0]): Promise<void> {
-    if (!offer) return
+  async accept(): Promise<void> {
+    const [offer] = this.desk.state.offers
+    if (offer && this.#tryAdvance('queue')) await this.#accept(offer)
+  }
+
+  async #accept(offer: Offer): Promise<void> {
     const { activeSession } = this.#state
     this.#set({ claimedSession: offer.session })
     const isTaken = await this.desk.accept(offer)
@@ -399,13 +425,14 @@ export class Screen extends Observable<ScreenState> {
 
   decline(): void {
     const [offer] = this.desk.state.offers
-    if (offer) void this.desk.decline(offer)
+    if (offer && this.#tryAdvance('queue')) void this.desk.decline(offer)
   }
 
   /** Takes the open conversation out of the queue. */
   async take(session = this.#state.activeSession): Promise<void> {
+    if (session === this.#state.activeSession && this.hasJustAdvanced('conversation')) return
     const offer = this.desk.state.offers.find(each => each.session === session)
-    if (offer) return this.accept(offer)
+    if (offer) return this.#accept(offer)
     const { activeSession } = this.#state
     this.#set({ claimedSession: session })
     const conversation = session && (await this.desk.conversation(session).lastConversation())
@@ -419,13 +446,14 @@ export class Screen extends Observable<ScreenState> {
 
   /** Takes the conversation that has waited longest. */
   async takeNext(): Promise<void> {
+    if (!this.#tryAdvance('queue')) return
     const { waiting } = await this.desk.api.get<SiteResponse<'QueueView'>>('queue?limit=1')
     if (waiting[0]) await this.take(waiting[0].session)
   }
 
   takeOver(): void {
     const { activeSession } = this.#state
-    if (!activeSession || !this.can('takeOver')) return
+    if (!activeSession || !this.can('takeOver') || this.hasJustAdvanced('conversation')) return
     this.#set({ claimedSession: activeSession })
     if (this.desk.conversation(activeSession).state.view?.state === 'bot') void this.#takeFromBot(activeSession)
     else

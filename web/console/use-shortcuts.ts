@@ -24,9 +24,10 @@ export function useShortcuts(screen: Screen): void {
       if (!command.isDelayed) return command.run(screen)
       const { activeSession } = screen.state
       const offer = screen.desk.state.offers[0]?.offer
+      const isRepeat = command.advances && screen.hasJustAdvanced(command.advances)
       guard.delay(() => {
         const isSameOffer = command.group === 'conversation' || screen.desk.state.offers[0]?.offer === offer
-        if (screen.state.activeSession === activeSession && isSameOffer) command.run(screen)
+        if (screen.state.activeSession === activeSession && isSameOffer && !isRepeat) command.run(screen)
       })
     }
     const onKeyDown = (event: KeyboardEvent) => {
