@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { crc32 } from 'node:zlib'
 import type { ComponentChild, VNode } from 'preact'
 import { expect, test } from 'vitest'
 import { renderMarkdown } from './markdown.tsx'
@@ -23,6 +24,32 @@ const cases: { markdown: string; html: string }[] = JSON.parse(readFileSync(CASE
 
 test.each(cases)('renders $markdown like the Rust renderer', expected => {
   expect(html(expected.markdown)).toBe(expected.html)
+})
+
+// `markdown.rs` checks its results for the same texts against these hashes. To record them again, run vitest with `-u`.
+test('generated texts match the Rust parser in both modes', async () => {
+  const pieces: string[] = JSON.parse(readFileSync(new URL('markdown-pieces.json', CASES), 'utf8'))
+  let state = 1
+  const random = (below: number) => {
+    state = (state * 48_271) % 2_147_483_647
+    return state % below
+  }
+  const hash = (text: string, isTyped: boolean) => {
+    // Only the pages normalize an `href`, and only Rust replaces control characters. The plain text has the addresses.
+    const markup = html(text, isTyped)
+      .replace(/ href="[^>]*"/g, '')
+      .replaceAll('<br>', '\n')
+      .replace(/(?![\n\t])\p{Cc}/gu, '\ufffd')
+    // Previews have one blank line between blocks, while Rust sends those that were typed.
+    const plain = isTyped ? toPlainText(text, true).replace(/\n+/g, '\n') : toPlainText(text)
+    return (crc32(markup + plain) & 0xffff).toString(16).padStart(4, '0')
+  }
+  let hashes = ''
+  for (let count = 1; count <= 4_000; count++) {
+    const text = Array.from({ length: random(32) }, () => pieces[random(pieces.length)]).join('')
+    hashes += `${hash(text, false)} ${hash(text, true)}${count % 10 ? ' ' : '\n'}`
+  }
+  await expect(hashes).toMatchFileSnapshot('../../extensions/knowledge/markdown-hashes.txt')
 })
 
 test.each([

@@ -5,7 +5,7 @@
 
 use crate::{Account, Spec};
 use chat::ChannelWork;
-use knowledge::markdown::{Backslash, to_plain_with};
+use knowledge::markdown::{Mode, to_plain_with};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
@@ -178,8 +178,8 @@ pub fn content_of<'a>(account: &Account, event: &'a Event) -> (String, &'a [Stri
         _ => return (String::new(), &[], &[]),
     };
     let text = match from {
-        Party::Bot(_) => to_plain_with(text, Backslash::Escape),
-        Party::Agent(_) => to_plain_with(text, Backslash::Literal),
+        Party::Bot(_) => to_plain_with(text, Mode::Standard),
+        Party::Agent(_) => to_plain_with(text, Mode::Typed),
         Party::System | Party::Visitor => text.to_owned(),
     };
     (text, choices, event.body.attachments())
@@ -203,8 +203,8 @@ fn split_into_pieces(account: &Account, event: &Event) -> (Vec<Piece>, Vec<Strin
 
 /// Splits a text at the platform's limit, preferably at the end of a line, a sentence or a word.
 fn split(spec: &Spec, text: &str) -> impl Iterator<Item = String> {
-    let mut rest = text.trim();
-    std::iter::from_fn(move || {
+    let mut rest = trim_keeping_indent(text);
+    let parts = std::iter::from_fn(move || {
         let mut length = 0;
         let over = rest.char_indices().find(|(at, char)| {
             length += spec.text_unit.length(&rest[*at..at + char.len_utf8()]);
@@ -216,10 +216,19 @@ fn split(spec: &Spec, text: &str) -> impl Iterator<Item = String> {
             let breaks = [&['\n'][..], &['。', '！', '？'], &[' ']].into_iter().filter_map(after);
             breaks.into_iter().find(|end| *end > limit / 8 * 7).unwrap_or(limit)
         });
-        let part = rest[..end].trim_end().to_owned();
-        rest = rest[end..].trim_start();
-        (!part.is_empty()).then_some(part)
-    })
+        let part = rest[..end].trim_end();
+        let after = trim_keeping_indent(&rest[part.len()..]);
+        // Spaces are indentation only at the start of a line.
+        rest = if rest[..rest.len() - after.len()].ends_with('\n') { after } else { after.trim_start() };
+        (end > 0).then(|| part.to_owned())
+    });
+    parts.filter(|part| !part.is_empty())
+}
+
+/// Removes the white space around a text, except for the indentation of its first line.
+pub(crate) fn trim_keeping_indent(text: &str) -> &str {
+    let blank = &text[..text.len() - text.trim_start().len()];
+    text[blank.rfind('\n').map_or(0, |at| at + 1)..].trim_end()
 }
 
 #[cfg(test)]

@@ -2,8 +2,9 @@
 
 use super::*;
 use crate::TextUnit;
-use crate::testing::{Fixture, SESSION, text_part};
+use crate::testing::{Fixture, SESSION, TYPED_TEXTS, ready, text_part};
 use proto::ids::{AgentId, SiteId};
+use serde_json::{Value, json};
 use std::sync::Arc;
 
 fn reply(text: &str) -> EventBody {
@@ -38,6 +39,38 @@ fn texts_are_split_at_char_boundaries_using_platform_unit() {
     let long = || vec![reply(&"好".repeat(700))];
     assert_eq!(step("wechat", &work(0, 0, long()), 0), text_step(&"好".repeat(682), 0));
     assert_eq!(step("wechat", &work(1, 1, long()), 0), text_step(&"好".repeat(18), 1));
+}
+
+#[test]
+fn split_texts_keep_their_indentation() {
+    let spec = Spec { text_max: 17, ..Spec::DEFAULT };
+    let parts = |text: &str| split(&spec, text).collect::<Vec<_>>();
+    assert_eq!(parts("\n  Your parcel is\n\n  here\n"), ["  Your parcel is", "  here"]);
+    assert_eq!(parts(&format!("{}far", " ".repeat(40))), ["far"]);
+}
+
+#[test]
+fn every_platform_sends_an_agents_text_as_typed() {
+    let secret = format!("whsec_{}", "A".repeat(32));
+    let token = json!({ "code": 0, "access_token": "t", "tenant_access_token": "t" });
+    for platform in crate::platforms::ALL.into_iter().filter(|platform| platform.spec().name != "email") {
+        let name = platform.spec().name;
+        for typed in TYPED_TEXTS {
+            let fixture = Fixture::new(name, &[("url", "https://app.example/"), ("secret", secret.as_str())]);
+            let Step::Send { piece: Piece::Text { text, .. }, .. } = step(name, &work(0, 0, vec![reply(typed)]), 0)
+            else {
+                panic!("{name} sends no text")
+            };
+            // Some platforms request a token first. Only the last request matters, and not its result.
+            fixture.respond_json(200, token.clone());
+            let _ = ready(platform.send(&fixture.client(), "1", &text_part(&text, &[])));
+            let body: Value = serde_json::from_slice(fixture.requests().last().unwrap().body()).unwrap();
+            // Feishu nests the message as a JSON string.
+            let body: Value = body["content"].as_str().map_or(body.clone(), |it| serde_json::from_str(it).unwrap());
+            let sent = ["/text", "/text/content", "/text/body"].into_iter().find_map(|at| body.pointer(at)?.as_str());
+            assert_eq!(sent, Some(typed), "{name}");
+        }
+    }
 }
 
 #[test]

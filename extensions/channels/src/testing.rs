@@ -9,6 +9,17 @@ use serde_json::Value;
 
 pub const SESSION: SessionId = SessionId(0xabcd_ef01_2345 << 80 | 7);
 
+/// Replies that must reach the customer as an agent typed them.
+pub const TYPED_TEXTS: [&str; 7] = [
+    "1. Mai\n3. Mai\n9. Mai",
+    "Password: a**9Z**b",
+    "Password: k`9fQ`z",
+    "2**3 and 2**4",
+    "收件人张**，联系人李**。",
+    "    An indented line",
+    "One\n\n\n  - two\n  3. three",
+];
+
 /// An account with a fake host.
 pub struct Fixture {
     pub host: FakeHost,

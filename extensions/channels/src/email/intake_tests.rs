@@ -3,7 +3,7 @@
 use super::*;
 use crate::email::thread::Thread;
 use crate::email::{Batch, MailServer, address};
-use crate::testing::{Fixture, ready};
+use crate::testing::{Fixture, TYPED_TEXTS, ready};
 use crate::{OutboundFile, Reference};
 use chat::ChannelWork;
 use mail_parser::{MessageParser, MimeHeaders};
@@ -224,6 +224,15 @@ fn replies_within_30s_are_batched_into_one_threaded_email() {
     assert!(parsed.reply_to().is_none() && parsed.header("Auto-Submitted").is_none());
     assert_eq!(Reference::parse(id.split('@').next().unwrap().rsplit_once('.').unwrap().0).unwrap().seq, 5);
     assert_eq!(reply(&work, MAILBOX, vec![]).1, id);
+}
+
+#[test]
+fn email_reply_has_an_agents_text_as_typed() {
+    for typed in TYPED_TEXTS {
+        let (raw, _) = reply(&work(&[(Party::Agent(AgentId(1)), 0, typed)]), MAILBOX, vec![]);
+        let parsed = MessageParser::default().parse(&raw).unwrap();
+        assert_eq!(parsed.body_text(0).unwrap().replace('\r', "").trim_end(), typed);
+    }
 }
 
 #[test]

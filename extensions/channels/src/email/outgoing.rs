@@ -4,7 +4,7 @@
 
 use super::headers::{address, one_line};
 use super::thread::Thread;
-use crate::outbound::content_of;
+use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
 use chat::ChannelWork;
 use lettre::message::header::ContentTransferEncoding::Base64;
@@ -130,5 +130,6 @@ impl Batch {
 
 /// A message's text with its choices as numbered lines.
 pub(super) fn text_with_choices((text, choices, _): (String, &[String], &[Attachment])) -> String {
-    (1..).zip(choices).fold(text.trim().to_owned(), |text, (number, choice)| format!("{text}\n{number}. {choice}"))
+    let text = trim_keeping_indent(&text).to_owned();
+    (1..).zip(choices).fold(text, |text, (number, choice)| format!("{text}\n{number}. {choice}"))
 }

@@ -299,7 +299,8 @@ fn render_messages(
         let (time, (files_text, files_html)) = (reader.time(line, site.clock), files(line));
         text.push_str(&format!("{}, {time}\n{body}\n{files_text}\n", line.name));
         html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.name), escaped(&time)));
-        html.push_str(&line.markdown_html().unwrap_or_else(|| paragraph(&body)));
+        let keep_spaces = |markup: String| format!("<div style=\"white-space:pre-wrap\">{}</div>\n", markup.trim_end());
+        html.push_str(&line.markdown_html().map_or_else(|| paragraph(&body), keep_spaces));
         html.push_str(&files_html);
     }
     (text, html)

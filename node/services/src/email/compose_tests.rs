@@ -228,6 +228,21 @@ fn missed_email_uses_display_names_markdown_and_visitor_locale() {
 }
 
 #[test]
+fn missed_and_transcript_emails_show_an_agents_text_as_typed() {
+    for kind in [EmailKind::Missed, EmailKind::Transcript] {
+        for typed in channels::testing::TYPED_TEXTS {
+            let bytes = composed(kind, "shop", &rules(), &facts(vec![message_event(1, AGENT, typed)]));
+            let parsed = MessageParser::default().parse(&bytes).unwrap();
+            let (text, html) = (parsed.body_text(0).unwrap().replace('\r', ""), parsed.body_html(0).unwrap());
+            assert!(text.contains(&format!("\n{typed}\n")), "{text}");
+            // Only a list that starts with 1 becomes markup, and it shows the same number.
+            let shown = html.replace("<ol><li>", "<p>1. ").replace("</li></ol><p>", "\n").replace("<br>", "\n");
+            assert!(shown.contains(&format!("pre-wrap\"><div dir=\"auto\"><p>{typed}</p>")), "{html}");
+        }
+    }
+}
+
+#[test]
 fn only_deliverable_addresses_are_accepted() {
     for good in ["ada@example.com", " a.b+c@mail.example.co.uk ", "x_y-z@1.example"] {
         assert!(address(good).is_some(), "{good}");

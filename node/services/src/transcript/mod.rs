@@ -11,7 +11,7 @@ use crate::app::App;
 use actix_web::HttpResponse;
 use actix_web::web::Data;
 use jiff::Timestamp;
-use knowledge::markdown::{Backslash, to_html_with, to_plain_with};
+use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use node_base::http::problem::Problem;
 use node_sockets::calls::sessions::SessionView;
 use node_sockets::calls::shards::call_session;
@@ -84,17 +84,17 @@ impl Line {
     /// The text as HTML, if it is Markdown.
     pub fn markdown_html(&self) -> Option<String> {
         let text = self.text.as_deref().filter(|_| self.markdown)?;
-        Some(format!("<div dir=\"auto\">{}</div>\n", to_html_with(text, self.backslash())))
+        Some(format!("<div dir=\"auto\">{}</div>\n", to_html_with(text, self.mode())))
     }
 
     /// The text without formatting. `None` if the message was unsent.
     pub fn plain_text(&self) -> Option<String> {
         let text = self.text.as_deref()?;
-        Some(if self.markdown { to_plain_with(text, self.backslash()) } else { text.to_owned() })
+        Some(if self.markdown { to_plain_with(text, self.mode()) } else { text.to_owned() })
     }
 
-    fn backslash(&self) -> Backslash {
-        if self.bot.is_some() { Backslash::Escape } else { Backslash::Literal }
+    fn mode(&self) -> Mode {
+        if self.bot.is_some() { Mode::Standard } else { Mode::Typed }
     }
 }
 

@@ -21,7 +21,7 @@ const PICTURES_TIMEOUT: Duration = Duration::from_secs(5);
 /// The complete style sheet of the page. The response header allows no other.
 const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:44rem;margin:2rem auto;padding:0 1rem;color:#1a1a1a}\
 h1{font-size:1.25rem}ol{list-style:none;padding:0}li{margin:0 0 1rem}b{margin-inline-end:.5rem}time{color:#666;font-size:.875rem}\
-p{margin:.125rem 0;white-space:pre-wrap;overflow-wrap:anywhere}img{max-width:100%;border-radius:.5rem}pre{overflow-x:auto}div ol{list-style:decimal;padding-inline-start:2.5rem}div li{margin:0}\
+p{margin:.125rem 0;white-space:pre-wrap;overflow-wrap:anywhere}img{max-width:100%;border-radius:.5rem}pre{overflow-x:auto}div ol{list-style:decimal;padding-inline-start:2.5rem}div li{margin:0;white-space:pre-wrap}\
 .note{background:#fff6d6;padding:.25rem .5rem}\
 @media print{body{margin:0;max-width:none}li{break-inside:avoid}}";
 
@@ -164,6 +164,16 @@ mod tests {
         let page = |party| page_for("en", None, party, ["s", "n", "**Run** C:\\dir\\*.txt", "f"]);
         assert!(page(Party::Agent(AgentId(4))).contains("<strong>Run</strong> C:\\dir\\*.txt"));
         assert!([Party::Visitor, Party::System].into_iter().all(|party| page(party).contains(">**Run** C:")));
+    }
+
+    #[test]
+    fn transcript_shows_an_agents_text_as_typed() {
+        for typed in channels::testing::TYPED_TEXTS {
+            let page = page_for("en", None, Party::Agent(AgentId(4)), ["s", "n", typed, "f"]);
+            // Only a list that starts with 1 becomes markup, and it shows the same number.
+            let shown = page.replace("<ol><li>", "<p>1. ").replace("</li></ol><p>", "\n").replace("<br>", "\n");
+            assert!(shown.contains(&format!("<p>{typed}</p>")), "{page}");
+        }
     }
 
     #[test]
