@@ -2,9 +2,10 @@
 //! Invariant: an identity is accepted only if the provider signed it for this client and this attempt.
 
 use crate::signer::Signer;
-use crate::{encode, sha256};
+use crate::{decode, encode, sha256};
 use base64ct::{Base64, Encoding};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use jsonwebtoken::errors::{Error, ErrorKind};
 use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, PublicKeyUse};
 use jsonwebtoken::{DecodingKey, Validation};
 use serde::Deserialize;
@@ -21,6 +22,8 @@ pub const RESPONSE_BYTES_MAX: usize = 256 << 10;
 const CLOCK_SKEW_S: u64 = 60;
 const KEYS_MAX: usize = 100;
 const GOOGLE_ISSUER: &str = "https://accounts.google.com";
+/// Google also documents this form for the claim `iss`.
+const GOOGLE_SHORT_ISSUER: &str = "accounts.google.com";
 
 /// What the provider knows about this application.
 pub struct Client {
@@ -62,7 +65,7 @@ pub struct Provider {
 pub struct Identity {
     pub sub: String,
     email: Option<String>,
-    /// Some providers send a string.
+    /// Some providers send a string or a number.
     #[serde(default)]
     email_verified: Value,
     /// Microsoft Entra ID sends this instead of `email_verified`.
@@ -74,6 +77,8 @@ pub struct Identity {
     azp: Option<String>,
     #[serde(default)]
     aud: Value,
+    #[serde(default)]
+    iat: Value,
     #[serde(skip)]
     access_token: String,
 }
@@ -81,18 +86,24 @@ pub struct Identity {
 impl Identity {
     /// The email address, if the provider has verified it.
     pub fn email(&self) -> Option<&str> {
-        let verified = self.verification();
-        self.email.as_deref().filter(|_| *verified == true || *verified == "true")
+        self.email.as_deref().filter(|_| self.is_verified() == Some(true))
     }
 
-    fn verification(&self) -> &Value {
-        if self.email_verified.is_null() { &self.xms_edov } else { &self.email_verified }
+    /// `None` if the claims do not state it.
+    fn is_verified(&self) -> Option<bool> {
+        let claim = if self.email_verified.is_null() { &self.xms_edov } else { &self.email_verified };
+        match claim.to_string().trim_matches('"') {
+            "true" | "1" => Some(true),
+            "false" | "0" => Some(false),
+            _ => None,
+        }
     }
 }
 
 /// # Errors
-/// The issuer is not a URL.
+/// The issuer is not the URL of one provider.
 pub fn discovery_request(issuer: &str) -> Result<Request, String> {
+    check_tenant(issuer)?;
     request(http::Request::get(format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'))), "")
 }
 
@@ -101,6 +112,7 @@ impl Provider {
     /// The response is not the discovery document of this issuer.
     pub fn parse(issuer: &str, response: &Response) -> Result<Provider, String> {
         let provider: Provider = json(response, "OpenID configuration")?;
+        check_tenant(&provider.issuer)?;
         if provider.issuer.trim_end_matches('/') != issuer.trim_end_matches('/') {
             return Err(format!("the provider names another issuer: {:.200}", provider.issuer));
         }
@@ -160,24 +172,40 @@ impl Provider {
         request(head.header(CONTENT_TYPE, "application/x-www-form-urlencoded"), &form.finish())
     }
 
-    /// Checks the response to the token request (OpenID Connect Core, section 3.1.3.7).
+    /// Checks the response to the token request (OpenID Connect Core, section 3.1.3.7). Returns `None` if none of the
+    /// known keys signed the ID token, as after a key rotation.
     /// # Errors
     /// The provider refused, or its ID token is invalid.
-    pub fn identity(&self, client: &Client, attempt: &Attempt, response: &Response) -> Result<Identity, String> {
+    pub fn identity(
+        &self,
+        client: &Client,
+        attempt: &Attempt,
+        response: &Response,
+    ) -> Result<Option<Identity>, String> {
         let tokens: Value = json(response, "token")?;
         let token = tokens["id_token"].as_str().ok_or("the provider sent no ID token")?;
-        let invalid = |error: jsonwebtoken::errors::Error| format!("the provider's ID token is invalid: {error}");
+        let invalid = |error: Error| format!("the provider's ID token is invalid: {error}");
         let header = jsonwebtoken::decode_header(token).map_err(invalid)?;
+        // No extension is supported, so every critical one is unknown (RFC 7515, section 4.1.11).
+        let fields = token.split('.').next().and_then(decode).unwrap_or_default();
+        if serde_json::from_slice::<Value>(&fields).ok().is_none_or(|fields| fields.get("crit").is_some()) {
+            return Err("the provider's ID token has an unsupported critical header".into());
+        }
         // The library rejects an algorithm that does not fit the key, and there are no symmetric keys.
         let mut rules = Validation::new(header.alg);
-        rules.set_issuer(&[&self.issuer]);
+        let is_google = self.issuer == GOOGLE_ISSUER;
+        rules.set_issuer(&[self.issuer.as_str(), if is_google { GOOGLE_SHORT_ISSUER } else { self.issuer.as_str() }]);
         rules.set_audience(&[&client.id]);
         rules.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
         (rules.leeway, rules.validate_nbf) = (CLOCK_SKEW_S, true);
         let keys = self.keys.iter().filter(|key| header.kid.is_none() || key.common.key_id == header.kid);
         let results = keys.map(|key| jsonwebtoken::decode::<Identity>(token, &DecodingKey::from_jwk(key)?, &rules));
-        let result = results.reduce(Result::or).ok_or("the ID token has an unknown key: try again in a minute")?;
+        let result = results.filter(|result| !result.as_ref().is_err_and(is_other_key)).reduce(Result::or);
+        let Some(result) = result else { return Ok(None) };
         let mut identity = result.map_err(invalid)?.claims;
+        if !identity.iat.is_number() {
+            return Err("the provider's ID token lacks the claim iat".into());
+        }
         let is_shared = identity.aud.as_array().is_some_and(|clients| clients.len() > 1);
         if identity.azp.as_ref().map_or(is_shared, |party| *party != client.id) {
             return Err("the provider's ID token is for another client".into());
@@ -186,16 +214,15 @@ impl Provider {
             return Err("the provider's ID token is for another sign-in".into());
         }
         // A personal Google account keeps a verified work address after its owner has left the company.
-        if self.issuer == GOOGLE_ISSUER && identity.hd.is_none() {
+        if is_google && identity.hd.is_none() {
             identity.email_verified = false.into();
         }
-        Ok(Identity { access_token: tokens["access_token"].as_str().unwrap_or_default().to_owned(), ..identity })
+        Ok(Some(Identity { access_token: tokens["access_token"].as_str().unwrap_or_default().to_owned(), ..identity }))
     }
 
     /// Asks for the email address if the ID token lacks it or its verification, unless the token marks it as unverified.
     pub fn email_request(&self, identity: &Identity) -> Option<Request> {
-        let is_unknown =
-            identity.email().is_none() && *identity.verification() != false && *identity.verification() != "false";
+        let is_unknown = identity.email().is_none() && identity.is_verified() != Some(false);
         let url = self.userinfo_endpoint.as_ref().filter(|_| is_unknown)?;
         request(http::Request::get(url).header(AUTHORIZATION, format!("Bearer {}", identity.access_token)), "").ok()
     }
@@ -210,6 +237,18 @@ pub fn with_email(identity: &Identity, response: &Response) -> Result<Identity, 
 }
 
 const INVALID_URL: &str = "a URL of the provider is invalid";
+
+/// Microsoft Entra ID has this placeholder in the issuer of its shared endpoints, `common` and `organizations`.
+fn check_tenant(issuer: &str) -> Result<(), String> {
+    if issuer.to_ascii_lowercase().contains("{tenantid}") {
+        return Err(format!("enter your tenant's issuer URL, with its ID in place of {{tenantid}}: {issuer:.200}"));
+    }
+    Ok(())
+}
+
+fn is_other_key(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::InvalidSignature | ErrorKind::InvalidAlgorithm)
+}
 
 fn request(head: http::request::Builder, body: &str) -> Result<Request, String> {
     head.header(ACCEPT, "application/json").body(body.into()).map_err(|_| INVALID_URL.into())

@@ -1,7 +1,7 @@
 //! Tests the checks on ID tokens. The browser tests sign in at a real provider.
 
 use super::*;
-use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use jsonwebtoken::{Algorithm, EncodingKey};
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::json;
 
@@ -39,17 +39,19 @@ impl Case {
         }
     }
 
-    fn check_signed(&self, algorithm: Algorithm, key: &EncodingKey, changes: &Value) -> Result<Identity, String> {
-        let expires = jsonwebtoken::get_current_timestamp() + 300;
-        let mut claims =
-            json!({ "iss": ISSUER, "aud": "desk", "sub": "ann", "exp": expires, "nonce": self.attempt.nonce });
+    fn check_signed(&self, header: &Value, key: &EncodingKey, changes: &Value) -> Result<Option<Identity>, String> {
+        let now = jsonwebtoken::get_current_timestamp();
+        let mut claims = json!({ "iss": ISSUER, "aud": "desk", "sub": "ann", "iat": now, "exp": now + 300,
+            "nonce": self.attempt.nonce });
         changes.as_object().unwrap().iter().for_each(|(name, value)| claims[name] = value.clone());
-        let token = jsonwebtoken::encode(&Header::new(algorithm), &claims, key).unwrap();
+        let signed = [header, &claims].map(|part| encode(part.to_string())).join(".");
+        let algorithm: Algorithm = header["alg"].as_str().unwrap().parse().unwrap();
+        let token = format!("{signed}.{}", jsonwebtoken::crypto::sign(signed.as_bytes(), key, algorithm).unwrap());
         self.provider.identity(&self.client, &self.attempt, &response(&json!({ "id_token": token })))
     }
 
     fn check(&self, changes: &Value) -> Result<Identity, String> {
-        self.check_signed(Algorithm::EdDSA, &self.key, changes)
+        self.check_signed(&json!({ "alg": "EdDSA" }), &self.key, changes).map(Option::unwrap)
     }
 }
 
@@ -64,7 +66,7 @@ fn a_token_for_another_client_is_refused() {
 }
 
 #[test]
-fn token_with_wrong_issuer_nonce_time_or_key_is_refused() {
+fn token_with_wrong_issuer_nonce_time_or_header_is_refused() {
     let (case, now) = (Case::new(), jsonwebtoken::get_current_timestamp());
     assert!(case.check(&json!({ "exp": now - 10 })).is_ok(), "clocks may differ");
     for changes in [
@@ -76,12 +78,37 @@ fn token_with_wrong_issuer_nonce_time_or_key_is_refused() {
         json!({ "sub": "" }),
         json!({ "exp": now - 120 }),
         json!({ "nbf": now + 600 }),
+        json!({ "iat": null }),
+        json!({ "iat": "today" }),
+        json!({ "iss": GOOGLE_SHORT_ISSUER }),
     ] {
         assert!(case.check(&changes).is_err(), "{changes}");
     }
-    assert!(case.check_signed(Algorithm::EdDSA, &Case::new().key, &json!({})).is_err());
-    assert!(case.check_signed(Algorithm::HS256, &EncodingKey::from_secret(b"shared"), &json!({})).is_err());
+    let critical = json!({ "alg": "EdDSA", "crit": ["future"], "future": true });
+    assert!(case.check_signed(&critical, &case.key, &json!({})).unwrap_err().contains("critical"));
     assert!(Provider::parse("https://other.example", &discovery()).unwrap_err().contains("another issuer"));
+}
+
+#[test]
+fn token_signed_with_an_unknown_key_has_no_identity() {
+    let case = Case::new();
+    for (header, key) in [
+        (json!({ "alg": "EdDSA" }), Case::new().key),
+        (json!({ "alg": "EdDSA", "kid": "new" }), Case::new().key),
+        (json!({ "alg": "HS256" }), EncodingKey::from_secret(b"shared")),
+    ] {
+        assert!(case.check_signed(&header, &key, &json!({})).unwrap().is_none(), "{header}");
+    }
+}
+
+#[test]
+fn issuer_of_many_tenants_is_refused_with_advice() {
+    let shared = "https://id.example/{tenantid}/v2.0";
+    let document = json!({ "issuer": shared, "authorization_endpoint": "", "token_endpoint": "", "jwks_uri": "" });
+    let discovered = Provider::parse("https://id.example/common/v2.0", &response(&document));
+    for error in [discovered.unwrap_err(), discovery_request(shared).unwrap_err()] {
+        assert!(error.contains("your tenant's issuer URL"), "{error}");
+    }
 }
 
 #[test]
@@ -91,6 +118,10 @@ fn an_unverified_email_address_is_ignored() {
         for (verified, is_accepted) in [
             (json!(true), true),
             (json!("true"), true),
+            (json!("1"), true),
+            (json!(1), true),
+            (json!("0"), false),
+            (json!(0), false),
             (json!(false), false),
             (json!("false"), false),
             (Value::Null, false),
@@ -103,11 +134,13 @@ fn an_unverified_email_address_is_ignored() {
 }
 
 #[test]
-fn the_address_of_a_personal_google_account_is_ignored() {
+fn google_has_two_issuers_and_personal_addresses_are_ignored() {
     let mut case = Case::new();
     case.provider.issuer = GOOGLE_ISSUER.into();
-    for domain in [Some("shop.example"), None] {
-        let claims = json!({ "iss": GOOGLE_ISSUER, "email": "ann@shop.example", "email_verified": true, "hd": domain });
+    let shop = Some("shop.example");
+    for (issuer, domain) in [GOOGLE_ISSUER, GOOGLE_SHORT_ISSUER].into_iter().flat_map(|iss| [(iss, shop), (iss, None)])
+    {
+        let claims = json!({ "iss": issuer, "email": "ann@shop.example", "email_verified": true, "hd": domain });
         let identity = case.check(&claims).unwrap();
         assert_eq!(identity.email().is_some(), domain.is_some());
         assert!(case.provider.email_request(&identity).is_none());

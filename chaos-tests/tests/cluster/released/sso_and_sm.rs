@@ -47,7 +47,7 @@ async fn third_release_sso_link_and_sm_keys_work() -> anyhow::Result<()> {
     let folder = released(4).join(FOLDER);
     let mut cluster = unpack_cluster(&folder)?;
     cluster.args.extend(ALLOW_PROVIDER.map(str::to_owned));
-    let (cluster, provider) = (run(cluster).await?, Provider::start().await?);
+    let (cluster, mut provider) = (run(cluster).await?, Provider::start().await?);
     let check = async || {
         let Credentials { linked_agent, owner, encrypted } = read(&folder, "secrets.json")?;
         // This address cannot create an agent, so the sign-in succeeds only through the stored link.
@@ -59,6 +59,8 @@ async fn third_release_sso_link_and_sm_keys_work() -> anyhow::Result<()> {
     ensure!(finalize(&cluster).await?, "the data was in the newest version already");
     check().await.context("after the upgrade was finalized")?;
     compare(&cluster, &read::<Vec<Recorded>>(&folder, "answers.json")?).await?;
+    provider.key = publish_new_key(&provider.mock)?;
+    provider.sign_in(&cluster, "ida@shop.example").await.context("after a key rotation")?;
     Box::pin(check_only_failures_count(&cluster, &provider)).await
 }
 
@@ -83,17 +85,12 @@ struct Provider {
 
 impl Provider {
     async fn start() -> anyhow::Result<Provider> {
-        let random = SystemRandom::new();
-        let pkcs8 = EcdsaKeyPair::generate_pkcs8(&ES256, &random).ok().context("no key was generated")?;
-        let key = EcdsaKeyPair::from_pkcs8(&ES256, pkcs8.as_ref(), &random).ok().context("the key is invalid")?;
-        let (x, y) = key.public_key().as_ref()[1..].split_at(32);
-        let keys = json!({ "keys": [{ "kty": "EC", "crv": "P-256", "x": encode(x), "y": encode(y) }] });
-
         let mock = Mock::start_at(Kind::Api, PROVIDER).await?;
         let url = &mock.url;
         let discovery = json!({ "issuer": url, "authorization_endpoint": url,
             "token_endpoint": format!("{url}/token"), "jwks_uri": format!("{url}/keys") });
-        mock.state().pages.extend([("/.well-known/openid-configuration", (200, discovery)), ("/keys", (200, keys))]);
+        mock.state().pages.insert("/.well-known/openid-configuration", (200, discovery));
+        let key = publish_new_key(&mock)?;
         Ok(Provider { mock, key })
     }
 
@@ -109,7 +106,8 @@ impl Provider {
         let url = reqwest::Url::parse(started["url"].as_str().context("no URL")?)?;
         let parameter = |name: &str| url.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value);
 
-        let claims = json!({ "iss": self.mock.url, "aud": "everdesk", "sub": "u1", "exp": now_ms()? / 1_000 + 600,
+        let now_s = now_ms()? / 1_000;
+        let claims = json!({ "iss": self.mock.url, "aud": "everdesk", "sub": "u1", "iat": now_s, "exp": now_s + 600,
             "nonce": parameter("nonce"), "email": email, "email_verified": true });
         let signed = [json!({ "alg": "ES256" }), claims].map(|part| encode(part.to_string().as_bytes())).join(".");
         let signature = self.key.sign(&SystemRandom::new(), signed.as_bytes()).ok().context("cannot sign")?;
@@ -119,6 +117,17 @@ impl Provider {
         let result = json!({ "flow": started["flow"], "site": "vault", "code": "1", "state": parameter("state") });
         Ok(result)
     }
+}
+
+/// Replaces the provider's key set.
+fn publish_new_key(mock: &Mock) -> anyhow::Result<EcdsaKeyPair> {
+    let random = SystemRandom::new();
+    let pkcs8 = EcdsaKeyPair::generate_pkcs8(&ES256, &random).ok().context("no key was generated")?;
+    let key = EcdsaKeyPair::from_pkcs8(&ES256, pkcs8.as_ref(), &random).ok().context("the key is invalid")?;
+    let (x, y) = key.public_key().as_ref()[1..].split_at(32);
+    let keys = json!({ "keys": [{ "kty": "EC", "crv": "P-256", "x": encode(x), "y": encode(y) }] });
+    mock.state().pages.insert("/keys", (200, keys));
+    Ok(key)
 }
 
 fn encode(bytes: &[u8]) -> String {

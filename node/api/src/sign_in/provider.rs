@@ -1,5 +1,6 @@
 //! Calls a site's OpenID Connect provider, with the same address checks as for webhooks.
-//! Invariant: sign-ins make this node fetch a provider's configuration and keys at most once a minute.
+//! Invariant: sign-ins make this node fetch a provider's configuration and keys at most once a minute, unless the
+//! provider itself returns a token with an unknown key.
 
 use lru::LruCache;
 use node_base::http::problem::Problem;
@@ -49,10 +50,18 @@ pub async fn discover(app: &App, site: &str, issuer: &str) -> Result<Arc<Provide
     provider.with_keys(&keys).map(Arc::new).map_err(failed)
 }
 
-pub async fn cached(app: &App, site: &str, issuer: &str) -> Result<Arc<Provider>, Problem> {
+/// `outdated` is an earlier result that lacks a key. It is fetched again, once for all sign-ins that used it.
+pub async fn cached(
+    app: &App,
+    site: &str,
+    issuer: &str,
+    outdated: Option<&Arc<Provider>>,
+) -> Result<Arc<Provider>, Problem> {
     let entry = CACHE.lock().get_or_insert((site.to_owned(), issuer.to_owned()), Arc::default).clone();
     let mut entry = entry.lock().await;
-    if let Some((_, result)) = entry.as_ref().filter(|(until, _)| Instant::now() < *until) {
+    if let Some((_, result)) = entry.as_ref().filter(|(until, _)| Instant::now() < *until)
+        && result.as_ref().ok().zip(outdated).is_none_or(|(known, outdated)| !Arc::ptr_eq(known, outdated))
+    {
         return result.clone();
     }
     let result = discover(app, site, issuer).await;

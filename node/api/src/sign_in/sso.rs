@@ -72,7 +72,7 @@ impl Sso {
             secret: String::from_utf8_lossy(&stored.secret).into_owned(),
             redirect_uri: redirect_uri(&settings, &row.name),
         };
-        let provider = provider::cached(app, &row.name, &client.issuer).await?;
+        let provider = provider::cached(app, &row.name, &client.issuer, None).await?;
         Ok(Sso { site, site_name: row.name, settings, client, provider })
     }
 
@@ -102,10 +102,15 @@ impl Sso {
         }
         let address = node_base::util::client_address::of(request, &app.trusted_proxies);
         let mut counted = LIMIT.admit(site, address, Instant::now())?;
-        let sso = Sso::of(app, site).await?;
+        let mut sso = Sso::of(app, site).await?;
         let exchange = sso.provider.token_request(&sso.client, &attempt, &result.code).map_err(failed)?;
         let tokens = provider::fetch(app, &sso.site_name, exchange).await?;
-        let identity = sso.provider.identity(&sso.client, &attempt, &tokens).map_err(failed)?;
+        let mut identity = sso.provider.identity(&sso.client, &attempt, &tokens).map_err(failed)?;
+        if identity.is_none() {
+            sso.provider = provider::cached(app, &sso.site_name, &sso.client.issuer, Some(&sso.provider)).await?;
+            identity = sso.provider.identity(&sso.client, &attempt, &tokens).map_err(failed)?;
+        }
+        let identity = identity.ok_or_else(|| failed("none of the provider's keys signed its ID token".into()))?;
         counted.pass();
         catch_up(app).await;
         Ok((sso, identity))
