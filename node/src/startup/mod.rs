@@ -32,6 +32,7 @@ use node_services::email::Mailer;
 use node_services::extensions::Outbound;
 use node_services::http::body_budget::{BodyBudget, limit_body};
 use node_services::http::listener::{Capacity, KEEP_ALIVE, bind, security_headers};
+use node_services::http::request_budget::RequestBudget;
 use node_sockets::calls::client::ClusterClient;
 use node_sockets::push::{Hub, SocketLimits};
 use node_sockets::rate_limits;
@@ -242,10 +243,13 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
 
 fn admin_server(app: Data<App>, listener: TcpListener, allow_drills: bool) -> std::io::Result<actix_web::dev::Server> {
     let shared = Data::new(node_admin::api::Shared::new(allow_drills));
+    // A budget of its own keeps this listener available when the one for clients is full.
+    let requests = Data::new(RequestBudget::new(&app.trusted_proxies, 0));
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
             .app_data(shared.clone())
+            .app_data(requests.clone())
             .wrap(from_fn(limit_body))
             .wrap(from_fn(node_services::http::cors::allow_operators_pages))
             .wrap(from_fn(security_headers))
@@ -276,7 +280,8 @@ fn serve(
         if let Some(address) = config.grpc_listen {
             node_admin::grpc::start(app.clone(), address, clients.1.is_some())?;
         }
-        let server = clients::start(&app, &bots, clients, threads)?;
+        let requests = Data::new(RequestBudget::new(&app.trusted_proxies, config.sockets_per_address));
+        let server = clients::start(&app, &bots, requests, clients, threads)?;
         let admin = admin_server(app.clone(), admin, config.allow_drills)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let state_watcher = actix_web::rt::spawn(watch_desired_state(app.clone()));

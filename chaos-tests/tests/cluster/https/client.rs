@@ -44,7 +44,7 @@ impl Server {
         Ok(Server { address, versions: ALL_VERSIONS.to_vec(), provider: default_provider(), roots })
     }
 
-    async fn connect(&self, protocol: &str) -> anyhow::Result<TlsStream<TcpStream>> {
+    pub async fn connect(&self, protocol: &str) -> anyhow::Result<TlsStream<TcpStream>> {
         let mut config = ClientConfig::builder_with_provider(Arc::new(self.provider.clone()))
             .with_protocol_versions(&self.versions)?
             .with_root_certificates(self.roots.clone())

@@ -4,6 +4,7 @@ mod acme;
 mod client;
 mod files;
 mod grpcurl;
+mod open_requests;
 mod openssl;
 pub mod pebble;
 mod routes;

@@ -14,6 +14,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use node_listeners::https::http2::ThisThread;
 use node_services::app::App;
 use node_services::http::listener::bind;
+use node_services::http::request_budget::{HEADERS_MAX, OpenRequest, RequestBudget};
 use service::Service;
 use std::convert::Infallible;
 use std::io;
@@ -64,6 +65,7 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
         grpc::reflection().build_v1alpha()?.max_decoding_message_size(MESSAGE_BYTES_MAX),
     );
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let budget = Arc::new(RequestBudget::new(&[], 0));
     loop {
         let permit = connections.clone().acquire_owned().await?;
         let Ok((client, address)) = listener.accept().await else {
@@ -71,16 +73,23 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
             continue;
         };
         let (services, peer) = (services.clone(), Peer { address, is_authorized: Arc::default() });
-        let is_authorized = peer.is_authorized.clone();
+        let (is_authorized, budget) = (peer.is_authorized.clone(), budget.clone());
         let route = hyper::service::service_fn(move |mut request: http::Request<Incoming>| {
             request.extensions_mut().insert(peer.clone());
             let (mut config, mut reflection, mut old_reflection) = services.clone();
-            let call = match request.uri().path() {
-                path if path.starts_with("/grpc.reflection.v1.") => reflection.call(request),
-                path if path.starts_with("/grpc.reflection.v1alpha.") => old_reflection.call(request),
-                _ => config.call(request),
-            };
-            async {
+            let call = admit(&budget, &request, address).map(|open| {
+                let call = match request.uri().path() {
+                    path if path.starts_with("/grpc.reflection.v1.") => reflection.call(request),
+                    path if path.starts_with("/grpc.reflection.v1alpha.") => old_reflection.call(request),
+                    _ => config.call(request),
+                };
+                (open, call)
+            });
+            async move {
+                let Some((_open, call)) = call else {
+                    let refusal = "too many calls are in progress, or the call has more than 96 headers";
+                    return Ok(Status::resource_exhausted(refusal).into_http());
+                };
                 timeout(CALL_TIMEOUT, call)
                     .await
                     .unwrap_or_else(|_| Ok(Status::unavailable("the call timed out").into_http()))
@@ -101,6 +110,16 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
             }
         });
     }
+}
+
+/// Charges a call. Returns `None` if it has too many headers or does not fit.
+fn admit(budget: &Arc<RequestBudget>, request: &http::Request<Incoming>, address: SocketAddr) -> Option<OpenRequest> {
+    if request.headers().len() > HEADERS_MAX {
+        return None;
+    }
+    let path_bytes = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
+    let header_bytes = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
+    budget.open(Some(address.ip()), header_bytes.chain([path_bytes]))
 }
 
 async fn secure(

@@ -34,7 +34,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_connections_dropped_total", Unit::Count, "Client connections closed because they read too slowly"),
     (Counter, "chat_errors_sent_total", Unit::Count, "Error frames sent to clients, by code"),
     (Counter, "chat_rate_limited_total", Unit::Count, "Requests above a rate limit, by limit and mode"),
-    (Counter, "chat_http_bodies_refused_total", Unit::Count, "Request bodies that were late or exceeded the budget"),
+    (Counter, "chat_http_bodies_refused_total", Unit::Count, "Requests that exceeded a budget or sent a late body"),
     (
         Histogram,
         "chat_message_process_seconds",

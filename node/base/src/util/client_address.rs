@@ -2,6 +2,7 @@
 //! Invariant: an `X-Forwarded-For` entry is trusted only if one of the operator's trusted proxies wrote it.
 
 use actix_web::HttpRequest;
+use actix_web::dev::RequestHead;
 use ipnet::IpNet;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
@@ -10,9 +11,14 @@ const FORWARDED: &str = "x-forwarded-for";
 
 /// The client's address. `trusted` holds the networks of the operator's proxies.
 pub fn of(request: &HttpRequest, trusted: &[IpNet]) -> Option<IpAddr> {
-    let values = request.headers().get_all(FORWARDED).filter_map(|value| value.to_str().ok());
+    of_head(request.head(), trusted)
+}
+
+/// The same as [`of`], for a request that has not reached the routes yet.
+pub fn of_head(head: &RequestHead, trusted: &[IpNet]) -> Option<IpAddr> {
+    let values = head.headers.get_all(FORWARDED).filter_map(|value| value.to_str().ok());
     let hops: Vec<&str> = values.flat_map(|value| value.split(',')).collect();
-    Some(first_untrusted(request.peer_addr()?.ip(), &hops, trusted))
+    Some(first_untrusted(head.peer_addr?.ip(), &hops, trusted))
 }
 
 /// Whether the request has an `X-Forwarded-For` header.

@@ -22,6 +22,7 @@ use node_services::app::App;
 use node_services::bots::Bots;
 use node_services::http::body_budget::limit_body;
 use node_services::http::listener::{KEEP_ALIVE, security_headers};
+use node_services::http::request_budget::RequestBudget;
 use paced::Throttled;
 use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::net::{SocketAddr, TcpListener};
@@ -40,6 +41,7 @@ pub type Accepted<C> = (C, Protocol, Option<SocketAddr>);
 pub struct Listener {
     pub app: Data<App>,
     pub bots: Data<Bots>,
+    pub requests: Data<RequestBudget>,
     pub stops: GracefulShutdownSignal,
     pub scheme: Scheme,
 }
@@ -50,13 +52,14 @@ pub struct Listener {
 pub fn start(
     app: &Data<App>,
     bots: &Data<Bots>,
+    requests: Data<RequestBudget>,
     (plain, https): (TcpListener, Option<Https>),
     (workers, connections): (usize, usize),
 ) -> std::io::Result<Server> {
     let mut server =
         Server::build().workers(workers).max_concurrent_connections(connections).disable_signals().shutdown_timeout(2);
     let stops = server.graceful_shutdown_signal();
-    let listener = Listener { app: app.clone(), bots: bots.clone(), stops, scheme: Scheme::Http };
+    let listener = Listener { app: app.clone(), bots: bots.clone(), requests, stops, scheme: Scheme::Http };
     if let Some(https) = https {
         server = https.start(server, Listener { scheme: Scheme::Https, ..listener.clone() })?;
     }
@@ -113,10 +116,10 @@ pub fn configure(client: &TcpStream) {
 
 /// All routes for clients, for one thread.
 pub fn routes(
-    Listener { app, bots, scheme, .. }: Listener,
+    Listener { app, bots, requests, scheme, .. }: Listener,
 ) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
 {
-    let routes = HttpApp::new().app_data(app).app_data(bots).app_data(scheme);
+    let routes = HttpApp::new().app_data(app).app_data(bots).app_data(requests).app_data(scheme);
     let routes = routes.wrap(from_fn(limit_body)).wrap(from_fn(security_headers)).configure(node_api::gateway::routes);
     let routes = map_config(routes, |()| AppConfig::default());
     routes

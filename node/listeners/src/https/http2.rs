@@ -5,7 +5,7 @@
 use super::server::TlsStream;
 use actix_http::body::{BodySize, BoxBody, MessageBody};
 use actix_http::header::{self, HeaderName, HeaderValue};
-use actix_http::{BoxedPayloadStream, Method, Payload, Request, Response, Version};
+use actix_http::{BoxedPayloadStream, HttpMessage, Method, Payload, Request, Response, StatusCode, Version};
 use actix_server::GracefulShutdownSignal;
 use actix_web::dev::Service;
 use actix_web::error::PayloadError;
@@ -15,8 +15,9 @@ use http_body_util::BodyExt;
 use hyper::body::{Body, Frame, Incoming};
 use hyper::server::conn::http2::Builder;
 use hyper_util::rt::TokioIo;
-use node_base::http::refusal::refuse;
+use node_base::http::refusal::{refuse, refuse_with};
 use node_services::http::listener::KEEP_ALIVE;
+use node_services::http::request_budget::{HEADERS_MAX, OpenRequest, RequestBudget, SHORT_TIMEOUT, too_many_requests};
 use proto::client::ErrorCode;
 use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::cell::Cell;
@@ -27,7 +28,8 @@ use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use std::time::Duration;
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 use tokio::time::timeout;
 
 /// The maximum number of concurrent requests on one connection.
@@ -40,14 +42,20 @@ const CONNECTION_WINDOW_BYTES: u32 = 512 << 10;
 const PART_BYTES_MAX: usize = 16 << 10;
 
 /// Serves requests until the client leaves, the connection is idle, or the node stops.
-pub async fn serve<R>(routes: Rc<R>, client: TlsStream, peer: SocketAddr, stops: GracefulShutdownSignal)
-where
+pub async fn serve<R>(
+    routes: Rc<R>,
+    budget: &Arc<RequestBudget>,
+    client: TlsStream,
+    peer: SocketAddr,
+    stops: GracefulShutdownSignal,
+) where
     R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
 {
     let (streams, was_used) = (Arc::new(Semaphore::new(STREAMS_MAX as usize)), Cell::new(false));
+    let stalled = Rc::new(Notify::new());
     let service = hyper::service::service_fn(|request| {
         was_used.set(true);
-        respond(routes.clone(), streams.clone(), translate_request(request, peer))
+        respond(routes.clone(), streams.clone(), stalled.clone(), admit(budget, request, peer))
     });
     let connection = Builder::new(ThisThread)
         .max_concurrent_streams(STREAMS_MAX)
@@ -68,6 +76,7 @@ where
     tokio::select! {
         // An error means that the client has disconnected or violated the protocol.
         _ = connection.as_mut() => return,
+        () = stalled.notified() => return,
         () = idle => {}
         () = stops.notified() => {}
     }
@@ -86,12 +95,45 @@ impl<F: Future + 'static> hyper::rt::Executor<F> for ThisThread {
     }
 }
 
+/// Why a request does not reach the routes.
+enum Refusal {
+    TooManyHeaders,
+    Invalid,
+    Overloaded,
+}
+
+impl Refusal {
+    fn response(self) -> Response<BoxBody> {
+        match self {
+            Refusal::TooManyHeaders => Response::new(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE),
+            Refusal::Invalid => refuse(ErrorCode::BadRequest, "the request's path or a header is not valid").into(),
+            Refusal::Overloaded => refuse_with(too_many_requests()).into(),
+        }
+    }
+}
+
+type Admitted = Result<(Request, Rc<OpenRequest>), Refusal>;
+
+/// Charges a request as soon as it is decoded, because its task may wait behind those of many other connections.
+fn admit(budget: &Arc<RequestBudget>, request: http::Request<Incoming>, peer: SocketAddr) -> Admitted {
+    // Browsers send each cookie as a header of its own. They count as one, as in HTTP/1.
+    let cookies = request.headers().get_all(http::header::COOKIE).iter().count();
+    if request.headers().len() - cookies.saturating_sub(1) > HEADERS_MAX {
+        return Err(Refusal::TooManyHeaders);
+    }
+    let request = translate_request(request, peer).ok_or(Refusal::Invalid)?;
+    let open = budget.open_http(request.head()).ok_or(Refusal::Overloaded)?;
+    request.extensions_mut().insert(open.clone());
+    Ok((request, open))
+}
+
 /// Calls the route in a separate task: hyper drops this future when the stream is reset, and that must not interrupt a
 /// handler halfway.
 async fn respond<R>(
     routes: Rc<R>,
     streams: Arc<Semaphore>,
-    request: Option<Request>,
+    stalled: Rc<Notify>,
+    request: Admitted,
 ) -> io::Result<http::Response<Parts>>
 where
     R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
@@ -100,15 +142,21 @@ where
     let (head_sender, head) = oneshot::channel();
     actix_web::rt::spawn(async move {
         let _permit = permit;
-        let wants_body = request.as_ref().is_none_or(|request| request.method() != Method::HEAD);
-        let response = match request {
-            Some(request) => routes.call(request).await.unwrap_or_else(|refusal| refusal),
-            None => refuse(ErrorCode::BadRequest, "the request's path or a header is not valid").into(),
+        let is_head = request.as_ref().is_ok_and(|(request, _)| request.method() == Method::HEAD);
+        let (response, open) = match request {
+            Ok((request, open)) => (routes.call(request).await.unwrap_or_else(|refusal| refusal), Some(open)),
+            Err(refusal) => (refusal.response(), None),
         };
+        let is_short_of_time = open.as_ref().is_some_and(|open| open.is_short_of_time());
+        let stall_timeout = if is_short_of_time { SHORT_TIMEOUT } else { WRITE_STALL_TIMEOUT };
         let (response, body) = response.into_parts();
         let (parts, receiver) = mpsc::channel(1);
-        if head_sender.send(translate_response(&response, body.size(), Parts(receiver))).is_ok() {
-            send_body(if wants_body { body } else { BoxBody::new(()) }, &parts).await;
+        if head_sender.send(translate_response(&response, body.size(), Parts { receiver, _open: open })).is_ok() {
+            send_body(if is_head { BoxBody::new(()) } else { body }, &parts, stall_timeout).await;
+        }
+        // hyper keeps an unread response, and so its charge, until the connection closes.
+        if is_short_of_time && timeout(SHORT_TIMEOUT, parts.closed()).await.is_err() {
+            stalled.notify_one();
         }
     });
     head.await.map_err(io::Error::other)?.map_err(io::Error::other)
@@ -124,9 +172,14 @@ fn translate_request(request: http::Request<Incoming>, peer: SocketAddr) -> Opti
     head.method = Method::from_bytes(from.method.as_str().as_bytes()).ok()?;
     head.uri = from.uri.path_and_query()?.as_str().parse().ok()?;
     (head.version, head.peer_addr) = (Version::HTTP_2, Some(peer));
-    for (name, value) in &from.headers {
+    for (name, value) in from.headers.iter().filter(|(name, _)| **name != http::header::COOKIE) {
         let name = HeaderName::from_bytes(name.as_str().as_bytes()).ok()?;
         head.headers.append(name, HeaderValue::from_bytes(value.as_bytes()).ok()?);
+    }
+    // Source: RFC 9113, section 8.2.3.
+    let cookies: Vec<&[u8]> = from.headers.get_all(http::header::COOKIE).iter().map(|part| part.as_bytes()).collect();
+    if !cookies.is_empty() {
+        head.headers.insert(header::COOKIE, HeaderValue::from_bytes(&cookies.join(b"; ".as_slice())).ok()?);
     }
     // The routes compare `Origin` with `Host`, which HTTP/2 sends as `:authority`.
     if let Some(authority) = from.uri.authority() {
@@ -150,33 +203,37 @@ fn translate_response(from: &Response<()>, size: BodySize, body: Parts) -> http:
 }
 
 /// Passes a body to hyper. Returns `None` if the body fails, the stream is reset, or the client reads nothing for
-/// `WRITE_STALL_TIMEOUT`.
-async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>) -> Option<()> {
+/// `stall_timeout`.
+async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>, stall_timeout: Duration) -> Option<()> {
     loop {
         let next = tokio::select! {
             next = poll_fn(|task| Pin::new(&mut body).poll_next(task)) => next,
             () = parts.closed() => return None,
         };
         let Some(bytes) = next.transpose().ok()? else {
-            return parts.send_timeout(None, WRITE_STALL_TIMEOUT).await.ok();
+            return parts.send_timeout(None, stall_timeout).await.ok();
         };
         for part in bytes.chunks(PART_BYTES_MAX) {
             // A copy, because a slice would keep the whole body in memory.
-            parts.send_timeout(Some(Bytes::copy_from_slice(part)), WRITE_STALL_TIMEOUT).await.ok()?;
+            parts.send_timeout(Some(Bytes::copy_from_slice(part)), stall_timeout).await.ok()?;
         }
     }
 }
 
 /// A response body. `None` marks its end; without that mark the stream is reset, so that the client sees that it is
 /// incomplete.
-struct Parts(mpsc::Receiver<Option<Bytes>>);
+struct Parts {
+    receiver: mpsc::Receiver<Option<Bytes>>,
+    /// Keeps the request charged for as long as hyper holds its response.
+    _open: Option<Rc<OpenRequest>>,
+}
 
 impl Body for Parts {
     type Data = Bytes;
     type Error = io::Error;
 
     fn poll_frame(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<io::Result<Frame<Bytes>>>> {
-        self.0.poll_recv(task).map(|received| match received {
+        self.receiver.poll_recv(task).map(|received| match received {
             Some(part) => part.map(|bytes| Ok(Frame::data(bytes))),
             None => Some(Err(io::ErrorKind::UnexpectedEof.into())),
         })

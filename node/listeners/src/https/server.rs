@@ -13,6 +13,7 @@ use actix_web::dev::{Service, ServiceFactory, fn_factory, fn_service};
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
 use node_services::app::App;
+use node_services::http::request_budget::RequestBudget;
 use rustls::server::Acceptor;
 use std::convert::Infallible;
 use std::io;
@@ -44,6 +45,7 @@ struct Worker<H, R> {
     app: Data<App>,
     http1: H,
     routes: Rc<R>,
+    requests: Data<RequestBudget>,
     stops: GracefulShutdownSignal,
     handshakes: Semaphore,
     proxy_protocol: bool,
@@ -63,11 +65,11 @@ pub fn listen(
         fn_factory(move || {
             let http1 = clients::http1::<TlsStream>(listener.clone()).new_service(());
             let routes = clients::routes(listener.clone()).new_service(());
-            let (app, stops) = (listener.app.clone(), listener.stops.clone());
+            let (app, requests, stops) = (listener.app.clone(), listener.requests.clone(), listener.stops.clone());
             async move {
                 let (http1, routes) = (http1.await?, Rc::new(routes.await?));
                 let handshakes = Semaphore::new(HANDSHAKES_MAX);
-                let worker = Rc::new(Worker { app, http1, routes, stops, handshakes, proxy_protocol });
+                let worker = Rc::new(Worker { app, http1, routes, requests, stops, handshakes, proxy_protocol });
                 Ok::<_, ()>(fn_service(move |client: TcpStream| serve(worker.clone(), client)))
             }
         })
@@ -90,7 +92,9 @@ where
         }
     };
     match client.get_ref().1.alpn_protocol() {
-        Some(ALPN_HTTP2) => Box::pin(http2::serve(worker.routes.clone(), client, peer, worker.stops.clone())).await,
+        Some(ALPN_HTTP2) => {
+            Box::pin(http2::serve(worker.routes.clone(), &worker.requests, client, peer, worker.stops.clone())).await
+        }
         // The handshake itself answered the challenge.
         Some(challenge::ALPN) => {}
         // An error means that the client has disconnected, or already got a response with a status of 400 or above.

@@ -2,6 +2,7 @@
 //! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the
 //! others.
 
+use super::request_budget::{OpenRequest, Pool, RequestBudget, SHORT_TIMEOUT, set_pool, too_many_requests};
 use crate::app::App;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
@@ -82,11 +83,12 @@ impl BodyBudget {
     }
 }
 
-/// Reads the request's body through the budget, and refuses the request when the body is late or does not fit.
+/// Charges the request and its body to their budgets, and refuses it when the body is late or either does not fit.
 /// # Errors
 /// Any error from the route.
 pub async fn limit_body<B: MessageBody + 'static>(
     app: Data<App>,
+    requests: Data<RequestBudget>,
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
@@ -94,9 +96,16 @@ pub async fn limit_body<B: MessageBody + 'static>(
     if request.match_info().as_str() == "/v1/ws" {
         return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
     }
+    // HTTP/2 has charged its requests already.
+    let open = request.extensions().get::<Rc<OpenRequest>>().cloned();
+    let Some(open) = open.or_else(|| requests.open_http(request.head())) else {
+        return Ok(request.into_response(refuse_with(too_many_requests())));
+    };
+    request.extensions_mut().insert(open.clone());
     let charge = Rc::new(BudgetReservation {
         network: client_address::of(request.request(), &app.trusted_proxies).and_then(client_address::public_network),
         app,
+        open,
         sender: Cell::new(Sender::Anonymous),
         bytes: Cell::new(0),
         refusal: Cell::new(None),
@@ -118,6 +127,7 @@ pub async fn limit_body<B: MessageBody + 'static>(
 
 /// Moves the request to the budget of an authenticated sender. Call it before the body is read.
 pub fn set_sender(request: &HttpRequest, sender: Sender) {
+    set_pool(request, Pool::Authenticated);
     if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>().filter(|charge| charge.bytes.get() == 0) {
         charge.sender.set(sender);
     }
@@ -126,6 +136,7 @@ pub fn set_sender(request: &HttpRequest, sender: Sender) {
 /// The part of the budget that one request holds until it has ended.
 struct BudgetReservation {
     app: Data<App>,
+    open: Rc<OpenRequest>,
     network: Option<IpAddr>,
     sender: Cell<Sender>,
     bytes: Cell<usize>,
@@ -165,13 +176,15 @@ fn metered(payload: Payload, charge: Rc<BudgetReservation>) -> impl Stream<Item 
             tokio::task::yield_now().await;
         }
         let sender = charge.sender.get();
-        let left = sender.body_timeout().saturating_sub(started.elapsed());
-        let part =
-            match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
-                Ok(part) => part?.and_then(|part| charge.add(part)),
-                Err(_) => Err(charge
-                    .refuse(sender.timeout_code(), "timed out waiting for the request body: send the request again")),
-            };
+        let (timeout, code) = match charge.open.is_short_of_time() {
+            true => (SHORT_TIMEOUT, ErrorCode::Overloaded),
+            false => (sender.body_timeout(), sender.timeout_code()),
+        };
+        let left = timeout.saturating_sub(started.elapsed());
+        let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
+            Ok(part) => part?.and_then(|part| charge.add(part)),
+            Err(_) => Err(charge.refuse(code, "timed out waiting for the request body: send the request again")),
+        };
         Some((part, (payload, charge)))
     });
     parts.fuse()

@@ -11,5 +11,6 @@ pub mod listener;
 pub mod openapi;
 pub mod query;
 pub mod registry;
+pub mod request_budget;
 pub mod route;
 pub mod stream_limits;

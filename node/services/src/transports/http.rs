@@ -8,6 +8,7 @@ use super::websocket::admit;
 use crate::app::App;
 use crate::http::cors::allow as allow_origins;
 use crate::http::registry::register_public;
+use crate::http::request_budget::{Pool, set_pool};
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
@@ -83,6 +84,7 @@ async fn open_stream(app: Data<App>, request: HttpRequest) -> HttpResponse {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
+    set_pool(&request, Pool::Sockets);
     let padding = " ".repeat(PADDING_BYTES);
     let first = format!(":{padding}\n\nevent: connection\ndata: {{\"connection\":\"{name}\"}}\n\n");
     let mut keepalive = interval_at(Instant::now() + PING_INTERVAL, PING_INTERVAL);
@@ -161,7 +163,13 @@ struct PollQuery {
 }
 
 /// `GET /v1/poll/{connection}?after=N`: waits for the next frames.
-async fn continue_poll(app: Data<App>, name: Path<String>, query: Query<PollQuery>) -> HttpResponse {
+async fn continue_poll(
+    app: Data<App>,
+    request: HttpRequest,
+    name: Path<String>,
+    query: Query<PollQuery>,
+) -> HttpResponse {
+    set_pool(&request, Pool::Sockets);
     let (name, after) = (name.into_inner(), query.after);
     let answer = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_TIMEOUT).await,
