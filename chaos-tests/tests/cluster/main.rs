@@ -40,6 +40,7 @@ mod listeners;
 
 mod deployment;
 
+mod passkeys;
 mod requests;
 
 mod audit;

@@ -13,6 +13,7 @@ const USER_PRESENT: u8 = 1;
 const USER_VERIFIED: u8 = 1 << 2;
 const BACKUP_ELIGIBLE: u8 = 1 << 3;
 const BACKED_UP: u8 = 1 << 4;
+const ATTESTED: u8 = 1 << 6;
 /// The longest ID that WebAuthn allows has 1,023 bytes, and an RSA key with 8,192 bits has 1,062.
 const FIELD_BYTES_MAX: usize = 1_100;
 const ORIGIN_BYTES_MAX: usize = 300;
@@ -106,7 +107,7 @@ impl Ceremony {
             return Err(Invalid::Response);
         }
         let url = Url::parse(&client.origin).ok().filter(|_| client.origin.len() <= ORIGIN_BYTES_MAX);
-        let url = url.ok_or(Invalid::Response)?;
+        let url = url.filter(|url| url.origin().ascii_serialization() == client.origin).ok_or(Invalid::Response)?;
         let domain = url.domain().filter(|domain| url.scheme() == "https" || *domain == "localhost");
         if sha256(domain.ok_or(Invalid::Insecure)?).as_ref() != domain_hash {
             return Err(Invalid::Origin);
@@ -122,6 +123,7 @@ impl Ceremony {
 }
 
 impl PasskeyRegistration {
+    /// The caller must check that the passkey's `origin` is one of its own.
     /// # Errors
     /// The response is malformed, or answers another challenge.
     pub fn verify(&self, challenge: &[u8], name: &str, now_ms: u64) -> Result<Passkey, Invalid> {
@@ -131,8 +133,10 @@ impl PasskeyRegistration {
         }
         let ceremony = Ceremony::parse("webauthn.create", &self.client_data, &self.authenticator_data)?;
         let field = |text: &str| decode(text).filter(|bytes| (1..=FIELD_BYTES_MAX).contains(&bytes.len()));
-        let (_, key) = field(&self.id).zip(field(&self.public_key)).ok_or(Invalid::Response)?;
-        if ceremony.challenge != challenge || check_signature(&key, &[], &[]).is_none() {
+        let (id, key) = field(&self.id).zip(field(&self.public_key)).ok_or(Invalid::Response)?;
+        let is_attested =
+            decode(&self.authenticator_data).is_some_and(|data| attested_id(&data) == Some(id.as_slice()));
+        if !is_attested || ceremony.challenge != challenge || check_signature(&key, &[], &[]).is_none() {
             return Err(Invalid::Response);
         }
         Ok(Passkey {
@@ -178,6 +182,14 @@ impl PasskeyAssertion {
         (passkey.counter, passkey.used_ms) = (ceremony.counter, Some(now_ms));
         String::from_utf8(ceremony.challenge).map_err(|_| Invalid::Response)
     }
+}
+
+/// The ID of the credential that the authenticator created (section 6.5.1).
+fn attested_id(data: &[u8]) -> Option<&[u8]> {
+    // The ID's length follows the domain's hash (32 bytes), the flags (1), the counter (4) and the AAGUID (16).
+    let (length, rest) = data.get(53..)?.split_first_chunk::<2>()?;
+    let (id, key) = rest.split_at_checked(usize::from(u16::from_be_bytes(*length)))?;
+    (data[32] & ATTESTED != 0 && !key.is_empty()).then_some(id)
 }
 
 /// Whether the signature is valid. The key's own type selects the algorithm; `None` if that type is not supported.

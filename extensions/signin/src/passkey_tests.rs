@@ -8,6 +8,7 @@ const ORIGIN: &str = "https://chat.example";
 /// The DER that precedes the 32 bytes of an Ed25519 public key (RFC 8410).
 const KEY_PREFIX: &[u8] = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
 const VERIFIED: u8 = USER_PRESENT | USER_VERIFIED;
+const CREDENTIAL: &[u8] = b"\x00\x02id\xa0";
 
 fn key(seed: u8) -> Ed25519KeyPair {
     Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap()
@@ -19,11 +20,17 @@ fn data(kind: &str, origin: &str, flags: u8, counter: u32) -> (String, Vec<u8>) 
     (client.to_string(), [domain.as_ref(), &[flags], &counter.to_be_bytes()].concat())
 }
 
-fn registration(origin: &str) -> PasskeyRegistration {
-    let (client, authenticator) = data("webauthn.create", origin, VERIFIED, 1);
+/// `credential` is the ID's length, the ID and the COSE key.
+fn created(origin: &str, flags: u8, credential: &[u8]) -> PasskeyRegistration {
+    let (client, head) = data("webauthn.create", origin, flags, 1);
+    let authenticator = [head.as_slice(), &[0; 16], credential].concat();
     let public_key = encode([KEY_PREFIX, key(1).public_key().as_ref()].concat());
     let (client_data, authenticator_data) = (encode(client), encode(authenticator));
     PasskeyRegistration { id: encode("id"), client_data, authenticator_data, public_key }
+}
+
+fn registration(origin: &str) -> PasskeyRegistration {
+    created(origin, VERIFIED | ATTESTED, CREDENTIAL)
 }
 
 fn assertion(seed: u8, (client, authenticator): (String, Vec<u8>)) -> PasskeyAssertion {
@@ -68,12 +75,23 @@ fn a_registration_needs_its_challenge_a_name_and_a_secure_origin() {
     for origin in ["http://chat.example", "https://192.0.2.1"] {
         assert_eq!(registration(origin).verify(b"challenge", "Laptop", 0), Err(Invalid::Insecure));
     }
+    assert!(registration("http://localhost:8080").verify(b"challenge", "Laptop", 0).is_ok());
+    let disguised = registration("https://chat.example:1@other.example");
+    assert_eq!(disguised.verify(b"challenge", "Laptop", 0), Err(Invalid::Response));
+}
+
+#[test]
+fn a_registration_must_attest_its_id() {
+    let flags = VERIFIED | ATTESTED;
+    let cut = (0..CREDENTIAL.len()).map(|length| created(ORIGIN, flags, &CREDENTIAL[..length]));
+    for refused in cut.chain([created(ORIGIN, VERIFIED, CREDENTIAL), created(ORIGIN, flags, b"\x00\x02no\xa0")]) {
+        assert_eq!(refused.verify(b"challenge", "Laptop", 0), Err(Invalid::Response), "{refused:?}");
+    }
 }
 
 #[test]
 fn key_with_pin_added_later_still_requires_password() {
-    let authenticator_data = encode(data("webauthn.create", ORIGIN, USER_PRESENT, 1).1);
-    let added = PasskeyRegistration { authenticator_data, ..registration(ORIGIN) }.verify(b"challenge", "Key", 0);
+    let added = created(ORIGIN, USER_PRESENT | ATTESTED, CREDENTIAL).verify(b"challenge", "Key", 0);
     let mut stored = [serde_json::from_value(serde_json::json!(added.unwrap())).unwrap()];
     let with_pin = assertion(1, data("webauthn.get", ORIGIN, VERIFIED, 2));
     assert_eq!(with_pin.verify(&mut stored, true, 0), Err(Invalid::Unverified));

@@ -5,13 +5,13 @@ use super::secrets::{EncryptedSession, Secrets, totp_code};
 use super::*;
 use crate::bots::plugins;
 use crate::bots::shop::{Shop, Visitor};
+use crate::passkeys;
 use crate::rest_api::channels::callbacks::{Content, KINDS, Kind, SECRET};
 use crate::rest_api::channels::mock::{Fault, Mock};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, SigningKey, Suite, VisitorSession, site_key};
 use proto::client::{Act, HistoryFrom};
-use ring::digest::{SHA256, digest};
 use ring::hmac;
 
 /// A PNG file with one pixel.
@@ -247,21 +247,9 @@ async fn sign_in(shop: &Shop) -> anyhow::Result<(String, String)> {
     let secret = confirmed["totp"]["secret"].as_str().context("no secret")?;
     let body = json!({ "confirmation": confirmed["confirmation"], "code": totp_code(secret)? });
     as_tom("PUT", "/v1/me/totp", body).await?;
-    let passkey = passkey(&confirmed["passkey_challenge"])?;
-    let body = json!({ "confirmation": confirmed["confirmation"], "name": "Phone", "passkey": passkey });
-    as_tom("POST", "/v1/me/passkeys", body).await?;
+    let added = passkeys::register(&shop.cluster.node(1).client, passkeys::DOMAIN, &token, &confirmed).await?;
+    ensure!(added.status < 300, "{}", added.text());
     Ok((token, secret.to_owned()))
-}
-
-/// What a browser returns for a new passkey.
-fn passkey(challenge: &Value) -> anyhow::Result<Value> {
-    let client = json!({ "type": "webauthn.create", "challenge": challenge, "origin": "https://chat.shop.example" });
-    // The flags say that the user is present and verified. The counter is 0.
-    let authenticator = [digest(&SHA256, b"chat.shop.example").as_ref(), &[5, 0, 0, 0, 0]].concat();
-    let public_key = rcgen::PublicKeyData::subject_public_key_info(&rcgen::KeyPair::generate()?);
-    let encode = Base64UrlUnpadded::encode_string;
-    Ok(json!({ "id": encode(b"phone"), "client_data": encode(client.to_string().as_bytes()),
-        "authenticator_data": encode(&authenticator), "public_key": encode(&public_key) }))
 }
 
 /// Alerts, a quota, settings with revisions, and a second factor for the admin password. Returns the secret of that

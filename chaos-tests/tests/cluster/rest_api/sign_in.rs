@@ -3,6 +3,7 @@
 use super::password_links::create_link;
 use super::restores::{backup_dir, restore};
 use super::*;
+use crate::passkeys;
 use base64ct::{Base64, Encoding};
 use std::time::SystemTime;
 use totp_rs::{Builder, Secret};
@@ -140,6 +141,12 @@ async fn factor_reset_ends_logins_and_a_site_can_require_a_new_one() -> anyhow::
         let refusal = status(&token, "POST", "/v1/me/sign-in/remove", Some(body)).await?;
         ensure!(refusal.status == 422 && refusal.text().contains(cause), "{}", refusal.text());
     }
+    let confirmed = confirm(&cluster, &token).await?;
+    let register = async |host: &str| passkeys::register(&cluster.node(1).client, host, &token, &confirmed).await;
+    let foreign = register("chat.other.example").await?;
+    ensure!(foreign.status == 422 && foreign.text().contains("another address"), "{}", foreign.text());
+    let added = register(passkeys::DOMAIN).await?;
+    ensure!(added.status == 200, "{}", added.text());
     let own_reset = status(&owner, "DELETE", &format!("/v1/agents/{olga}/second-factors"), None).await?;
     ensure!(own_reset.status == 403, "a stolen token must not remove its own second factor");
     cluster.command(&["admin", "agents", "reset-factors", &ann.to_string()], "").await?;

@@ -12,6 +12,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::auth::sign_in_store::{self, Account, Stored};
+use node_services::http::cors::is_own_page;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::AgentId;
@@ -19,7 +20,7 @@ use proto::model::agent::login_name;
 use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::TotpSetup;
-use signin::passkey::PasskeyRegistration;
+use signin::passkey::{Invalid, PasskeyRegistration};
 use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
@@ -201,9 +202,17 @@ pub struct NewPasskey {
     passkey: PasskeyRegistration,
 }
 
-pub async fn add_passkey(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPasskey>) -> Answer<RecoveryCodes> {
+pub async fn add_passkey(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Json<NewPasskey>,
+) -> Answer<RecoveryCodes> {
     change(&app, &caller, &body.confirmation, |signer, stored| {
         let passkey = body.passkey.verify(&signer.derive("passkey", &body.confirmation), &body.name, now_ms())?;
+        if !is_own_page(&app, &passkey.origin, request.headers()) {
+            return Err(Invalid::Origin.into());
+        }
         stored.record.factors.add_passkey(passkey)?;
         Ok(stored.record.factors.ensure_recovery_codes())
     })

@@ -87,11 +87,7 @@ impl ForeignPage {
     pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<dyn OriginCheck>> {
         let origin = request.headers().get(header::ORIGIN).filter(|origin| !is_member(app, origin))?;
         let origin = String::from_utf8_lossy(origin.as_bytes()).into_owned();
-        let host = origin.split_once("://").map_or("", |(_, host)| host);
-        // Proxies may drop the port from `Host`, or pass the public name in a separate header.
-        let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
-        let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| request.headers().get(name));
-        let is_own = own.any(|own| names.iter().any(|name| own == name));
+        let is_own = has_host_of(&origin, request.headers());
         (!is_own).then(|| Arc::new(ForeignPage { app: app.clone(), origin }) as _)
     }
 }
@@ -102,6 +98,25 @@ impl OriginCheck for ForeignPage {
             async move { Some(self.app.public_sites.appearance(&self.app, site).await.ok()?.allows(&self.origin)) },
         )
     }
+}
+
+/// Whether `origin` serves this cluster's pages: the request was sent to it, or it is a node's address.
+pub fn is_own_page(app: &App, origin: &str, headers: &HeaderMap) -> bool {
+    was_sent_to(origin, headers) || HeaderValue::from_str(origin).is_ok_and(|origin| is_member(app, &origin))
+}
+
+fn was_sent_to(origin: &str, headers: &HeaderMap) -> bool {
+    let has = |name: &str, value: &str| headers.get(name).is_some_and(|found| found == value);
+    // If a proxy replaces `Host`, only the browser knows that the page called its own origin.
+    has_host_of(origin, headers) || has("origin", origin) && has("sec-fetch-site", "same-origin")
+}
+
+fn has_host_of(origin: &str, headers: &HeaderMap) -> bool {
+    let host = origin.split_once("://").map_or("", |(_, host)| host);
+    // Proxies may drop the port from `Host`, or pass the public name in a separate header.
+    let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
+    let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| headers.get(name));
+    own.any(|own| names.iter().any(|name| own == name))
 }
 
 /// The origin of the requesting page, unless this listener served it.
@@ -203,5 +218,26 @@ mod tests {
         let is_own = |origin| is_own(&HeaderValue::from_static(origin), &headers);
         assert!(is_own("http://chat.example:8080") && is_own("https://chat.example:8080"));
         assert!(!is_own("http://chat.example") && !is_own("null") && !is_own("https://shop.example"));
+    }
+
+    #[test]
+    fn the_requested_origin_is_known_behind_a_proxy() {
+        let is_requested = |origin: &str, sent: &[(&'static str, &'static str)]| {
+            let mut headers = HeaderMap::new();
+            for &(name, value) in sent {
+                headers.insert(header::HeaderName::from_static(name), HeaderValue::from_static(value));
+            }
+            was_sent_to(origin, &headers)
+        };
+        assert!(is_requested("http://localhost:8080", &[("host", "localhost:8080")]));
+        let (origin, upstream) = ("https://chat.example:8443", ("host", "10.0.0.1:8080"));
+        for sent in [
+            vec![("host", "chat.example")],
+            vec![upstream, ("x-forwarded-host", "chat.example:8443")],
+            vec![upstream, ("origin", origin), ("sec-fetch-site", "same-origin")],
+        ] {
+            assert!(is_requested(origin, &sent) && !is_requested("https://shop.chat.example", &sent), "{sent:?}");
+        }
+        assert!(!is_requested(origin, &[upstream, ("origin", origin), ("sec-fetch-site", "same-site")]));
     }
 }
