@@ -90,6 +90,12 @@ impl<'a> Client<'a> {
 
     /// # Errors
     /// As for `send`.
+    pub async fn check_callback(&self, url: &str, secret: &str) -> Result<(), Failure> {
+        self.call(|| self.account.platform.check_callback(self, url, secret)).await
+    }
+
+    /// # Errors
+    /// As for `send`.
     pub async fn connect(&self, callback_url: &str) -> Result<(), Failure> {
         *self.tokens.0.lock().await = None;
         self.call(|| self.account.platform.connect(self, callback_url)).await

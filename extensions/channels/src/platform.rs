@@ -40,6 +40,12 @@ pub trait Platform: Sync {
     /// Copies a visitor's file.
     fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File>;
 
+    /// Checks that the caller may register this callback URL, which receives messages and the callback secret. `secret`
+    /// is the credential that the caller entered, or empty.
+    fn check_callback<'a>(&'a self, _client: &'a Client<'_>, _url: &'a str, _secret: &'a str) -> Call<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Checks the credentials, and registers the callback URL if the platform has an API for that.
     fn connect<'a>(&'a self, client: &'a Client<'_>, callback_url: &'a str) -> Call<'a, ()>;
 

@@ -21,6 +21,11 @@ pub type Response = http::Response<Vec<u8>>;
 #[derive(Debug, Clone, Copy)]
 pub struct ViaProxy;
 
+/// Add this to the extensions of a [`Request`] without a secret, so that it follows redirects to other origins. A
+/// webhook signature is not a secret.
+#[derive(Debug, Clone, Copy)]
+pub struct NoSecret;
+
 /// A file that a visitor sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {

@@ -3,6 +3,7 @@ import type { SiteSchema } from '../../api/schemas.ts'
 import { Alert } from '../../ui/alert.tsx'
 import { timeFormats } from '../../ui/times.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
+import { TextField } from '../components/form.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
@@ -29,15 +30,29 @@ export function ConnectionTest({ account }: { account: Account }) {
   const t = useChannelWords()
   const site = useSite()
   const [result, setResult] = useState<SiteSchema<'ChannelTest'> | null>(null)
+  // Telegram's test replaces another webhook only with the token. The field appears after a failure.
+  const [botToken, setBotToken] = useState<string | null>(null)
   const { act, problem, state } = useAction()
   const test = async () => {
     setResult(null)
-    setResult(await slowRequest(site, 'POST', `${accountPath(account.name)}/test`, { public_url: site.api.nodes[0] }))
+    const body = { public_url: site.api.nodes[0], ...(botToken && { bot_token: botToken }) }
+    const tested = await slowRequest<SiteSchema<'ChannelTest'>>(site, 'POST', `${accountPath(account.name)}/test`, body)
+    setResult(tested)
+    setBotToken(!tested.ok && account.platform === 'telegram' ? '' : null)
     await site.refresh([ACCOUNTS_PATH])
   }
   const hasFailed = result !== null && !result.ok
   return (
     <>
+      {botToken !== null && (
+        <TextField
+          label={t('credential.bot_token')}
+          type="password"
+          autocomplete="new-password"
+          value={botToken}
+          onText={setBotToken}
+        />
+      )}
       <p class="channel-buttons">
         <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
           {t('channel_account.test')}

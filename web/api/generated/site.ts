@@ -328,6 +328,7 @@ export interface components {
             readonly ok: boolean;
         };
         readonly ChannelTestBody: {
+            readonly bot_token?: string | null;
             readonly public_url: string;
         };
         readonly CloseBody: {

@@ -56,7 +56,7 @@ fn request(target: &Target, alert: &Alert, cluster: &str, now_ms: u64) -> Result
                     node_services::webhooks::sign(&secrets, &id, now_ms, &body.to_string()),
                 );
             }
-            request = request.header("webhook-id", id).header("webhook-timestamp", timestamp);
+            request = request.extension(host::NoSecret).header("webhook-id", id).header("webhook-timestamp", timestamp);
             body
         }
     };

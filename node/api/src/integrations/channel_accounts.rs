@@ -96,12 +96,16 @@ pub struct ChannelAccounts {
     has_proxy: bool,
 }
 
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChannelTestBody {
     /// The public URL of Everdesk. For Telegram, the test registers the callback under this URL.
     #[schema(max_length = 1024, example = "https://chat.example.com")]
     public_url: String,
+    /// For Telegram, the saved token. Required if the bot has a webhook with another URL.
+    #[serde(default)]
+    #[schema(max_length = 1024, format = "password", write_only)]
+    bot_token: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -166,7 +170,13 @@ pub async fn test(
     let host = NodeHost(app.clone());
     let result = match account.platform.spec().name {
         "email" => Box::pin(node_services::channels::email::connect(&app, &account)).await,
-        _ => account.client(&host).connect(&url).await,
+        _ => {
+            let client = account.client(&host);
+            match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
+                Ok(()) => client.connect(&url).await,
+                Err(failure) => Err(failure),
+            }
+        }
     };
     let error = result.err().map(|failure| ChannelError { at_ms: now_ms(), detail: failure.to_string() });
     status::put(&app, &account, "error", error.as_ref()).await?;

@@ -222,18 +222,27 @@ pub struct Failed {
     pub body: String,
 }
 
+/// Which redirects a client follows. It returns any other as the response.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub enum Redirects {
+    Never,
+    /// A redirect repeats the headers and the body, so a request with a secret must stay on its origin.
+    #[default]
+    SameOrigin,
+    AnyOrigin,
+}
+
 /// The HTTP clients for user-supplied URLs. A site with its own allowed networks has its own client.
 #[derive(Default)]
 pub struct EgressClients {
     shared: Option<Arc<Egress>>,
     by_site: BTreeMap<String, Arc<Egress>>,
-    ignores_redirects: bool,
+    redirects: Redirects,
 }
 
 impl EgressClients {
-    /// Clients that return a redirect as the response.
-    pub fn without_redirects() -> EgressClients {
-        EgressClients { ignores_redirects: true, ..EgressClients::default() }
+    pub fn new(redirects: Redirects) -> EgressClients {
+        EgressClients { redirects, ..EgressClients::default() }
     }
 
     /// Returns the site's client, or `None` if it could not be created.
@@ -245,9 +254,7 @@ impl EgressClients {
         }
         let is_own = own.is_some();
         let allowed = own.unwrap_or_else(|| allowed.clone());
-        let egress =
-            if self.ignores_redirects { Egress::with_policy(allowed, Policy::none()) } else { Egress::new(allowed) };
-        match egress.map(Arc::new) {
+        match Egress::new(allowed, self.redirects).map(Arc::new) {
             Ok(created) if is_own => Some(self.by_site.entry(site.to_owned()).or_insert(created).clone()),
             Ok(created) => Some(self.shared.insert(created).clone()),
             Err(error) => {
@@ -262,14 +269,10 @@ impl Egress {
     /// Creates the HTTP client.
     /// # Errors
     /// The machine's root certificates cannot be read.
-    pub fn new(allowed: Arc<Allowed>) -> Result<Egress, String> {
+    pub fn new(allowed: Arc<Allowed>, redirects: Redirects) -> Result<Egress, String> {
         let for_redirects = allowed.clone();
-        Egress::with_policy(allowed, Policy::custom(move |attempt| check_redirect(&for_redirects, attempt)))
-    }
-
-    fn with_policy(allowed: Arc<Allowed>, redirects: Policy) -> Result<Egress, String> {
-        let client =
-            client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(redirects).build();
+        let policy = Policy::custom(move |attempt| check_redirect(&for_redirects, redirects, attempt));
+        let client = client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(policy).build();
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
     }
 
@@ -382,9 +385,14 @@ pub async fn is_private(url: &str) -> bool {
 }
 
 /// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.
-fn check_redirect(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Action {
+fn check_redirect(allowed: &Allowed, redirects: Redirects, attempt: Attempt<'_>) -> reqwest::redirect::Action {
     let keeps_method = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
-    if !keeps_method {
+    let is_in_scope = match redirects {
+        Redirects::Never => false,
+        Redirects::SameOrigin => attempt.previous().last().is_some_and(|from| keeps_origin(from, attempt.url())),
+        Redirects::AnyOrigin => true,
+    };
+    if !keeps_method || !is_in_scope {
         return attempt.stop();
     }
     if attempt.previous().len() > REDIRECTS_MAX {
@@ -398,6 +406,12 @@ fn check_redirect(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect:
         Ok(()) => attempt.follow(),
         Err(why) => attempt.error(why),
     }
+}
+
+/// An upgrade from HTTP to HTTPS on the default ports also counts.
+fn keeps_origin(from: &Url, to: &Url) -> bool {
+    let is_upgrade = to.scheme() == "https" && from.host() == to.host() && from.port().or(to.port()).is_none();
+    is_upgrade || from.origin() == to.origin()
 }
 
 /// The retry delay that a busy receiver requests in `Retry-After`, as seconds or a date. Source: RFC 9110, section

@@ -100,7 +100,7 @@ fn https_is_required_outside_configured_networks() {
 async fn name_that_resolves_to_loopback_is_not_dialed() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let egress = Egress::new(Allowed::new(Vec::new())).unwrap();
+    let egress = Egress::new(Allowed::new(Vec::new()), Redirects::Never).unwrap();
     for host in ["localhost", "LOCALHOST", "localhost."] {
         let url: Url = format!("http://{host}:{port}/").parse().unwrap();
         let failed = egress.post(url, HeaderMap::new(), "{}").await.unwrap_err();
@@ -109,6 +109,21 @@ async fn name_that_resolves_to_loopback_is_not_dialed() {
     }
     let accepted = tokio::time::timeout(Duration::from_millis(50), listener.accept()).await;
     assert!(accepted.is_err(), "the listener received a connection");
+}
+
+#[test]
+fn only_a_new_path_or_an_upgrade_keeps_the_origin() {
+    for (from, to, expected) in [
+        ("https://a.example/1", "https://a.example:443/2", true),
+        ("http://a.example:8080/1", "http://a.example:8080/2", true),
+        ("http://a.example/", "https://a.example/", true),
+        ("https://a.example/", "http://a.example/", false),
+        ("https://a.example/", "https://a.example:8443/", false),
+        ("http://a.example:8080/", "https://a.example/", false),
+        ("https://a.example/", "https://b.a.example/", false),
+    ] {
+        assert_eq!(keeps_origin(&from.parse().unwrap(), &to.parse().unwrap()), expected, "{from} to {to}");
+    }
 }
 
 #[test]

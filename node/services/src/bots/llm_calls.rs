@@ -134,7 +134,10 @@ impl Bots {
         let mut endpoint = Endpoint { format, url, model, key: llm.key.clone(), mask, plain };
         let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
         loop {
-            let (request, call) = make(&endpoint)?;
+            let (mut request, call) = make(&endpoint)?;
+            if endpoint.key.is_empty() {
+                request.extensions_mut().insert(host::NoSecret);
+            }
             let attempt = self.outbound.admit(&self.site_name(site.id), request)?;
             let result = stream(&attempt, call, &mut charge, &mut on_text).await;
             let is_schema_refused = matches!(&result, Err((Some(status), _)) if llm::should_retry_plain(*status));

@@ -39,6 +39,7 @@ impl Bots {
         let (body, site) = (body.to_string(), &site);
         let sends = receivers.into_iter().flatten().map(|(url, secrets)| {
             let request = http::Request::post(url)
+                .extension(host::NoSecret)
                 .header("content-type", "application/json")
                 .header("webhook-id", &id)
                 .header("webhook-timestamp", at_ms / 1_000)

@@ -1,9 +1,9 @@
 //! Sends the HTTP requests of extensions, with a circuit breaker for each site and receiver.
 
-use host::{FetchError, Request, Response, ViaProxy};
+use host::{FetchError, NoSecret, Request, Response, ViaProxy};
 use lru::LruCache;
 use node_base::util::circuit_breaker::{Breaker, State};
-use node_base::util::egress::{self, Allowed, EGRESS_TIMEOUT, Egress, EgressClients};
+use node_base::util::egress::{self, Allowed, EGRESS_TIMEOUT, Egress, EgressClients, Redirects};
 use parking_lot::Mutex;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -18,6 +18,7 @@ const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
 pub struct Outbound {
     allowed: Arc<Allowed>,
     senders: Mutex<EgressClients>,
+    senders_without_secret: Mutex<EgressClients>,
     proxy: Option<Arc<Egress>>,
     response_bytes_max: usize,
     /// By site name and origin.
@@ -46,6 +47,7 @@ impl Outbound {
         Outbound {
             allowed,
             senders: Mutex::default(),
+            senders_without_secret: Mutex::new(EgressClients::new(Redirects::AnyOrigin)),
             proxy: None,
             response_bytes_max: RESPONSE_BYTES_MAX,
             breakers: Mutex::new(LruCache::new(BREAKERS_MAX)),
@@ -54,7 +56,7 @@ impl Outbound {
 
     /// Plug-ins get smaller responses, and follow no redirect to a host that they do not list.
     pub fn for_plugins(allowed: Arc<Allowed>) -> Outbound {
-        let senders = Mutex::new(EgressClients::without_redirects());
+        let senders = Mutex::new(EgressClients::new(Redirects::Never));
         Outbound { senders, response_bytes_max: plugins::RESPONSE_BYTES_MAX, ..Outbound::new(allowed) }
     }
 
@@ -88,9 +90,11 @@ impl Outbound {
 
     /// Checks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
     pub fn admit(&self, site: &str, request: Request) -> Result<Attempt, FetchError> {
+        let has_secret = request.extensions().get::<NoSecret>().is_none();
+        let senders = if has_secret { &self.senders } else { &self.senders_without_secret };
         let egress = match request.extensions().get::<ViaProxy>() {
             Some(_) => self.proxy.clone().ok_or("this node was started without --channel-proxy"),
-            None => self.senders.lock().of_site(site, &self.allowed).ok_or("this node has no HTTP client"),
+            None => senders.lock().of_site(site, &self.allowed).ok_or("this node has no HTTP client"),
         };
         let egress = egress.map_err(|why| FetchError::Failed(why.into()))?;
         let request =
@@ -119,11 +123,16 @@ mod tests {
     use super::*;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-    /// Starts a server on loopback that answers every request alike. Returns a function that makes a request to it.
     async fn receiver(status: u16, body_bytes: usize) -> impl Fn() -> Request {
+        serve(format!("{status} X"), body_bytes).await
+    }
+
+    /// Starts a server on loopback that answers every request alike. Returns a function that makes a request to it.
+    /// `head` is the status, and optional header lines.
+    async fn serve(head: String, body_bytes: usize) -> impl Fn() -> Request {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
-        let head = format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {body_bytes}\r\n\r\n");
+        let head = format!("HTTP/1.1 {head}\r\nConnection: close\r\nContent-Length: {body_bytes}\r\n\r\n");
         let response = head + &"a".repeat(body_bytes);
         let mut server = tokio::task::JoinSet::new();
         server.spawn(async move {
@@ -150,6 +159,21 @@ mod tests {
         let response = outbound().fetch("shop", request()).await.unwrap();
         assert_eq!((response.status().as_u16(), response.body().as_slice()), (404, b"aaa".as_slice()));
         assert!(matches!(outbound().fetch("other", request()).await, Err(FetchError::Refused(_))));
+    }
+
+    #[tokio::test]
+    async fn only_a_request_without_a_secret_leaves_its_origin() {
+        let (outbound, elsewhere) = (outbound(), receiver(200, 0).await);
+        for status in [307_u16, 308] {
+            let redirected = serve(format!("{status} X\r\nLocation: {}", elsewhere().uri()), 0).await;
+            assert_eq!(outbound.fetch("shop", redirected()).await.unwrap().status().as_u16(), status);
+            let mut request = redirected();
+            request.extensions_mut().insert(NoSecret);
+            assert_eq!(outbound.fetch("shop", request).await.unwrap().status().as_u16(), 200);
+        }
+        let looping = serve("307 X\r\nLocation: /again".into(), 0).await;
+        let followed = outbound.fetch("shop", looping()).await;
+        assert!(matches!(followed, Err(FetchError::Failed(why)) if why == "too many redirects"));
     }
 
     #[tokio::test]

@@ -17,7 +17,7 @@ use cluster::router::ReplyTo;
 use cluster::shard::Shard;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::util::circuit_breaker::Breaker;
-use node_base::util::egress::{Allowed, Egress, EgressClients};
+use node_base::util::egress::{Allowed, Egress, EgressClients, Redirects};
 use node_sockets::push::Hub;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, ShardId, WebhookId};
@@ -83,7 +83,8 @@ fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<Webhook
 /// Starts and ends the delivery tasks of all webhooks, until the node stops.
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>, deliveries: Arc<DeliveryLog>) {
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
-    let mut senders = EgressClients::default();
+    // A delivery carries a signature, but not the secret.
+    let mut senders = EgressClients::new(Redirects::AnyOrigin);
     let mut cleaned_up = None;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;

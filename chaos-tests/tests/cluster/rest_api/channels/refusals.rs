@@ -81,6 +81,19 @@ fn contents(dir: &Path) -> anyhow::Result<String> {
     Ok(all)
 }
 
+async fn check_webhook_move_needs_token(shop: &Shop, telegram: &Mock) -> anyhow::Result<()> {
+    let (token, moved) = (format!("{APP}:{SECRET}"), format!("{}/moved", telegram.url));
+    let path: &'static str = format!("/bot{token}/getWebhookInfo").leak();
+    telegram.state().pages.insert(path, (200, json!({ "ok": true, "result": { "url": telegram.url } })));
+    for bot_token in [None, Some(token)] {
+        let body = json!({ "public_url": moved, "bot_token": bot_token });
+        let tested = shop.post("/v1/channel-accounts/telegram/test", body).await?;
+        let is_moved = telegram.state().requests.iter().any(|request| request.contains(&moved));
+        ensure!(is_moved == bot_token.is_some() && tested["ok"] == is_moved, "{tested}");
+    }
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Result<()> {
     let proxy = Mock::start(Kind::Api).await?;
@@ -100,6 +113,7 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
     }
     try_join_all(inbox.mocks.iter().map(|mock| mock.shows(&["hello"]))).await?;
     let user = inbox.user(Kind::Telegram, 1);
+    Box::pin(check_webhook_move_needs_token(shop, user.mock)).await?;
     user.mock.state().faults = [Fault::Refuse].into();
     user.has_states(&user.reply("refused").await?, &["other"]).await?;
     let is_listed = |account: &Value| account["failures"][0]["detail"].to_string().contains("/bot***/sendMessage");

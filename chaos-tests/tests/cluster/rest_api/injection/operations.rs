@@ -118,13 +118,14 @@ const CLOSED: [&str; 46] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 16] = [
+const SECRET: [&str; 17] = [
     "plugins_set body secrets{value}",
     "agents_add body password",
     "agents_mail_link body language",
     "appearance_set body logo",
     "bots_test body text",
     "channels_set body fields{value}",
+    "channels_test body bot_token",
     "channels_test body public_url",
     "connectors_set body key",
     "conversations_assist body language",
@@ -350,7 +351,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "fields": { "app_secret": "s3cret" } }),
         ],
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
-        "channels_test" => vec![json!({ "public_url": at.llm_url })],
+        "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],
         "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1" })],
         "conversations_answer" => vec![json!({ "question_seq": 1, "text": "hello", "choices": ["yes"], "team": "t9" })],
         "conversations_assist" => vec![

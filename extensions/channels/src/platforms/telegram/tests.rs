@@ -57,6 +57,24 @@ fn message_and_webhook_requests_match_aiogram() {
 }
 
 #[test]
+fn replacing_a_webhook_requires_the_bot_token() {
+    let (own, other) = ("https://chat.example/a", "https://other.example/a");
+    for (registered, url, token, is_allowed) in [
+        ("", own, "", true),
+        (own, own, "", true),
+        (own, other, "", false),
+        (own, "https://chat.example/b", "", false),
+        (own, other, "123:wrong", false),
+        (own, other, "123:right", true),
+    ] {
+        let fixture = Fixture::new("telegram", &[("bot_token", "123:right")]);
+        succeed(&fixture, json!({ "url": registered }));
+        let checked = ready(fixture.client().check_callback(url, token));
+        assert_eq!(checked.is_ok(), is_allowed, "{registered} to {url} with {token}");
+    }
+}
+
+#[test]
 fn error_classification_matches_aiogram() {
     let (recording, fixture) = (recording(), recording().fixture());
     for error in recording.list("errors") {
