@@ -4,6 +4,7 @@
 use super::rows::{ApiTokenRow, IdempotencyRow, SettingRow};
 use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
+use super::versions::SITE_SHARES_SINCE;
 use proto::ids::AgentId;
 use proto::log::command::{AgentRole, IdempotencyState, IdempotentResponse, TokenHash};
 use proto::peer::MetaReply;
@@ -106,6 +107,8 @@ impl MetaState {
                 }
                 None => {}
             }
+        } else if self.has_used_its_share(now_ms, &key) {
+            return refused("too many requests with an idempotency key are in progress");
         } else if self.idempotency_keys.len() >= IDEMPOTENCY_KEYS_MAX {
             let Some(oldest) = self.key_to_evict(now_ms) else {
                 return refused("too many requests with an idempotency key are in progress");
@@ -118,14 +121,19 @@ impl MetaState {
         MetaReply::Idempotency(IdempotencyState::New)
     }
 
+    /// Whether the site of `key` has half of all keys in progress while other sites exist. Such keys cannot be evicted.
+    fn has_used_its_share(&self, now_ms: u64, key: &TokenHash) -> bool {
+        let own =
+            self.idempotency_keys.iter().filter(|(other, row)| other[..4] == key[..4] && !is_finished(row, now_ms));
+        self.version() >= SITE_SHARES_SINCE && self.sites.len() > 1 && own.count() >= IDEMPOTENCY_KEYS_MAX / 2
+    }
+
     /// Returns the oldest key whose request was answered or abandoned. Keys of requests in progress must stay, or those
     /// requests could run twice.
     /// Since version 2, a key begins with its site. The evicted key belongs to the site with the most keys, so that a
     /// busy site does not affect the others.
     fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
-        let is_finished =
-            |row: &IdempotencyRow| row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
-        let finished = || self.idempotency_keys.iter().filter(|(_, row)| is_finished(row));
+        let finished = || self.idempotency_keys.iter().filter(|(_, row)| is_finished(row, now_ms));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
         if self.version() >= 2 {
             finished().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
@@ -165,6 +173,11 @@ impl MetaState {
             self.changed(b'O', &key);
         }
     }
+}
+
+/// Whether the request was answered or abandoned.
+fn is_finished(row: &IdempotencyRow, now_ms: u64) -> bool {
+    row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms
 }
 
 #[cfg(test)]
@@ -242,6 +255,25 @@ mod tests {
         assert_eq!(state.apply(next, begin(next)), MetaReply::Idempotency(IdempotencyState::New));
         assert_eq!(state.idempotency_keys.len(), IDEMPOTENCY_KEYS_MAX);
         assert!(!state.idempotency_keys.contains_key(&key(0)) && state.idempotency_keys.contains_key(&key(7)));
+    }
+
+    #[test]
+    fn requests_in_progress_leave_keys_for_other_sites() {
+        let key = |site: u8, n: usize| {
+            let mut key = [site; 32];
+            key[4..12].copy_from_slice(&(n as u64).to_be_bytes());
+            key
+        };
+        for (version, second_site, is_accepted) in [(4, "other", true), (5, "demo", true), (5, "other", false)] {
+            let mut state = super::super::state::tests::cluster();
+            state.cluster.as_mut().unwrap().version = version;
+            state.apply(1, MetaCommand::AddSite { name: second_site.into() });
+            let row = || IdempotencyRow { request: REQUEST, holder: 1, at_ms: 1, answer: None };
+            state.idempotency_keys.extend((1..=IDEMPOTENCY_KEYS_MAX / 2).map(|n| (key(1, n), row())));
+            let new = MetaReply::Idempotency(IdempotencyState::New);
+            let accepted = [1, 2].map(|site| state.begin_idempotent_request(2, key(site, 0), REQUEST, 1) == new);
+            assert_eq!(accepted, [is_accepted, true], "version {version} with {second_site}");
+        }
     }
 
     #[test]

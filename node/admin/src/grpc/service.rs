@@ -8,13 +8,14 @@ use futures_util::stream::{BoxStream, try_unfold};
 use grpc::config_service_server::ConfigService;
 use grpc::{Config, GetRequest, PutRequest, Scope, WatchRequest};
 use node_services::app::App;
+use node_services::http::stream_limits::{StreamLimiter, StreamPermit};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 
-/// The maximum number of watches per scope on one node.
-const WATCHES_MAX: usize = 32;
+/// The maximum number of watches per scope on one node. The operators, or a single site, get up to half.
+const WATCHES_MAX: usize = 64;
 /// How often an idle watch checks that its node is up to date.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -22,12 +23,12 @@ pub struct Service {
     app: Data<App>,
     guard: Guard,
     /// Separate limits for operators and for sites, so that sites cannot use up the operators' slots.
-    watches: [Arc<Semaphore>; 2],
+    watches: [Arc<StreamLimiter>; 2],
 }
 
 impl Service {
     pub fn new(app: Data<App>, guard: Guard) -> Service {
-        Service { app, guard, watches: [WATCHES_MAX; 2].map(|slots| Arc::new(Semaphore::new(slots))) }
+        Service { app, guard, watches: [WATCHES_MAX; 2].map(StreamLimiter::new) }
     }
 
     async fn current(&self, (site, _): Grant) -> Result<Response<Config>, Status> {
@@ -55,8 +56,8 @@ impl ConfigService for Service {
 
     async fn watch(&self, request: Request<WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let grant = self.guard.pass(&request, WATCH, request.get_ref().scope, Bytes::new()).await?;
-        let slot = self.watches[usize::from(request.get_ref().scope() == Scope::Site)].clone().try_acquire_owned();
-        let _slot = slot.map_err(|_| {
+        let slot = self.watches[usize::from(request.get_ref().scope() == Scope::Site)].take(grant.0);
+        let _slot = slot.ok_or_else(|| {
             Status::resource_exhausted("this node has too many watches: close one, or use another node")
         })?;
         config::catch_up(&self.app).await.map_err(status_of)?;
@@ -76,7 +77,7 @@ struct Watch {
     changes: watch::Receiver<u64>,
     /// The last revision that was sent.
     revision: String,
-    _slot: OwnedSemaphorePermit,
+    _slot: StreamPermit,
 }
 
 impl Watch {

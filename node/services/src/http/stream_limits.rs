@@ -20,13 +20,17 @@ pub struct StreamLimits {
 
 impl Default for StreamLimits {
     fn default() -> StreamLimits {
-        StreamLimits { sites: Arc::default(), operators: Arc::new(Semaphore::new(OPERATOR_STREAMS_MAX)) }
+        StreamLimits {
+            sites: StreamLimiter::new(STREAMS_MAX),
+            operators: Arc::new(Semaphore::new(OPERATOR_STREAMS_MAX)),
+        }
     }
 }
 
 /// How many streams each site has open.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct StreamLimiter {
+    streams_max: usize,
     open: Mutex<HashMap<SiteId, usize>>,
 }
 
@@ -38,11 +42,15 @@ pub struct StreamPermit {
 }
 
 impl StreamLimiter {
-    /// Allows a stream if the site has fewer open streams than the node has free slots. A single site gets up to 1,000,
-    /// two equally busy ones 666 each.
+    pub fn new(streams_max: usize) -> Arc<StreamLimiter> {
+        Arc::new(StreamLimiter { streams_max, open: Mutex::default() })
+    }
+
+    /// Allows a stream if the site has fewer open streams than the node has free slots. A single site gets up to half,
+    /// two equally busy ones a third each.
     pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPermit> {
         let mut open = self.open.lock();
-        let free = STREAMS_MAX - open.values().sum::<usize>();
+        let free = self.streams_max - open.values().sum::<usize>();
         let own = open.entry(site).or_default();
         if *own >= free {
             if *own == 0 {
@@ -73,7 +81,7 @@ mod tests {
 
     #[test]
     fn site_with_many_streams_leaves_room_for_others() {
-        let limiter = Arc::new(StreamLimiter::default());
+        let limiter = StreamLimiter::new(STREAMS_MAX);
         let take_all = |site: u32| -> Vec<StreamPermit> { std::iter::from_fn(|| limiter.take(SiteId(site))).collect() };
         let (one, two, three) = (take_all(1), take_all(2), take_all(3));
         assert_eq!((one.len(), two.len(), three.len()), (1_000, 500, 250));
