@@ -2,6 +2,7 @@
 
 use crate::{check_name, detect, import, markdown};
 use std::collections::HashSet;
+use std::io::Write;
 
 /// Imports the bytes under a name that depends on their length, and runs the rules for messages on them.
 pub fn run(bytes: &[u8]) {
@@ -16,6 +17,7 @@ pub fn run(bytes: &[u8]) {
 /// Returns whether the file was accepted.
 /// # Panics
 /// An imported entry or its name is invalid, or a name is not unique.
+#[expect(clippy::disallowed_methods, reason = "runs only in tests")]
 pub fn check_import(file_name: &str, bytes: &[u8]) -> bool {
     let Ok(imported) = import(file_name, bytes) else { return false };
     let mut names = HashSet::new();
@@ -37,4 +39,20 @@ pub fn seeds() -> Vec<Vec<u8>> {
          <script type=application/ld+json>{\"name\": \"i\", \"acceptedAnswer\": {\"text\": \"j\"}}</script>",
     ];
     seeds.map(Vec::from).into()
+}
+
+/// Builds a ZIP archive from the names and texts of its files.
+pub fn zip(parts: &[(&str, &str)]) -> Vec<u8> {
+    let (mut file, mut directory) = (Vec::new(), Vec::new());
+    for (name, text) in parts {
+        let mut encoder = flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::fast());
+        let packed = encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish()).expect("memory is writable");
+        let numbers = [crc32fast::hash(text.as_bytes()), packed.len() as u32, text.len() as u32, name.len() as u32];
+        let header = [&[20, 0, 0, 0, 8, 0, 0, 0, 0, 0], numbers.map(u32::to_le_bytes).as_flattened()].concat();
+        let offset = (file.len() as u32).to_le_bytes();
+        directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &offset, name.as_bytes()].concat());
+        file.extend([b"PK\x03\x04", &header[..], name.as_bytes(), &packed].concat());
+    }
+    let end = [0, parts.len() as u32 * 0x1_0001, directory.len() as u32, file.len() as u32].map(u32::to_le_bytes);
+    [&file[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0, 0]].concat()
 }

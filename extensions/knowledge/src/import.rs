@@ -23,6 +23,7 @@ pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
 
 use crate::Entry;
 use collector::Collector;
+use serde::{Deserialize, Serialize};
 
 /// Maximum size of an imported file, in bytes.
 pub const FILE_BYTES_MAX: usize = 16 << 20;
@@ -34,7 +35,7 @@ const CELLS_MAX: usize = 1_000_000;
 const EXPANDED_BYTES_MAX: usize = 128 << 20;
 
 /// The result of an import.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Imported {
     /// Names and entries, in the order of the file. Names are unique even if case is ignored.
     pub entries: Vec<(String, Entry)>,
@@ -65,7 +66,7 @@ pub fn decode_text(bytes: &[u8]) -> Result<(String, Vec<String>)> {
     Ok((charset::decode(bytes, &mut out)?, out.warnings))
 }
 
-/// Reads the entries of a file. A large file takes about a second, so do not call this on an async thread.
+/// Reads the entries of a file. A crafted file can take gigabytes, so call this in a process with limits.
 pub fn import(file_name: &str, bytes: &[u8]) -> Result<Imported> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(too_large(FILE_BYTES_MAX >> 20, "MiB"));

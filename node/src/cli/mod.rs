@@ -28,6 +28,7 @@ use cluster::offline::RestoreSummary;
 use config::{ConfigCommand, ConfigFile, FileError};
 use node_base::telemetry::copy_progress::CopyView;
 use node_services::audit::verify::ChainBreak;
+use node_services::bots::document_parser;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -193,6 +194,9 @@ fn full_command() -> clap::Command {
 /// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage, an invalid configuration file or a wrong master key,
 /// 3 a broken audit log, 75 a full disk.
 pub fn main() -> ExitCode {
+    if std::env::args_os().nth(1).is_some_and(|argument| argument == document_parser::CHILD_ARGUMENT) {
+        return document_parser::run_child().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
+    }
     output::install_broken_pipe_hook();
     match parse_and_run() {
         Ok(()) => ExitCode::SUCCESS,

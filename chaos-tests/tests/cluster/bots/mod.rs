@@ -13,6 +13,7 @@ mod faults;
 /// When a bot takes a conversation, and when it hands it off.
 mod handoffs;
 /// Imports, transcripts, reports and the review queue.
+mod import_limits;
 mod knowledge_base;
 /// Answers from an LLM, and what the LLM gets to read.
 mod llm_answers;

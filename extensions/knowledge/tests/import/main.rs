@@ -1,6 +1,6 @@
 //! Tests of the import. All files are generated here.
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 mod documents;
 mod json;
@@ -8,6 +8,7 @@ mod mutations;
 mod tables;
 mod workbooks;
 
+use knowledge::fuzzing::zip;
 use knowledge::{Imported, import};
 
 /// Returns one line per entry: name, questions and answer.
@@ -37,8 +38,8 @@ fn check_refused(name: &str, file: impl AsRef<[u8]>, message: &str) {
 fn unsupported_file_errors_suggest_a_fix() {
     check_refused("a.xls", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "as .xlsx");
     check_refused("a.csv", "%PDF-1.7", "copy the text");
-    check_refused("a.docx", workbooks::zip(&[("word/document.xml", "<a/>")]), "Save As");
-    check_refused("a.ods", workbooks::zip(&[("content.xml", "<a/>")]), "save it as .xlsx");
+    check_refused("a.docx", zip(&[("word/document.xml", "<a/>")]), "Save As");
+    check_refused("a.ods", zip(&[("content.xml", "<a/>")]), "save it as .xlsx");
     check_refused("a.xls", "<?xml version=\"1.0\"?><Workbook/>", "XML files");
     check_refused("a.png", b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01\x08", "files of this type");
     check_refused("a.csv", "\u{feff}\r\n", "empty");

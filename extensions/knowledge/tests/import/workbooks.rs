@@ -1,7 +1,7 @@
 //! Excel workbooks.
 
 use crate::{check, check_refused};
-use std::io::Write;
+use knowledge::fuzzing::zip;
 
 pub const SHEET: &str = r#"<worksheet><dimension ref="A1:XFD1048576"/><sheetData>
 <row r="1"><c r="A1" t="inlineStr"><is><t>FAQ</t></is></c></row>
@@ -14,22 +14,6 @@ pub const SHEET: &str = r#"<worksheet><dimension ref="A1:XFD1048576"/><sheetData
 <row r="1048576"><c r="XFD1048576"><v>1</v></c></row></sheetData>
 <mergeCells><mergeCell ref="A1:C1"/><mergeCell ref="C4:C5"/></mergeCells>
 <hyperlinks><hyperlink ref="C7" r:id="link"/></hyperlinks></worksheet>"#;
-
-pub fn zip(parts: &[(&str, &str)]) -> Vec<u8> {
-    let (mut file, mut directory) = (Vec::new(), Vec::new());
-    for (name, text) in parts {
-        let mut encoder = flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::fast());
-        encoder.write_all(text.as_bytes()).unwrap();
-        let packed = encoder.finish().unwrap();
-        let numbers = [crc32fast::hash(text.as_bytes()), packed.len() as u32, text.len() as u32, name.len() as u32];
-        let header = [&[20, 0, 0, 0, 8, 0, 0, 0, 0, 0], numbers.map(u32::to_le_bytes).as_flattened()].concat();
-        let offset = (file.len() as u32).to_le_bytes();
-        directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &offset, name.as_bytes()].concat());
-        file.extend([b"PK\x03\x04", &header[..], name.as_bytes(), &packed].concat());
-    }
-    let end = [0, parts.len() as u32 * 0x1_0001, directory.len() as u32, file.len() as u32].map(u32::to_le_bytes);
-    [&file[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0, 0]].concat()
-}
 
 pub fn workbook(sheet: &str) -> Vec<u8> {
     let cells = |a, b| format!("<x:row><x:c t='str'><x:v>{a}</x:v></x:c><x:c t='str'><x:v>{b}</x:v></x:c></x:row>");

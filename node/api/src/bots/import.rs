@@ -1,14 +1,14 @@
 //! Imports a file into the knowledge base. Invariant: a file that does not fit is refused before anything is stored.
 
 use super::entries::{EntryView, store, to_items};
-use super::{batch_work, current_base, read_file, settings};
+use super::{batch_work, busy, current_base, read_file, settings};
 use crate::tenant::Tenant;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, Query};
 use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::bots::Bots;
+use node_services::bots::{Bots, document_parser};
 use node_services::http::extractors::Answer;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -56,11 +56,12 @@ pub async fn import(
     let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
+    let knowledge::Imported { mut entries, warnings } = {
+        let _permit = bots.batch_permit().await.ok_or_else(busy)?;
+        document_parser::parse(&file.unwrap_or_default(), &bytes).await?
+    };
     let base = current_base(&app, &bots, site).await?;
     let prepare = move || {
-        let imported = knowledge::import(&file.unwrap_or_default(), &bytes);
-        let knowledge::Imported { mut entries, warnings } =
-            imported.map_err(|error| Problem::refused(error.to_string()))?;
         let stored: HashMap<String, &String> = base.entries.keys().map(|name| (name.to_lowercase(), name)).collect();
         for (name, entry) in &mut entries {
             if let Some(stored) = stored.get(&name.to_lowercase()) {

@@ -5,6 +5,7 @@
 
 mod conversations;
 mod demo;
+pub mod document_parser;
 pub mod encoder;
 pub mod llm_calls;
 mod models;

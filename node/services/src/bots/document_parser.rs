@@ -1,0 +1,99 @@
+//! Parses uploaded documents in a child process, so that no file can exhaust the node's memory or CPU.
+//! Invariant: the child gets only the file. It has no environment, and can open neither files nor sockets.
+
+use knowledge::Imported;
+use node_base::http::problem::Problem;
+use rustix::process::{DumpableBehavior, Resource, Rlimit};
+use std::io::{self, BufRead, Read, Write};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+/// The argument that makes the binary run `run_child`.
+pub const CHILD_ARGUMENT: &str = "internal-parse-document";
+
+const MEMORY_BYTES_MAX: u64 = 512 << 20;
+const CPU_TIME_MAX: Duration = Duration::from_secs(8);
+const NICE: i32 = 10;
+/// The child has a low priority, so it needs longer than its CPU time on a busy node.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// Leaves room for names and warnings beside the entries.
+const OUTPUT_BYTES_MAX: u64 = 2 * knowledge::FILE_BYTES_MAX as u64;
+
+/// What the child prints as JSON: the entries, or a message for the user.
+type Output = Result<Imported, String>;
+
+/// Reads the entries of a file. Callers limit how many run at once.
+/// # Errors
+/// 422 if the file is invalid or exceeds a limit, and 503 if the node cannot parse it now.
+pub async fn parse(file_name: &str, bytes: &[u8]) -> Result<Imported, Problem> {
+    let finished = tokio::time::timeout(WAIT_MAX, call_child(file_name, bytes)).await;
+    let finished =
+        finished.map_err(|_| Problem::unavailable("this node is too busy to read the file: try again later"))?;
+    let (status, printed) = finished.map_err(|error| {
+        tracing::error!(%error, "failed to run the document parser");
+        Problem::unavailable("this node cannot start the process that reads files: see its log")
+    })?;
+    if status.signal().is_some() {
+        let (mib, seconds) = (MEMORY_BYTES_MAX >> 20, CPU_TIME_MAX.as_secs());
+        return Err(Problem::refused(format!(
+            "reading the file takes more than {mib} MiB of memory or {seconds} seconds; split it or remove what you do not need"
+        )));
+    }
+    let output = node_base::util::background::run(move || serde_json::from_slice::<Output>(&printed).ok()).await;
+    let output = output.flatten().unwrap_or_else(|| {
+        tracing::error!(%status, "the document parser failed");
+        Err("the file could not be read".into())
+    });
+    output.map_err(Problem::refused)
+}
+
+async fn call_child(file_name: &str, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {
+    // This path names the running binary even after an upgrade has replaced its file.
+    let mut command = tokio::process::Command::new("/proc/self/exe");
+    command.arg0("everdesk").arg(CHILD_ARGUMENT).env_clear().kill_on_drop(true);
+    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    let (mut input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
+    input.write_all(format!("{}\n", serde_json::Value::from(file_name)).as_bytes()).await?;
+    input.write_all(bytes).await?;
+    drop(input);
+    let mut printed = Vec::new();
+    output.take(OUTPUT_BYTES_MAX).read_to_end(&mut printed).await?;
+    Ok((child.wait().await?, printed))
+}
+
+/// Reads a line with the file's name in JSON and then the file from standard input, and prints the result.
+/// # Errors
+/// The limits cannot be set, or the node has closed the pipes.
+pub fn run_child() -> io::Result<()> {
+    restrict_this_process()?;
+    let (mut input, mut name, mut bytes) = (io::stdin().lock(), String::new(), Vec::new());
+    input.read_line(&mut name)?;
+    input.read_to_end(&mut bytes)?;
+    #[expect(clippy::disallowed_methods, reason = "this is the child process")]
+    let imported = knowledge::import(&serde_json::from_str::<String>(&name)?, &bytes);
+    let output: Output = imported.map_err(|error| error.to_string());
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(&serde_json::to_vec(&output)?)?;
+    stdout.flush()
+}
+
+fn restrict_this_process() -> io::Result<()> {
+    rustix::process::nice(NICE)?;
+    // If the machine runs out of memory, the kernel should end this process and not the node. Some sandboxes forbid it.
+    let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
+    // An abort at the memory limit must not write a core dump.
+    rustix::process::set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
+    for (resource, limit) in [
+        (Resource::Data, MEMORY_BYTES_MAX),
+        (Resource::Cpu, CPU_TIME_MAX.as_secs()),
+        (Resource::Nofile, 0),
+        (Resource::Nproc, 0),
+    ] {
+        let limit = Some(rustix::process::getrlimit(resource).maximum.map_or(limit, |inherited| inherited.min(limit)));
+        rustix::process::setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
+    }
+    Ok(())
+}
