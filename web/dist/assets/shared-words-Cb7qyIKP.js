@@ -1,1 +1,0 @@
-import{X as e}from"./admin-BFqv9sGi.js";var t=()=>e();export{t};
