@@ -36,7 +36,8 @@ pub fn load<T: Frozen>(dir: &Path, file: &'static str) -> Result<Option<T>, File
     read(dir, file)?.map(|row| codec::decode(&row).map_err(|error| FileError::damaged(file, error))).transpose()
 }
 
-fn read(dir: &Path, file: &'static str) -> Result<Option<Vec<u8>>, FileError> {
+/// Like `load`, for a row that is not encoded.
+pub(crate) fn read(dir: &Path, file: &'static str) -> Result<Option<Vec<u8>>, FileError> {
     let path = dir.join(file);
     match if file == ENCRYPTED_FILE { at_rest::read(&path) } else { std::fs::read(path) } {
         Ok(bytes) => checked(file, bytes).map(Some),
@@ -58,8 +59,12 @@ pub(crate) fn checked(file: &'static str, mut bytes: Vec<u8>) -> Result<Vec<u8>,
 /// # Errors
 /// The directory cannot be written.
 pub fn save<T: Frozen>(dir: &Path, file: &'static str, row: &T) -> Result<(), FileError> {
-    let row = codec::encode(row);
-    let bytes = [&row[..], &check(&row)].concat();
+    write(dir, file, &codec::encode(row))
+}
+
+/// Like `save`, for a row that is not encoded.
+pub(crate) fn write(dir: &Path, file: &'static str, row: &[u8]) -> Result<(), FileError> {
+    let bytes = [row, &check(row)].concat();
     let store = |bytes: &[u8]| replace(dir, file, &[bytes]);
     if file == ENCRYPTED_FILE { at_rest::replace(&dir.join(file), &bytes, store) } else { store(&bytes) }
 }

@@ -7,7 +7,7 @@
 //! the node stops. A refused directory stays refused, so that an automatic restart cannot take the original's place.
 
 use super::{ClusterNode, StartError};
-use crate::atomic_file::{self, FileError};
+use crate::atomic_file;
 use crate::transport::{DUPLICATE_TEXT, Lane, MessageKind};
 use futures_util::future::join_all;
 use proto::ids::{META_SHARD, NodeId};
@@ -53,16 +53,12 @@ pub(super) type Incarnations = BTreeMap<NodeId, Incarnation>;
 /// Reads the stored incarnations, and gives the node `me` a new one with its stored generation. Without
 /// one, the age of its data is unknown, so it gets the lowest.
 pub(super) fn load_incarnations(data_dir: &Path, me: NodeId) -> Result<Incarnations, StartError> {
-    let text = match std::fs::read(data_dir.join(INCARNATIONS)) {
-        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
-        Err(cause) => return Err(FileError::Io { what: "cannot read", file: INCARNATIONS, cause }.into()),
-    };
+    let text = atomic_file::read(data_dir, INCARNATIONS)?.unwrap_or_default();
     let parse = |line: &str| {
         let (node, incarnation) = line.split_once(' ')?;
         Some((NodeId(node.parse().ok()?), Incarnation(incarnation.parse().ok()?)))
     };
-    let mut all: Incarnations = text.lines().filter_map(parse).collect();
+    let mut all: Incarnations = String::from_utf8_lossy(&text).lines().filter_map(parse).collect();
     let generation = all.get(&me).map_or(1, |own| own.generation());
     all.insert(me, Incarnation(generation << 32 | u64::from(super::start::random_u128()? as u32)));
     Ok(all)
@@ -93,17 +89,8 @@ impl ClusterNode {
         self.incarnations.lock().get(&node).is_some_and(is_newer)
     }
 
-    /// Records the process at the other end of a new link. Its handshake has the generation that it started with.
-    pub(super) fn record_link(&self, node: NodeId, started: Incarnation) {
-        let mut all = self.incarnations.lock();
-        if all.get(&node).is_none_or(|last| !last.is_same_process(started)) {
-            all.insert(node, started);
-        }
-        self.link_opened.notify_one();
-    }
-
-    pub(super) fn record_incarnation(&self, node: NodeId, announced: Incarnation) {
-        self.incarnations.lock().insert(node, announced);
+    pub(super) fn record_incarnation(&self, node: NodeId, latest: Incarnation) {
+        self.incarnations.lock().insert(node, latest);
     }
 
     /// Stores this node's next generation together with those of its peers, and then announces it. An isolated node
@@ -131,12 +118,13 @@ impl ClusterNode {
     async fn save_incarnations(&self, all: &Incarnations) -> bool {
         let text: String = all.iter().map(|(node, incarnation)| format!("{} {}\n", node.0, incarnation.0)).collect();
         let dir = self.data_dir.clone();
-        let saved = super::on_disk(move || atomic_file::replace(&dir, INCARNATIONS, &[text.as_bytes()])).await;
+        let saved = super::on_disk(move || atomic_file::write(&dir, INCARNATIONS, text.as_bytes())).await;
         saved.inspect_err(|error| tracing::warn!(%error, "failed to save the incarnations of the nodes")).is_ok()
     }
 
     fn announce_incarnation(&self, own: Incarnation) {
         self.record_incarnation(self.me, own);
+        self.transport.set_incarnation(own.0);
         for peer in self.transport.peers() {
             if Incarnation(peer.incarnation.load(Ordering::SeqCst)).generation() > 0 {
                 // If the link is down, the next generation is announced when it is up again.
@@ -174,7 +162,7 @@ mod tests {
     async fn with_current_copy_of(number: usize) -> (TestCluster, usize) {
         let (cluster, copy) = with_copy_of(number).await;
         let line = format!("{number} {}", 1_u64 << 60);
-        std::fs::write(cluster.machines[copy - 1].dir.path().join(INCARNATIONS), line).unwrap();
+        atomic_file::write(cluster.machines[copy - 1].dir.path(), INCARNATIONS, line.as_bytes()).unwrap();
         (cluster, copy)
     }
 
@@ -237,6 +225,13 @@ mod tests {
             std::fs::copy(from, to).unwrap();
         }
         wait_until_outdated(&cluster, 3, copy).await;
+        // The snapshot is newer than the original's start, but the original must still count as the newer one.
+        let snapshot = load_incarnations(cluster.machines[copy - 1].dir.path(), NodeId(3)).unwrap()[&NodeId(3)];
+        cluster.node(1).record_incarnation(NodeId(3), snapshot);
+        assert_ne!(
+            cluster.node(3).transport.fetch_refusal_reason(NodeId(1), &cluster.address(1)).await.as_deref(),
+            Some(DUPLICATE_TEXT)
+        );
         stop_with_node_2_behind(&mut cluster).await;
         assert_refused_by_node_2(&mut cluster, copy).await;
     }

@@ -149,7 +149,8 @@ impl Inbound for NodeInbound {
         }
         node.router.peer_changed(peer.node, up);
         if up {
-            node.record_link(peer.node, Incarnation(peer.incarnation.load(Ordering::SeqCst)));
+            node.record_incarnation(peer.node, Incarnation(peer.incarnation.load(Ordering::SeqCst)));
+            node.link_opened.notify_one();
             for local in node.router.locals() {
                 // Send the announcement that the other peers already got, even if the shard is not ready for calls yet.
                 let now = local.group.leadership();

@@ -77,6 +77,8 @@ pub trait Inbound: Send + Sync + 'static {
 /// The links from this node to all others.
 pub struct Transport {
     config: TransportConfig,
+    /// The current value for handshakes. Its lower half never changes.
+    incarnation: AtomicU64,
     inbound: Arc<dyn Inbound>,
     peers: Mutex<BTreeMap<NodeId, KnownPeer>>,
     next_link: AtomicU64,
@@ -94,6 +96,7 @@ struct KnownPeer {
 impl Transport {
     pub fn new(config: TransportConfig, inbound: Arc<dyn Inbound>, stop: CancellationToken) -> Arc<Self> {
         Arc::new(Transport {
+            incarnation: config.incarnation.into(),
             config,
             inbound,
             peers: Mutex::default(),
@@ -102,6 +105,10 @@ impl Transport {
             tasks: TaskTracker::new(),
             stop,
         })
+    }
+
+    pub fn set_incarnation(&self, incarnation: u64) {
+        self.incarnation.store(incarnation, Ordering::SeqCst);
     }
 
     /// For fault drills: this node's replica of the group sends nothing for this long.
@@ -260,7 +267,8 @@ impl Transport {
         let (tls, name) = self.config.tls.connector(to).map_err(|error| HandshakeError::Refused(error.to_string()))?;
         let socket = BufReader::with_capacity(READ_BYTES, Socket::connect(address).await?);
         let mut socket = TlsStream::from(tls.connect(name, socket).await?);
-        let (cluster, node, incarnation) = (self.config.cluster.0, self.config.node, self.config.incarnation);
+        let (cluster, node, incarnation) =
+            (self.config.cluster.0, self.config.node, self.incarnation.load(Ordering::SeqCst));
         write_message(&mut socket, &Hello::Link { cluster, node, to, incarnation, protocol_min, protocol_max }).await?;
         let reply = read_message(&mut socket).await?;
         Ok((socket, reply))
@@ -343,7 +351,10 @@ impl Transport {
                 if *node > self.config.node && self.peer(*node).is_some_and(|peer| peer.is_up()) {
                     return refuse(CONNECTED_TEXT);
                 }
-                HelloReply::Linked { incarnation: self.config.incarnation, protocol: VERSION_MAX.min(*protocol_max) }
+                HelloReply::Linked {
+                    incarnation: self.incarnation.load(Ordering::SeqCst),
+                    protocol: VERSION_MAX.min(*protocol_max),
+                }
             }
             Hello::Join { .. } => refuse("this cluster requires a certificate request: join with a newer version"),
             Hello::Enroll { .. } => self.inbound.join(hello).await,

@@ -138,7 +138,8 @@ impl Peer {
     /// Checks whether the current link belongs to a process other than `incarnation`, and whether that process still
     /// runs. Only a round trip proves that, because data from a process that has ended may still arrive.
     pub(super) async fn find_other_process(self: &Arc<Self>, incarnation: u64) -> Option<OtherProcess> {
-        let is_other = || self.incarnation.load(Ordering::SeqCst) != incarnation;
+        // The lower half identifies the process.
+        let is_other = || self.incarnation.load(Ordering::SeqCst) as u32 != incarnation as u32;
         if !is_other() {
             return None;
         }
