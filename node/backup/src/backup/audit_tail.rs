@@ -4,9 +4,9 @@
 use cluster::meta::prepend_queued_audit;
 use cluster::node::{BackupSnapshotError, ClusterNode};
 use futures_util::{StreamExt, TryStreamExt};
-use proto::ids::SiteId;
+use proto::ids::{ShardId, SiteId};
 use proto::log::command::Target;
-use proto::model::audit::{AUDIT_QUEUE_SINCE, OPERATORS};
+use proto::model::audit::OPERATORS;
 use std::collections::BTreeMap;
 
 /// The maximum number of chains that are read at once.
@@ -14,22 +14,24 @@ const READS_MAX: usize = 64;
 /// Each attempt waits for the shard to have a leader.
 const ATTEMPTS_MAX: usize = 3;
 
-/// The newest seq of each chain before any group was read.
+/// The newest seq of each chain just before its shard was read.
+#[derive(Default)]
 pub(super) struct AuditTail(BTreeMap<SiteId, u64>);
 
 impl AuditTail {
-    /// Returns `None` if the cluster's format version has no audit queue.
-    pub(super) async fn begin(node: &ClusterNode, version: u16) -> Result<Option<AuditTail>, BackupSnapshotError> {
-        Ok(if version < AUDIT_QUEUE_SINCE { None } else { Some(AuditTail(heads(node).await?)) })
+    /// Call this before a shard is read.
+    pub(super) async fn mark(&mut self, node: &ClusterNode, shard: ShardId) -> Result<(), BackupSnapshotError> {
+        self.0.extend(heads(node, |chain| Target::Desk(*chain).shard(node.shards) == shard).await?);
+        Ok(())
     }
 
-    /// Adds all entries since `begin` to the rows of the meta group, which must be the last group that was read.
+    /// Adds all entries since the marks to the rows of the meta group, which must be the last group that was read.
     pub(super) async fn add_to(
         &self,
         node: &ClusterNode,
         rows: &mut BTreeMap<Vec<u8>, Vec<u8>>,
     ) -> Result<(), BackupSnapshotError> {
-        for (chain, head) in heads(node).await? {
+        for (chain, head) in heads(node, |_| true).await? {
             let entries = node.audit_entries(chain, self.0.get(&chain).copied().unwrap_or(0), head).await;
             prepend_queued_audit(rows, chain, entries.ok_or_else(|| unavailable(node, chain))?);
         }
@@ -37,9 +39,12 @@ impl AuditTail {
     }
 }
 
-async fn heads(node: &ClusterNode) -> Result<BTreeMap<SiteId, u64>, BackupSnapshotError> {
+async fn heads(
+    node: &ClusterNode,
+    is_wanted: impl Fn(&SiteId) -> bool,
+) -> Result<BTreeMap<SiteId, u64>, BackupSnapshotError> {
     let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
-    let reads: Vec<_> = sites.into_iter().chain([OPERATORS]).map(|chain| head(node, chain)).collect();
+    let reads: Vec<_> = sites.into_iter().chain([OPERATORS]).filter(is_wanted).map(|chain| head(node, chain)).collect();
     futures_util::stream::iter(reads).buffer_unordered(READS_MAX).try_collect().await
 }
 

@@ -17,6 +17,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
+use proto::model::audit::AUDIT_QUEUE_SINCE;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,19 +74,22 @@ async fn run(
     if !options.full {
         known.extend(referenced(place).await?);
     }
-    let writer = BackupWriter {
+    let mut writer = BackupWriter {
         node: node.clone(),
         place: place.clone(),
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
         options,
-        audit_tail: AuditTail::begin(node, cluster_version).await?,
+        audit_tail: (cluster_version >= AUDIT_QUEUE_SINCE).then(AuditTail::default),
         started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
     let mut groups = Vec::new();
     // The meta group comes last, so that it has every site and account that the shards refer to.
     for shard in (1..=node.shards).map(ShardId).chain([META_SHARD]) {
+        if let Some(tail) = &mut writer.audit_tail {
+            tail.mark(node, shard).await?;
+        }
         groups.push(writer.group(shard).await?);
     }
     let mut manifest = Manifest {
