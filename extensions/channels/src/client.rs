@@ -90,7 +90,7 @@ impl<'a> Client<'a> {
 
     /// # Errors
     /// As for `send`.
-    pub async fn check_callback(&self, url: &str, secret: &str) -> Result<(), Failure> {
+    pub async fn check_callback(&self, url: &str, secret: &str) -> Result<bool, Failure> {
         self.call(|| self.account.platform.check_callback(self, url, secret)).await
     }
 

@@ -40,10 +40,10 @@ pub trait Platform: Sync {
     /// Copies a visitor's file.
     fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File>;
 
-    /// Checks that the caller may register this callback URL, which receives messages and the callback secret. `secret`
+    /// Whether the caller may register this callback URL, which receives messages and the callback secret. `secret`
     /// is the credential that the caller entered, or empty.
-    fn check_callback<'a>(&'a self, _client: &'a Client<'_>, _url: &'a str, _secret: &'a str) -> Call<'a, ()> {
-        Box::pin(async { Ok(()) })
+    fn check_callback<'a>(&'a self, _client: &'a Client<'_>, _url: &'a str, _secret: &'a str) -> Call<'a, bool> {
+        Box::pin(async { Ok(true) })
     }
 
     /// Checks the credentials, and registers the callback URL if the platform has an API for that.

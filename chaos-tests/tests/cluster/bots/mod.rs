@@ -12,8 +12,9 @@ mod experiments;
 mod faults;
 /// When a bot takes a conversation, and when it hands it off.
 mod handoffs;
-/// Imports, transcripts, reports and the review queue.
+/// Files that need too much memory to parse.
 mod import_limits;
+/// Imports, transcripts, reports and the review queue.
 mod knowledge_base;
 /// Answers from an LLM, and what the LLM gets to read.
 mod llm_answers;

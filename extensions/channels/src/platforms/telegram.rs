@@ -93,16 +93,13 @@ impl Platform for Telegram {
         })
     }
 
-    fn check_callback<'a>(&'a self, client: &'a Client<'_>, url: &'a str, secret: &'a str) -> Call<'a, ()> {
+    fn check_callback<'a>(&'a self, client: &'a Client<'_>, url: &'a str, secret: &'a str) -> Call<'a, bool> {
         Box::pin(async move {
             if wire::is_same_secret(secret, client.account.get("bot_token")) {
-                return Ok(());
+                return Ok(true);
             }
             let registered = text(&post(client, "getWebhookInfo", &json!({})).await?["url"]);
-            if registered.is_empty() || registered == url {
-                return Ok(());
-            }
-            Err(Failure::Setup("the bot has another webhook: enter the saved bot token again to replace it".into()))
+            Ok(registered.is_empty() || registered == url)
         })
     }
 

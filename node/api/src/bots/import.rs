@@ -1,7 +1,7 @@
 //! Imports a file into the knowledge base. Invariant: a file that does not fit is refused before anything is stored.
 
 use super::entries::{EntryView, store, to_items};
-use super::{batch_work, busy, current_base, read_file, settings};
+use super::{busy, current_base, read_file, settings, work_with_permit};
 use crate::tenant::Tenant;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, Query};
@@ -56,11 +56,10 @@ pub async fn import(
     let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
-    let knowledge::Imported { mut entries, warnings } = {
-        let _permit = bots.batch_permit().await.ok_or_else(busy)?;
-        document_parser::parse(&file.unwrap_or_default(), &bytes).await?
-    };
     let base = current_base(&app, &bots, site).await?;
+    let permit = bots.batch_permit().await.ok_or_else(busy)?;
+    let knowledge::Imported { mut entries, warnings } =
+        document_parser::parse(&file.unwrap_or_default(), &bytes).await?;
     let prepare = move || {
         let stored: HashMap<String, &String> = base.entries.keys().map(|name| (name.to_lowercase(), name)).collect();
         for (name, entry) in &mut entries {
@@ -78,7 +77,7 @@ pub async fn import(
         let preview = entries.into_iter().take(PREVIEW_MAX).map(|(name, entry)| EntryView { name, entry }).collect();
         Ok::<_, Problem>((items, ImportResult { entries: count, added, changed, warnings, preview }))
     };
-    let (items, result) = batch_work(&bots, prepare).await??;
+    let (items, result) = work_with_permit(permit, prepare).await??;
     if dry_run != Some(true) {
         store(&app, &bots, site, items).await?;
     }

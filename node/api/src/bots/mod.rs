@@ -94,7 +94,13 @@ pub(super) async fn batch_work<T: Send + 'static>(
     bots: &Bots,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
-    let permit = bots.batch_permit().await.ok_or_else(busy)?;
+    work_with_permit(bots.batch_permit().await.ok_or_else(busy)?, work).await
+}
+
+async fn work_with_permit<T: Send + 'static>(
+    permit: tokio::sync::OwnedSemaphorePermit,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Problem> {
     let done = node_base::util::background::run(move || (work(), permit).0).await;
     done.ok_or_else(|| Problem::refused("the data could not be processed"))
 }

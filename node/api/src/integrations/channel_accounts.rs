@@ -30,6 +30,7 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_024;
+const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved bot token again to replace it";
 
 /// Omitted fields stay unchanged.
 #[derive(Deserialize, ToSchema)]
@@ -173,7 +174,9 @@ pub async fn test(
         _ => {
             let client = account.client(&host);
             match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
-                Ok(()) => client.connect(&url).await,
+                Ok(true) => client.connect(&url).await,
+                // The account may work with its present webhook, so its status stays as it is.
+                Ok(false) => return Ok(Json(ChannelTest { ok: false, error: Some(OTHER_WEBHOOK_TEXT.into()) })),
                 Err(failure) => Err(failure),
             }
         }

@@ -3,7 +3,7 @@
 
 use knowledge::Imported;
 use node_base::http::problem::Problem;
-use rustix::process::{DumpableBehavior, Resource, Rlimit};
+use rustix::process::{DumpableBehavior, Resource, Rlimit, Signal};
 use std::io::{self, BufRead, Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitStatus, Stdio};
@@ -21,6 +21,8 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Leaves room for names and warnings beside the entries.
 const OUTPUT_BYTES_MAX: u64 = 2 * knowledge::FILE_BYTES_MAX as u64;
 
+const EXIT_PANIC: i32 = 101;
+
 /// What the child prints as JSON: the entries, or a message for the user.
 type Output = Result<Imported, String>;
 
@@ -35,18 +37,22 @@ pub async fn parse(file_name: &str, bytes: &[u8]) -> Result<Imported, Problem> {
         tracing::error!(%error, "failed to run the document parser");
         Problem::unavailable("this node cannot start the process that reads files: see its log")
     })?;
-    if status.signal().is_some() {
+    let signal = status.signal().and_then(Signal::from_named_raw);
+    if matches!(signal, Some(Signal::ABORT | Signal::KILL | Signal::XCPU)) {
         let (mib, seconds) = (MEMORY_BYTES_MAX >> 20, CPU_TIME_MAX.as_secs());
         return Err(Problem::refused(format!(
             "reading the file takes more than {mib} MiB of memory or {seconds} seconds; split it or remove what you do not need"
         )));
     }
     let output = node_base::util::background::run(move || serde_json::from_slice::<Output>(&printed).ok()).await;
-    let output = output.flatten().unwrap_or_else(|| {
+    let output = output.flatten().ok_or_else(|| {
         tracing::error!(%status, "the document parser failed");
-        Err("the file could not be read".into())
+        match status.code() {
+            Some(EXIT_PANIC) => Problem::refused("the file could not be read"),
+            _ => Problem::unavailable("reading the file was interrupted: try again"),
+        }
     });
-    output.map_err(Problem::refused)
+    output?.map_err(Problem::refused)
 }
 
 async fn call_child(file_name: &str, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {

@@ -135,7 +135,8 @@ impl Bots {
         let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
         loop {
             let (mut request, call) = make(&endpoint)?;
-            if endpoint.key.is_empty() {
+            // Text for a private address is not masked, so it must not follow a redirect either.
+            if endpoint.key.is_empty() && endpoint.mask {
                 request.extensions_mut().insert(host::NoSecret);
             }
             let attempt = self.outbound.admit(&self.site_name(site.id), request)?;

@@ -93,7 +93,8 @@ pub async fn limit_body<B: MessageBody + 'static>(
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
     // The body of a WebSocket request is its connection, which has its own limits.
-    if request.match_info().as_str() == "/v1/ws" {
+    // Health checks read no body either, and must succeed on a node that accepts no more requests.
+    if matches!(request.match_info().as_str(), "/v1/ws" | "/health/live" | "/health/ready") {
         return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
     }
     // HTTP/2 has charged its requests already.

@@ -67,7 +67,7 @@ const QUERIES: [&str; 15] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 46] = [
+const CLOSED: [&str; 48] = [
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",
@@ -87,6 +87,7 @@ const CLOSED: [&str; 46] = [
     "desk_set_rules body hours.zone",
     "events_list query after",
     "inbox_list query after",
+    "inbox_list query zone",
     "keys_create body scopes[]",
     "mail_set body base_url",
     "mail_set body forms_to",
@@ -105,6 +106,7 @@ const CLOSED: [&str; 46] = [
     "reports_summary query group_by",
     "reports_summary query zone",
     "search query after",
+    "search query zone",
     "triggers_set body again",
     "webhooks_set body kinds[]",
     "conversations_send body note.attachments[]",

@@ -70,7 +70,7 @@ fn replacing_a_webhook_requires_the_bot_token() {
         let fixture = Fixture::new("telegram", &[("bot_token", "123:right")]);
         succeed(&fixture, json!({ "url": registered }));
         let checked = ready(fixture.client().check_callback(url, token));
-        assert_eq!(checked.is_ok(), is_allowed, "{registered} to {url} with {token}");
+        assert_eq!(checked.ok(), Some(is_allowed), "{registered} to {url} with {token}");
     }
 }
 
