@@ -59,11 +59,11 @@ pub(crate) fn checked(file: &'static str, mut bytes: Vec<u8>) -> Result<Vec<u8>,
 /// # Errors
 /// The directory cannot be written.
 pub fn save<T: Frozen>(dir: &Path, file: &'static str, row: &T) -> Result<(), FileError> {
-    write(dir, file, &codec::encode(row))
+    save_bytes(dir, file, &codec::encode(row))
 }
 
 /// Like `save`, for a row that is not encoded.
-pub(crate) fn write(dir: &Path, file: &'static str, row: &[u8]) -> Result<(), FileError> {
+pub(crate) fn save_bytes(dir: &Path, file: &'static str, row: &[u8]) -> Result<(), FileError> {
     let bytes = [row, &check(row)].concat();
     let store = |bytes: &[u8]| replace(dir, file, &[bytes]);
     if file == ENCRYPTED_FILE { at_rest::replace(&dir.join(file), &bytes, store) } else { store(&bytes) }

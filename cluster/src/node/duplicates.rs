@@ -118,7 +118,7 @@ impl ClusterNode {
     async fn save_incarnations(&self, all: &Incarnations) -> bool {
         let text: String = all.iter().map(|(node, incarnation)| format!("{} {}\n", node.0, incarnation.0)).collect();
         let dir = self.data_dir.clone();
-        let saved = super::on_disk(move || atomic_file::write(&dir, INCARNATIONS, text.as_bytes())).await;
+        let saved = super::on_disk(move || atomic_file::save_bytes(&dir, INCARNATIONS, text.as_bytes())).await;
         saved.inspect_err(|error| tracing::warn!(%error, "failed to save the incarnations of the nodes")).is_ok()
     }
 
@@ -162,7 +162,7 @@ mod tests {
     async fn with_current_copy_of(number: usize) -> (TestCluster, usize) {
         let (cluster, copy) = with_copy_of(number).await;
         let line = format!("{number} {}", 1_u64 << 60);
-        atomic_file::write(cluster.machines[copy - 1].dir.path(), INCARNATIONS, line.as_bytes()).unwrap();
+        atomic_file::save_bytes(cluster.machines[copy - 1].dir.path(), INCARNATIONS, line.as_bytes()).unwrap();
         (cluster, copy)
     }
 
