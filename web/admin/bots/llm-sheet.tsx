@@ -60,6 +60,7 @@ export function LlmSheet({
         label={t('llm.url')}
         hint={t('llm.url_hint')}
         type="url"
+        receivesSecrets
         required
         placeholder={EXAMPLE_URLS[draft.format]}
         value={draft.url}

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { PLATFORMS } from '../../ui/channels.ts'
+import { isPublicHttp } from '../../ui/http-warning.tsx'
 import { Code } from '../components/code.tsx'
 import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -157,11 +158,12 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
         ))}
       </Collapsible>
       {hasApi && (
-        <Collapsible title={t('channel_account.advanced')}>
+        <Collapsible title={t('channel_account.advanced')} isOpen={isPublicHttp(draft.base_url)}>
           <TextField
             label={t('channel_account.base_url')}
             hint={t('channel_account.base_url_hint')}
             type="url"
+            receivesSecrets
             maxBytes={1024}
             value={draft.base_url}
             onText={base_url => change({ base_url })}

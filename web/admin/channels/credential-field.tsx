@@ -33,6 +33,7 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
         // Keeps browsers from filling in the admin's own password.
         {...(isSecret && { autocomplete: 'new-password' })}
         required={isKept ? isOutdated : !isOptional}
+        receivesSecrets={field.name === 'url'}
         maxBytes={1024}
         value={value ?? ''}
         onText={text => onChange(isSecret ? text || undefined : text)}

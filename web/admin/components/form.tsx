@@ -1,5 +1,6 @@
 import type { ComponentChildren, ComponentProps } from 'preact'
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { HttpWarning } from '../../ui/http-warning.tsx'
 import { useWords } from '../words.ts'
 
 export const byteLength = (text: string) => new TextEncoder().encode(text).length
@@ -38,11 +39,24 @@ type TextProps = FieldProps & {
   isMultiline?: boolean
   /** The server's limit, in bytes of UTF-8. */
   maxBytes?: number
+  /** The value is a URL that receives secrets, so plain HTTP shows a warning. */
+  receivesSecrets?: boolean
 } & Attributes
 
 /** A text input with a label, and a hint or an error below it. */
 export function TextField(props: TextProps) {
-  const { label, hint, error: ownError, value, onText, isMultiline, rows = 3, maxBytes, ...attributes } = props
+  const {
+    label,
+    hint,
+    error: ownError,
+    value,
+    onText,
+    isMultiline,
+    rows = 3,
+    maxBytes,
+    receivesSecrets,
+    ...attributes
+  } = props
   const t = useWords()
   const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? t('common.too_long') : undefined)
   const id = useId()
@@ -56,7 +70,7 @@ export function TextField(props: TextProps) {
     value,
     dir: 'auto' as const,
     autocomplete: 'off' as const,
-    'aria-describedby': hintId,
+    'aria-describedby': receivesSecrets ? `${id}-http ${hintId ?? ''}` : hintId,
     'aria-invalid': error ? true : undefined,
     ...attributes,
   }
@@ -73,6 +87,7 @@ export function TextField(props: TextProps) {
       ) : (
         <input {...(shared as ComponentProps<'input'>)} id={id} onInput={event => onText(event.currentTarget.value)} />
       )}
+      {receivesSecrets && <HttpWarning id={`${id}-http`} value={value} />}
       <Hint id={hintId} hint={hint} error={error} />
     </div>
   )

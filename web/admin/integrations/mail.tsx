@@ -56,6 +56,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
         label={t('mail.base_url')}
         hint={t('mail.base_url_hint')}
         type="url"
+        receivesSecrets
         placeholder="https://chat.example.com"
         value={value.base_url}
         onText={base_url => change({ base_url })}

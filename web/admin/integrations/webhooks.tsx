@@ -147,6 +147,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         label={t('webhook.url')}
         hint={t('webhook.url_hint')}
         type="url"
+        receivesSecrets
         required
         placeholder="https://"
         value={draft.url}

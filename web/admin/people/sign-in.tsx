@@ -101,14 +101,14 @@ function ProviderFields({ settings, value: { provider, secret }, change }: Provi
   const base = provider.public_url.trim().replace(/\/+$/, '')
   return (
     <>
-      <TextField {...field('public_url')} hint={t('auth.public_url_hint')} type="url" required />
+      <TextField {...field('public_url')} hint={t('auth.public_url_hint')} type="url" receivesSecrets required />
       <div class="field">
         <span>{t('auth.redirect')}</span>
         {siteName && <Code label={t('auth.redirect')} text={`${base}/v1/sites/${encodeURI(siteName)}/sso/callback`} />}
         <p class="hint">{t('auth.redirect_hint')}</p>
       </div>
       <TextField {...field('label')} hint={t('auth.label_hint')} required />
-      <TextField {...field('issuer')} type="url" placeholder="https://accounts.google.com" required />
+      <TextField {...field('issuer')} type="url" receivesSecrets placeholder="https://accounts.google.com" required />
       <TextField {...field('client_id')} required />
       <TextField
         label={t('auth.secret')}

@@ -1,4 +1,6 @@
+import { useId } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
+import { HttpWarning } from '../../ui/http-warning.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { removeAt, replaceAt } from '../list.ts'
@@ -16,6 +18,7 @@ interface Props {
 /** Edits a plug-in's settings or secrets as names and values. */
 export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
   const t = usePluginWords()
+  const id = useId()
   const isRepeated = ({ name }: Pair, index: number) =>
     pairs.findIndex(each => each.name.trim() === name.trim()) < index
   return (
@@ -40,6 +43,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
             required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
             aria-label={`${t('routing.value')} ${pair.name}`}
+            aria-describedby={`${id}-${index}`}
             placeholder={t(
               pair.isSaved ? (hasNewHost ? 'plugin.reenter_secret' : 'plugin.secret_saved') : 'routing.value',
             )}
@@ -54,6 +58,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
           >
             <Icon path={close} size={16} />
           </button>
+          <HttpWarning id={`${id}-${index}`} value={pair.value} />
         </div>
       ))}
       <button

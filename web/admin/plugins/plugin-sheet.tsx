@@ -110,6 +110,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         label={t('plugin.hosts')}
         hint={t('plugin.hosts_hint')}
         placeholder="api.example.com"
+        receivesSecrets
         value={draft.hosts}
         onText={hosts => change({ hosts })}
       />

@@ -54,6 +54,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
       <TextField
         label={t('alerts.url')}
         hint={t('alerts.url_hint')}
+        receivesSecrets
         value={url}
         onText={setUrl}
         maxLength={2048}

@@ -1,5 +1,6 @@
 import type { ComponentProps } from 'preact'
 import { useId } from 'preact/hooks'
+import { HttpWarning } from '../../ui/http-warning.tsx'
 
 interface FieldProps {
   label: string
@@ -49,10 +50,16 @@ interface Attributes {
   list?: string
 }
 
-type TextProps = FieldProps & { value: string; onText: (text: string) => void } & Attributes
+type TextProps = FieldProps & {
+  value: string
+  onText: (text: string) => void
+  /** The value is a URL that receives secrets, so plain HTTP shows a warning. */
+  receivesSecrets?: boolean
+} & Attributes
 
-export function TextField({ label, hint, value, onText, ...attributes }: TextProps) {
+export function TextField({ label, hint, value, onText, receivesSecrets, ...attributes }: TextProps) {
   const id = useId()
+  const hintId = hint && `${id}-hint`
   return (
     <div class="field">
       <label for={id}>{label}</label>
@@ -63,9 +70,10 @@ export function TextField({ label, hint, value, onText, ...attributes }: TextPro
         value={value}
         autocomplete="off"
         spellcheck={false}
-        aria-describedby={hint && `${id}-hint`}
+        aria-describedby={receivesSecrets ? `${id}-http ${hintId ?? ''}` : hintId}
         onInput={event => onText(event.currentTarget.value)}
       />
+      {receivesSecrets && <HttpWarning id={`${id}-http`} value={value} />}
       <Hint id={id} hint={hint} />
     </div>
   )

@@ -26,4 +26,5 @@ export const sharedEn = {
   'audit.ip_address': 'IP address',
   'audit.denied': 'Denied',
   'audit.outcome_unknown': 'Outcome unknown',
+  'url.unencrypted': "Anything sent over http://, including secrets, isn't encrypted. Use https:// if you can.",
 } satisfies Record<string, Word>

@@ -26,4 +26,5 @@ export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
   'audit.ip_address': 'IP 地址',
   'audit.denied': '已拒绝',
   'audit.outcome_unknown': '结果未知',
+  'url.unencrypted': '通过 http:// 发送的内容（包括密钥）不会加密，建议改用 https://',
 }
