@@ -133,6 +133,22 @@ test("the agent's conversations resolved today are listed newest first", async (
   expect(lists.state.resolved.map(({ session }) => session)).toEqual(['s3', 's2'])
 })
 
+test.each([
+  ['Asia/Shanghai', '2027-01-15T16:10:00Z'],
+  ['America/New_York', '2027-01-15T05:10:00Z'],
+])('"Resolved today" starts at midnight in the site zone %s', async (zone, tenPastMidnight) => {
+  vi.setSystemTime(tenPastMidnight)
+  setUp()
+  site.desk = { ...site.desk, rules: { hours: { zone } } } as typeof site.desk
+  for (const [session, ago] of Object.entries({ s1: 15 * MINUTE, s2: 5 * MINUTE })) {
+    site.visitor(session, session, ago)
+    site.assign(session, 'a1', ago)
+    site.append(session, { kind: 'closed', by: { kind: 'agent', id: 'a1' } }, ago)
+  }
+  await open('mine')
+  expect(lists.state.resolved.map(({ session }) => session)).toEqual(['s2'])
+})
+
 test("pushes keep a partly loaded list equal to the server's", async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = setUp(seed)

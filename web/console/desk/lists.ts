@@ -10,6 +10,7 @@ import { decryptAll } from '../../protocol/end-to-end/events.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { siteZone, startOfDay } from '../../ui/site-days.ts'
 import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
@@ -464,7 +465,7 @@ export class Lists extends Observable<ListState> {
   }
 
   #resolvedEntries(): ListEntry[] {
-    const midnight = new Date().setHours(0, 0, 0, 0)
+    const midnight = startOfDay(Date.now(), 0, siteZone(this.#desk.state.site?.rules?.hours))
     return this.#closed.rows
       .filter(({ session, at }) => at >= midnight && !this.#own.has(session))
       .map(row => this.#entryOf({ session: row.session }, row))
