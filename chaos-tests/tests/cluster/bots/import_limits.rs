@@ -2,6 +2,9 @@
 
 use super::*;
 use knowledge::fuzzing::zip;
+use node_services::bots::document_parser::CHILD_ARGUMENT;
+use std::process::Stdio;
+use std::time::Duration;
 
 const NODE_GROWTH_BYTES_MAX: u64 = 256 << 20;
 
@@ -44,8 +47,27 @@ async fn files_that_expand_are_refused_and_the_largest_valid_file_is_read() -> a
     ensure!(after < before + NODE_GROWTH_BYTES_MAX, "the node grew from {before} to {after} bytes");
 
     let answer = "Some words. ".repeat(120);
-    let entries: String = (0..9_900).map(|number| format!("<h2>Where is shop {number}?</h2><p>{answer}")).collect();
+    let entries: String =
+        (0..9_900).map(|number| format!("<h2>Where is shop {number}?</h2><p>{number}. {answer}")).collect();
     let read = shop.upload("/v1/knowledge?file=a.html&dry_run=true", format!("<html>{entries}").as_bytes()).await?;
     ensure!(json_of(&read)?["entries"] == 9_900, "{}", read.text());
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_parser_closes_inherited_files_and_can_open_none() -> anyhow::Result<()> {
+    let mut shell = tokio::process::Command::new("/bin/sh");
+    shell.args(["-c", "exec \"$0\" \"$1\" 7</dev/null"]).arg(chaos_tests::cluster::binary()?).arg(CHILD_ARGUMENT);
+    let child = shell.stdin(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let process = format!("/proc/{}", child.id().context("the parser has exited")?);
+    let is_limited = |line: &str| line.split_whitespace().eq(["Max", "open", "files", "0", "0", "files"]);
+    let limited = chaos_tests::wait::until("the limits are set", Duration::from_secs(30), async || {
+        std::fs::read_to_string(format!("{process}/limits")).ok()?.lines().any(is_limited).then_some(())
+    });
+    limited.await?;
+    // Only root may list the descriptors of a process that is not dumpable.
+    if let Ok(descriptors) = std::fs::read_dir(format!("{process}/fd")) {
+        ensure!(descriptors.count() == 3, "more than the standard streams are open");
+    }
     Ok(())
 }

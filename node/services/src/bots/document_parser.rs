@@ -5,7 +5,9 @@ use knowledge::Imported;
 use node_base::http::problem::Problem;
 use rustix::process::{DumpableBehavior, Resource, Rlimit, Signal};
 use std::io::{self, BufRead, Read, Write};
+use std::os::fd::{FromRawFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -90,6 +92,7 @@ fn restrict_this_process() -> io::Result<()> {
     rustix::process::nice(NICE)?;
     // If the machine runs out of memory, the kernel should end this process and not the node. Some sandboxes forbid it.
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
+    close_inherited_files()?;
     // An abort at the memory limit must not write a core dump.
     rustix::process::set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
     for (resource, limit) in [
@@ -100,6 +103,19 @@ fn restrict_this_process() -> io::Result<()> {
     ] {
         let limit = Some(rustix::process::getrlimit(resource).maximum.map_or(limit, |inherited| inherited.min(limit)));
         rustix::process::setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
+    }
+    Ok(())
+}
+
+/// The program that started the node may have passed it open files, such as one with a master key.
+fn close_inherited_files() -> io::Result<()> {
+    let paths: Vec<PathBuf> = std::fs::read_dir("/proc/self/fd")?.flatten().map(|entry| entry.path()).collect();
+    // The descriptor of the listing itself is closed by now.
+    let open = paths.iter().filter(|path| path.is_symlink());
+    for descriptor in open.filter_map(|path| path.file_name()?.to_str()?.parse().ok()).filter(|number| *number > 2) {
+        // SAFETY: the descriptor is open, and nothing owns it, because this process holds no file of its own.
+        #[expect(unsafe_code, reason = "no safe function closes a descriptor by its number")]
+        drop(unsafe { OwnedFd::from_raw_fd(descriptor) });
     }
     Ok(())
 }
