@@ -1,1 +1,0 @@
-import{X as e}from"./admin-DBStY42j.js";var t=()=>e();export{t};
