@@ -122,20 +122,22 @@ pub fn seconds_cell(ms: Option<u64>) -> String {
     number_cell(ms.map(|ms| ms.saturating_add(500) / 1_000))
 }
 
-/// A cell with user-supplied text.
+/// A cell with user-supplied text. In many regions Excel splits lines at semicolons and ignores our quotes, so each
+/// part is escaped.
 pub fn text_cell(text: &str) -> String {
-    if looks_numeric(text) { format!("'{text}") } else { escape_formula(text) }
-}
-
-/// Escapes a text so that no spreadsheet interprets it as a formula. In many regions Excel splits lines at semicolons
-/// and ignores our quotes, so each part is escaped.
-pub fn escape_formula(text: &str) -> String {
+    if looks_numeric(text) {
+        return format!("'{text}");
+    }
     let escape = |part: &str| {
         let is_formula = part.trim_start_matches([' ', '"']).starts_with(&FORMULA_STARTS[..8]);
         if is_formula { format!("'{part}") } else { part.to_owned() }
     };
-    let text: String = text.split_inclusive([';', '\t', '\r', '\n']).map(escape).collect();
-    if text.starts_with(FORMULA_STARTS) { format!("'{text}") } else { text }
+    escape_formula(&text.split_inclusive([';', '\t', '\r', '\n']).map(escape).collect::<String>())
+}
+
+/// Escapes a text so that no spreadsheet interprets it as a formula.
+pub fn escape_formula(text: &str) -> String {
+    if text.starts_with(FORMULA_STARTS) { format!("'{text}") } else { text.to_owned() }
 }
 
 /// Whether a spreadsheet would read a text as a number or a date, such as the labels `007` and `1/2`.
