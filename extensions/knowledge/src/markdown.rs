@@ -343,7 +343,7 @@ fn escape(text: &str, html: &mut String) {
     }
 }
 
-fn regex(pattern: &str) -> Regex {
+pub(crate) fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).expect("tests compile every built-in expression")
 }
 

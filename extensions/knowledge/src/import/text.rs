@@ -1,16 +1,13 @@
 //! Text helpers for all formats: cleaning, recognizing questions, and splitting long passages.
 
 use crate::detect::half_width;
+pub(super) use crate::markdown::regex;
 use regex::Regex;
 use std::sync::LazyLock;
 
 /// Maximum size of a passage, in bytes. An LLM reads up to ten at once, so they are much shorter than the limit for an
 /// entry.
 const PASSAGE_BYTES_MAX: usize = 4_000;
-
-pub fn regex(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("tests compile every built-in expression")
-}
 
 /// Converts all line breaks to `\n`, and removes control characters and invisible marks.
 pub fn clean(text: &str) -> String {
