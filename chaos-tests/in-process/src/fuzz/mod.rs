@@ -70,6 +70,10 @@ pub const TARGETS: &[Target] = &[
     target("channel_callback", node::testing::fuzzing::channel::run, node::testing::fuzzing::channel::seeds),
     // Regular expressions are compiled on first use, and their caches grow.
     Target { extra_bytes: 32 << 20, ..target("knowledge_import", knowledge::fuzzing::run, knowledge::fuzzing::seeds) },
+    Target {
+        extra_bytes: 32 << 20,
+        ..target("knowledge_workbook", knowledge::fuzzing::run_workbook, knowledge::fuzzing::workbook_seeds)
+    },
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),
     target("admin_text", nodes::admin_text, seeds::admin_texts),
     target("admin_json", nodes::admin_json, seeds::admin_jsons),

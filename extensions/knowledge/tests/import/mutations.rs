@@ -8,7 +8,7 @@ fn mutated_files_are_refused_or_give_valid_entries() {
     let rounds = std::env::var("EVERDESK_MUTATIONS").map_or(6_000, |rounds| rounds.parse().unwrap());
     let workbook = workbooks::workbook(workbooks::SHEET);
     let texts = [workbooks::SHEET, tables::CSV, json::JSON, documents::MARKDOWN, documents::HTML];
-    let others = [vec![workbook], fuzzing::seeds()].concat();
+    let others = [vec![workbook], fuzzing::text_seeds()].concat();
     let seeds: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).chain(others.iter().map(Vec::as_slice)).collect();
     let mut accepted = 0;
     for round in 0..rounds {
