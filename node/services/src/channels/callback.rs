@@ -23,6 +23,8 @@ use std::time::{Duration, Instant};
 const PATHS: [&str; 2] = ["/v1/channels/{site}/{name}", "/v1/channels/{site}"];
 /// How long a callback waits for the poll that it starts. WeCom waits 5 s for the response.
 const POLL_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long a callback for an unknown channel waits for the latest state of the meta group.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Deserialize)]
 struct CallbackPath {
@@ -59,7 +61,7 @@ async fn callback(
     body: Payload,
 ) -> Result<HttpResponse, Problem> {
     let started = Instant::now();
-    let accounts = candidates(&app, &path)?;
+    let accounts = current_candidates(&app, &path).await?;
     let bytes_max = accounts.iter().map(|account| account.platform.spec().body_bytes_max).max();
     let bytes_max = bytes_max.ok_or_else(|| Problem::not_found("no such channel"))?;
     let body = read_body(&request, body, bytes_max, |_| Ok(())).await?.ok_or_else(too_large)?;
@@ -91,6 +93,19 @@ async fn store(app: &Data<App>, account: &Arc<LiveAccount>, inbound: Inbound) ->
         polled.ok_or_else(|| Problem::unavailable("the messages are still being fetched"))?.map_err(unavailable)?;
     }
     Ok(inbound.response)
+}
+
+/// A 404 would lose the message, so a node catches up with the meta group before it finds no account.
+async fn current_candidates(app: &App, path: &CallbackPath) -> Result<Vec<Arc<LiveAccount>>, Problem> {
+    let known = candidates(app, path)?;
+    if !known.is_empty() {
+        return Ok(known);
+    }
+    let cluster = app.cluster.clone();
+    if app.on_cluster_runtime(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
+        return Err(Problem::unavailable("this node cannot look up the channel right now: try again"));
+    }
+    candidates(app, path)
 }
 
 /// The accounts that the path may refer to.
