@@ -24,6 +24,8 @@ mod health;
 
 mod testbed;
 
+mod inbound;
+
 mod plan;
 
 mod faults;

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use super::access::HttpAccess;
 use super::faults;
 use super::health::is_healthy_on_busy_machine;
+use super::inbound::Inbound;
 use super::plan::Plan;
 use super::settings::{RunOutcome, Settings};
 use super::stop::Stop;
@@ -78,6 +79,7 @@ fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) ->
     testbed.bootstrap().context("bootstrap the cluster")?;
     testbed.log("the cluster has settled; starting the workload");
     let access = set_up_bot(testbed, runtime)?;
+    let inbound = Inbound::start(testbed).context("set up the channel and the mailbox")?;
     let config = WorkloadConfig {
         seed: settings.seed,
         visitors: settings.sessions,
@@ -98,6 +100,7 @@ fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) ->
     inject_faults(testbed)?;
     testbed.heal()?;
     wait_for_recovery(testbed)?;
+    inbound.check(testbed).context("check the inbound messages")?;
     testbed.log(&format!("stopping the workload after {} acks", workload.acks()));
     let stop = testbed.stop.clone();
     runtime.block_on(async {

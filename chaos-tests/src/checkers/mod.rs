@@ -51,6 +51,8 @@ mod taken_back;
 
 pub mod bots;
 
+pub mod inbound;
+
 mod finals;
 
 mod hashes;
