@@ -27,7 +27,7 @@ use crate::state::rows::{
 use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, WebhookId};
-use proto::log::command::{Command, Event, Mail, Target};
+use proto::log::command::{Command, Event, Mail, Party, Target};
 use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use proto::model::experiment::Opening;
@@ -231,6 +231,7 @@ impl Shard {
             | Command::NoteWithFiles { .. }
             | Command::RejectSend { .. }
             | Command::RejectPlainText { .. }
+            | Command::Notice { .. }
             | Command::SendEncrypted { .. } => self.dispatch_send(rows, command)?,
             Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read)?,
             Command::OpenSession { session, site, visitor, token } => {
@@ -238,11 +239,8 @@ impl Shard {
             }
             Command::Close { session, by } => self.close(rows, session, by, String::new())?,
             Command::Reassign { session, agent } => self.reassign(rows, session, agent)?,
-            Command::CloseIfUnchanged { session, by, seen, reason } => {
-                self.close_if_unchanged(rows, session, by, seen, reason)?
-            }
-            Command::ReassignIfUnchanged { session, agent, seen } => {
-                self.reassign_if_unchanged(rows, session, agent, seen)?
+            Command::CloseIfUnchanged { .. } | Command::ReassignIfUnchanged { .. } | Command::Release { .. } => {
+                self.dispatch_if_unchanged(rows, command)?
             }
             Command::AgentLogin { agent, site, name, token } => self.agent_login(rows, agent, site, name, token)?,
             Command::AgentPresence { agent, online } => self.agent_presence(rows, agent, online)?,
@@ -260,7 +258,6 @@ impl Shard {
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,
-            Command::Release { session, by, seen, team } => self.release_if_unchanged(rows, session, by, seen, team)?,
             Command::Transfer { site, agent, session, conversation, part, to } => {
                 self.desk_transfer(rows, site, agent, session, (conversation, part), to)?
             }
@@ -322,6 +319,10 @@ impl Shard {
             Command::SendEncrypted { session, site, from, device, n, cid, content } => {
                 let content = SendContent::Encrypted(content);
                 self.send(rows, session, Sender { from, site: Some(site), device, n, cid }, content)
+            }
+            Command::Notice { session, site, device, cid, notice } => {
+                let sender = Sender { from: Party::System, site: Some(site), device, n: 0, cid };
+                self.send(rows, session, sender, SendContent::Notice(notice))
             }
             _ => unreachable!("`dispatch` passes only these commands"),
         }

@@ -1,5 +1,6 @@
 //! The rules of end-to-end encrypted conversations.
-//! Invariant: after the visitor's first encrypted message, no send adds plain text to that conversation.
+//! Invariant: after the visitor's first encrypted message, no send adds plain text to that conversation, except the
+//! fixed text of a notice.
 
 use crate::apply::{Shard, Work};
 use crate::outcome::{ApplyError, Rejection};
@@ -37,7 +38,7 @@ impl Session {
             SendContent::Act(act) | SendContent::Private { act, .. } => {
                 self.is_encrypted && act.has_conversation_text()
             }
-            SendContent::Encrypted(_) | SendContent::Barred(_) => false,
+            SendContent::Encrypted(_) | SendContent::Notice(_) | SendContent::Barred(_) => false,
         }
     }
 

@@ -19,6 +19,7 @@ use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
+use proto::model::notice::Notice;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
 
@@ -51,6 +52,8 @@ pub(crate) enum SendContent {
         attachments: Vec<AttachmentId>,
     },
     Encrypted(Box<EncryptedContent>),
+    /// A note of Everdesk with a fixed text.
+    Notice(Notice),
     /// The send was rejected before it was logged.
     Barred(Rejection),
 }
@@ -79,6 +82,10 @@ impl SendContent {
                     envelope.note.then(|| Act::Note { text: String::new(), mentions: envelope.mentions.clone() });
                 let event = EncryptedEvent { from, device, n, cid, envelope, attachments };
                 (EventBody::Encrypted(Box::new(event)), note, Opening::default())
+            }
+            Self::Notice(notice) => {
+                let act = notice.act();
+                (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), Opening::default())
             }
             Self::Barred(_) => return None,
         })
@@ -267,6 +274,7 @@ fn validate_send(
     let (text, reply_to, ids) = match content {
         _ if session.is_forbidden_text(author.party, content) => return Ok(Err(Rejection::PlainText)),
         SendContent::Barred(refusal) => return Ok(Err(refusal.clone())),
+        SendContent::Notice(_) => return Ok(session.check_site(author).map_or(Ok(Vec::new()), Err)),
         SendContent::Encrypted(content) => {
             return Ok(match session.check_encrypted(author, content) {
                 Some(refusal) => Err(refusal),

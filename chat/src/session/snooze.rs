@@ -9,15 +9,14 @@ use crate::state::rows::{OpenRow, Rows, SnoozeRow, TimerRow};
 use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
-use proto::model::action::Act;
 use proto::model::desk::RoutingRequest;
+use proto::model::notice::Notice;
 
 /// A site ID that no real site has. It gives a session's wake-up timer a different row from a desk timer for the same
 /// time, even in the same shard.
 pub(crate) const NO_SITE: SiteId = SiteId(0);
 
-/// The note that agents see when a conversation comes back from an agent who lost access.
-const BARRED_NOTE: &str = "This conversation is back in the queue: the agent who had it no longer has access.";
+/// The device of the note about an agent who lost access.
 const BARRED_DEVICE: &str = "access";
 
 fn wake_at(due_ms: u64, session: SessionId) -> TimerKey {
@@ -144,7 +143,7 @@ impl Shard {
         if session.open.is_none_or(|open| (open.number, open.agent) != (conversation, Some(agent))) {
             return Ok(());
         }
-        let act = Act::Note { text: BARRED_NOTE.to_owned(), mentions: Vec::new() };
+        let act = Notice::AgentLostAccess.act();
         let (device, cid) = (BARRED_DEVICE.into(), "".into());
         let body = EventBody::Act { from: Party::System, device, n: 0, cid, act };
         let event = session.change().log.append(work.clock_ms, body);

@@ -2,10 +2,11 @@
 
 use super::world::*;
 use crate::{HistoryRange, Rejection, Reply};
-use proto::ids::{AgentId, VisitorId};
+use proto::ids::{AgentId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::end_to_end::{Binary, EncryptedContent, Envelope};
+use proto::model::notice::{Notice, SystemNote};
 
 const ADA: Party = Party::Agent(AgentId(4));
 const VISITOR: Party = Party::Visitor;
@@ -93,4 +94,23 @@ fn a_conversation_stays_encrypted_after_a_merge() {
     world.apply(Command::Merge { session: session(1), token: TOKEN, into: session(2) });
     world.deliver_all();
     assert_eq!(world.reply(send_with_cid(2, ADA, "a", "plain")), PLAIN_TEXT);
+}
+
+#[test]
+fn a_notice_is_stored_once_where_its_details_are_refused() {
+    let mut world = with_conversation();
+    world.apply(Command::SetShardVersion { version: 5 });
+    let (notice, text) = (Notice::EmailReplyRefused, "ada@example.org".to_owned());
+    let note = SystemNote { site: SITE, session: session(1), device: "email".into(), cid: "c".into(), text, notice };
+    assert_eq!(world.reply(note.detailed()), PLAIN_TEXT);
+    let seq = accepted(&mut world, note.fixed());
+    assert_eq!(accepted(&mut world, note.fixed()), seq);
+    let page = world.shard.history(&world.rows, session(1), HistoryRange::After(seq - 1), 9, usize::MAX);
+    let events = page.unwrap().unwrap().events;
+    assert_eq!(events.len(), 1);
+    assert_eq!(events[0].body.act(), Some((Party::System, &notice.act())));
+
+    assert_eq!(world.reply(act(Party::System, "copy", notice.act())), PLAIN_TEXT, "only the command is exempt");
+    let foreign = SystemNote { site: SiteId(SITE.0 + 1), cid: "other".into(), ..note };
+    assert_eq!(world.reply(foreign.fixed()), Reply::Rejected(Rejection::NotYours));
 }

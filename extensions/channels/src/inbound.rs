@@ -9,9 +9,9 @@ use host::{Error, Host, Response};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, VisitorId};
 use proto::log::command::{Command, Party, Target};
-use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download, FailureReason, ReplyAddress};
+use proto::model::notice::{Notice, SystemNote};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::pin::pin;
@@ -96,6 +96,8 @@ pub enum Content {
     Note {
         session: SessionId,
         text: String,
+        /// Replaces the text in an end-to-end encrypted conversation.
+        notice: Notice,
     },
     Receipt {
         target: Reference,
@@ -244,12 +246,12 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             let session = open(host, account, &from).await?;
             send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
         }
-        Content::Note { session, text } => {
+        Content::Note { session, text, notice } => {
             // The session refuses a note from another site.
-            let (site, act) = (Some(account.site), Act::Note { text, mentions: Vec::new() });
-            let (from, device, cid) = (Party::System, DEVICE.into(), derive_cid(&id).into());
-            let note = Command::Act { session, site, from, device, n: 0, cid, act };
-            propose(host, session, note).await.map(|_| Outcome::Applied)
+            let (site, device, cid) = (account.site, DEVICE.into(), derive_cid(&id));
+            host::add_note(host, SystemNote { site, session, device, cid, text, notice })
+                .await
+                .map(|_| Outcome::Applied)
         }
         Content::Receipt { target, is_read } => {
             let receipt = ChannelChange::Receipt { seq: target.seq, is_read };

@@ -24,7 +24,7 @@ pub struct FakeState {
     pub storage_error: Option<Error>,
     /// The results of the next outbound requests.
     pub responses: VecDeque<Result<Response, FetchError>>,
-    /// The appended `Send` and `Act` commands, in order.
+    /// The appended `Send`, `Act` and `Notice` commands, in order.
     pub events: Vec<Command>,
     /// The stored files, with their keys.
     pub files: Vec<(String, File)>,
@@ -90,7 +90,9 @@ impl Host for FakeHost {
 
 fn dedup_key(command: &Command) -> Option<(SessionId, &str)> {
     match command {
-        Command::Send { session, cid, .. } | Command::Act { session, cid, .. } => Some((*session, cid)),
+        Command::Send { session, cid, .. }
+        | Command::Act { session, cid, .. }
+        | Command::Notice { session, cid, .. } => Some((*session, cid)),
         _ => None,
     }
 }

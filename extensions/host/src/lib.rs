@@ -3,9 +3,11 @@
 
 mod error;
 mod fake;
+mod notes;
 
 pub use error::{Error, FetchError};
 pub use fake::{FakeHost, FakeState};
+pub use notes::add_note;
 
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::Target;

@@ -14,6 +14,7 @@ use crate::model::desk::{About, RoutingRequest, SeatRules, SeatState, SiteRules,
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
+use crate::model::notice::{NOTICES_SINCE, Notice};
 use crate::model::resources::ItemKind;
 use crate::model::sla::SlaSchedule;
 use crate::model::webhook::WebhookChange;
@@ -242,6 +243,8 @@ pub enum Command {
     RejectPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Like `Audit`, for an entry that has waited in the meta group since `at_ms`. Version 5.
     QueuedAudit { site: SiteId, act: Box<AuditAction>, at_ms: u64 },
+    /// Adds a note of Everdesk with a fixed text, even to an encrypted conversation. Version 5.
+    Notice { session: SessionId, site: SiteId, device: Text, cid: Text, notice: Notice },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -326,6 +329,7 @@ impl Command {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 6,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
+            Command::Notice { .. } => NOTICES_SINCE,
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
@@ -379,6 +383,7 @@ impl Command {
             | Command::Experiment { session, .. }
             | Command::SendEncrypted { session, .. }
             | Command::RejectPlainText { session, .. }
+            | Command::Notice { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }

@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 pub const END_TO_END_SINCE: u16 = 4;
 /// Shown wherever the text of an encrypted message would be.
 pub const PLACEHOLDER: &str = "🔒";
+/// Why an encrypted conversation is closed when its site has no keys any more.
+pub const KEYS_DELETED_REASON: &str = "The encryption keys were deleted.";
 /// The first bytes of an encrypted file.
 pub const FILE_MAGIC: &[u8] = b"EDE1";
 /// Largest ciphertext of a message. Its Base64 fits in a frame.

@@ -13,6 +13,7 @@ pub mod desk;
 pub mod email;
 pub mod end_to_end;
 pub mod experiment;
+pub mod notice;
 pub mod resources;
 pub mod sign_in;
 pub mod sla;

@@ -114,6 +114,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         bots::command(),
         report::command(),
         proptest::sample::select(super::end_to_end::command_samples()).prop_map(|(_, command)| command),
+        Just(super::end_to_end::notice_sample().1),
         super::customers::command(),
         super::channels::command(),
         proptest::sample::select(super::extensions::command_samples()).prop_map(|(_, command)| command),

@@ -4,6 +4,7 @@ use super::samples::{AGENT, SESSION, SITE};
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{Command, EventBody, Mail, MetaCommand, Party};
 use proto::model::end_to_end::*;
+use proto::model::notice::Notice;
 
 fn one(byte: u8) -> Binary {
     Binary(vec![byte])
@@ -24,6 +25,12 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ),
         ("bar plain text", Command::RejectPlainText { session, from, device: "d1".into(), n, cid: "c-1".into() }),
     ]
+}
+
+/// Version 5.
+pub fn notice_sample() -> (&'static str, Command) {
+    let (device, cid, notice) = ("d1".into(), "c-1".into(), Notice::ApprovalWithdrawn);
+    ("notice", Command::Notice { session: SESSION, site: SITE, device, cid, notice })
 }
 
 pub fn mail_sample() -> (&'static str, Mail) {

@@ -93,7 +93,8 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::customers::command_samples());
     commands.extend(super::channels::command_samples());
     commands.extend(super::extensions::command_samples());
-    [commands, super::end_to_end::command_samples(), vec![audit::queued_sample()]].concat()
+    [commands, super::end_to_end::command_samples(), vec![audit::queued_sample(), super::end_to_end::notice_sample()]]
+        .concat()
 }
 
 fn chat_commands() -> Vec<(&'static str, Command)> {

@@ -59,7 +59,7 @@ export const adminEncryptionEn = {
   'encryption.rotate_hint': "Clear any device that you have removed or don't recognize.",
   'encryption.reset': 'Delete all keys',
   'encryption.reset_warning':
-    "All encrypted conversations become unreadable, even with the recovery code. You can't undo this.",
+    "All encrypted conversations become unreadable, even with the recovery code. Open ones are resolved. You can't undo this.",
   'encryption.limitations': 'What stops working',
   'encryption.limitations_1': 'Search, bots, agent assist, blocked words and message filters',
   'encryption.limitations_2': 'Message text in list previews, push notifications, emails, exports and webhooks',

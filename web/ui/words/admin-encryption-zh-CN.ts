@@ -48,7 +48,8 @@ export const adminEncryptionZhCN: Readonly<Record<keyof typeof adminEncryptionEn
   'encryption.rotate_devices': '获得新密钥的设备',
   'encryption.rotate_hint': '请取消勾选已删除或不认识的设备。',
   'encryption.reset': '删除所有密钥',
-  'encryption.reset_warning': '所有加密会话都将无法查看，即使有恢复码也不行。此操作无法撤销。',
+  'encryption.reset_warning':
+    '所有加密会话都将无法查看，即使有恢复码也不行。未结束的加密会话将被结束。此操作无法撤销。',
   'encryption.limitations': '无法使用的功能',
   'encryption.limitations_1': '搜索、机器人、AI 助手、屏蔽词和消息过滤',
   'encryption.limitations_2': '列表预览、推送通知、邮件、导出和 Webhook 中的消息内容',

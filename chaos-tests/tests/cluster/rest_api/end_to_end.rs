@@ -282,3 +282,59 @@ async fn a_keyring_keeps_its_limits_and_its_signing_key() -> anyhow::Result<()> 
     ensure!(reset().await?.status == 200 && site.owner.get().await? == Keyring::default());
     Ok(())
 }
+
+#[tokio::test]
+async fn plugin_transfers_an_encrypted_conversation_but_adds_no_text() -> anyhow::Result<()> {
+    let site = Site::start(1, Suite::P256).await?;
+    let (ann, visitor) = (site.agent("ann", Via::Ws).await?, site.visitor().await?);
+    visitor.send("first".into()).await?;
+    ann.person.wait("ann is assigned", |state| state.assignee(visitor.session)).await?;
+    let actions = json!({ "actions": [{ "note": SECRET }, { "transfer": {} }] });
+    let module = crate::bots::plugins::module("global.get 0", &[actions])?;
+    crate::bots::plugins::upload(site.addr(), &site.token, "router", &module).await?;
+    call_ok(&site.cluster, &site.token, "PUT", "/v1/plugins/router", Some(json!({ "events": ["message"] }))).await?;
+    visitor.send("second".into()).await?;
+    let events = format!("/v1/conversations/{}/events", visitor.session);
+    let stored = wait::until("the transfer follows its notice", DEFAULT_TIMEOUT, async || {
+        let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await.ok()?.to_string();
+        let is_queued = stored.split_once("A plug-in requested a transfer.")?.1.contains("\"queued\"");
+        is_queued.then_some(stored)
+    })
+    .await?;
+    ensure!(!stored.contains(SECRET), "{stored}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn deleting_the_keys_closes_encrypted_conversations() -> anyhow::Result<()> {
+    let site = Site::start(1, Suite::P256).await?;
+    let (ann, visitor) = (site.agent("ann", Via::Ws).await?, site.visitor().await?);
+    let (session, chat) = (visitor.session, &visitor.person.client);
+    let first = visitor.send("first".into()).await?;
+    ann.person.wait("ann is assigned", |state| state.assignee(session)).await?;
+    site.owner.enable(false).await?;
+    let (other, plain) = Person::visitor(&site.cluster, 0).await?;
+    plain.client.send(other.session, "plain").await?;
+
+    call_ok(&site.cluster, &site.token, "DELETE", "/v1/end-to-end", None).await?;
+    for (session, is_closed) in [(session, true), (other.session, false)] {
+        let view = call_ok(&site.cluster, &site.token, "GET", &format!("/v1/conversations/{session}"), None).await?;
+        ensure!((view["state"] == "closed") == is_closed, "{view}");
+    }
+    ensure!(is_refused(chat.send_content(session, visitor.keys.encrypt(&"late".into())?).await, ErrorCode::Closed));
+
+    let mut keys = AgentSession::new(session);
+    keys.decrypt(&ann.secrets, &first)?;
+    let proto::client::Content::Encrypted { envelope, .. } =
+        keys.encrypt_note(&ann.secrets, &"note".into(), Vec::new())?
+    else {
+        anyhow::bail!("not encrypted");
+    };
+    let events = format!("/v1/conversations/{session}/events");
+    let note = call_any(&site.cluster, &ann.token, "POST", &events, Some(json!({ "encrypted": envelope }))).await?;
+    ensure!((400..500).contains(&note.status), "{}", note.text());
+    call_ok(&site.cluster, &ann.token, "POST", &events, Some(json!({ "reopen": { "conversation": 1 } }))).await?;
+    ensure!(is_refused(chat.send_content(session, visitor.keys.encrypt(&"later".into())?).await, ErrorCode::Closed));
+    chat.send(session, "plain").await?;
+    Ok(())
+}

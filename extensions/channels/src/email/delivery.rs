@@ -13,7 +13,7 @@ use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
-use proto::model::action::Act;
+use proto::model::notice::{Notice, SystemNote};
 use proto::peer::{ShardCall, ShardReply};
 
 /// The device name of replies by email.
@@ -65,7 +65,8 @@ pub async fn deliver(
         // agent.
         let key = format!("refused {} {}", epoch_day(host.now_ms()), error.detail);
         let text = format!("An email reply from {from} was refused: {}.", error.detail);
-        add_note(host, to.site, to.merged_into.unwrap_or(to.session), &key, text).await?;
+        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), &key, text)
+            .await?;
     }
     stored
 }
@@ -172,18 +173,28 @@ async fn send(
     Ok(stored)
 }
 
-/// Adds a note for agents, once for each `key`. Only a temporary failure is an error.
+/// Adds a note about a stored email, once for each `key`. Only a temporary failure is an error.
 pub(super) async fn add_note(
     host: &impl Host,
     site: SiteId,
     session: SessionId,
     key: &str,
+    text: String,
+) -> Result<(), Error> {
+    add_note_or(Notice::EmailIncomplete, host, (site, session), key, text).await
+}
+
+/// Like `add_note`. An end-to-end encrypted conversation gets `notice` instead of the text.
+async fn add_note_or(
+    notice: Notice,
+    host: &impl Host,
+    (site, session): (SiteId, SessionId),
+    key: &str,
     mut text: String,
 ) -> Result<(), Error> {
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
-    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
-    let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
-    append(host, session, note).await.err().filter(Error::is_temporary).map_or(Ok(()), Err)
+    let note = SystemNote { site, session, device: DEVICE.into(), cid: derive_cid(key), text, notice };
+    host::add_note(host, note).await.err().filter(Error::is_temporary).map_or(Ok(()), Err)
 }
 
 async fn append(host: &impl Host, session: SessionId, command: Command) -> Result<Stored, Error> {

@@ -4,6 +4,8 @@ use super::*;
 use crate::email::{Received, Wrapping, read};
 use futures_util::FutureExt;
 use host::FakeHost;
+use proto::model::action::Act;
+use proto::peer::Refused;
 
 const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nBlue, please.\r\n\
     --b\r\nContent-Disposition: attachment; filename=order.txt\r\n\r\n42\r\n--b--\r\n";
@@ -59,6 +61,20 @@ fn a_reply_from_another_sender_leaves_one_note_a_day() {
     }
     let note = "note: An email reply from eve@example.org was refused: the reply address was not given to this sender.";
     assert_eq!(events(&host), [note, note]);
+}
+
+#[test]
+fn a_reply_to_an_encrypted_conversation_leaves_one_fixed_notice() {
+    let host = FakeHost::default();
+    host.state().responder = Some(Box::new(|call| {
+        let is_plain = matches!(call, ShardCall::Propose(Command::Send { .. } | Command::Act { .. }));
+        is_plain.then(|| Err(Error::new(422, Refused::PlainText.error_parts().2)))
+    }));
+    for _ in 0..2 {
+        assert_eq!(deliver_from(&host, "ada@example.org").unwrap_err().status, 422);
+    }
+    let stored = host.state().events.clone();
+    assert!(matches!(stored[..], [Command::Notice { notice: Notice::EmailReplyRefused, .. }]), "{stored:?}");
 }
 
 #[test]

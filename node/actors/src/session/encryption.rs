@@ -3,9 +3,10 @@
 //! the state once per actor.
 
 use super::actor::SessionArguments;
+use cluster::router::ReplyTo;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Party};
-use proto::model::end_to_end::FILE_MAGIC;
+use proto::model::end_to_end::{FILE_MAGIC, KEYS_DELETED_REASON};
 use proto::peer::{Refused, ShardCall};
 
 /// Checks the calls of one session.
@@ -31,6 +32,9 @@ impl EncryptionGate {
             }
             _ => return Ok(None),
         };
+        if newest_key == 0 && refuses(false) {
+            close_without_keys(context);
+        }
         let (from, device, n, cid) = match command {
             Command::Send { from, device, n, cid, .. } if refuses(*from == Party::Visitor) => (*from, device, *n, cid),
             Command::Act { from, device, n, cid, act, .. } if act.has_conversation_text() && refuses(false) => {
@@ -41,6 +45,14 @@ impl EncryptionGate {
                 if !bytes.0.starts_with(FILE_MAGIC) && refuses(*by == Party::Visitor) =>
             {
                 return Err(Refused::PlainText);
+            }
+            Command::SendEncrypted { content, .. } if newest_key == 0 && content.envelope.note => {
+                let mut command = command.clone();
+                if let Command::SendEncrypted { content, .. } = &mut command {
+                    // Closed conversations accept notes. Without ciphertext, the shard refuses this one as invalid.
+                    content.envelope.data.0.clear();
+                }
+                return Ok(Some(ShardCall::Propose(command)));
             }
             Command::SendEncrypted { from: Party::Visitor, .. } if enabled => {
                 let mut command = command.clone();
@@ -64,5 +76,19 @@ impl EncryptionGate {
         }
         let site = self.site?;
         node.with_meta(|state| state.keyring(site).map(|keyring| (keyring.enabled, keyring.newest())))?
+    }
+}
+
+/// Closes an encrypted conversation that is open although the site's keys are deleted, such as one that an agent has
+/// reopened. The close precedes the current call in the log, so the shard refuses ciphertext that nobody could read.
+fn close_without_keys(context: &SessionArguments) {
+    let session = context.session;
+    if let Ok(Some(view)) = context.shard.peek(|state, rows| state.session(rows, session))
+        && view.is_encrypted
+        && view.open.is_some()
+    {
+        let reason = KEYS_DELETED_REASON.to_owned();
+        let close = Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason };
+        context.shard.propose(&close, ReplyTo::Nobody);
     }
 }

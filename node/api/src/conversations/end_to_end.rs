@@ -2,15 +2,23 @@
 //! Invariant: only owners can see and change other agents' devices.
 
 use actix_web::web::{self, Data, Json, Path, ReqData};
+use node_base::http::paging::LIMIT_MAX;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
+use node_sockets::calls::sessions::{self, SessionState};
+use node_sockets::calls::shards::call_session;
+use proto::ids::SiteId;
 use proto::log::command::AgentRole::{Owner, Viewer};
-use proto::log::command::{MetaCommand, Party};
-use proto::model::end_to_end::{Approval, Binary, KEY_BYTES_MAX, Keyring, KeyringChange, NewSiteKey};
+use proto::log::command::{Command, MetaCommand, Party};
+use proto::model::end_to_end::{
+    Approval, Binary, KEY_BYTES_MAX, KEYS_DELETED_REASON, Keyring, KeyringChange, NewSiteKey,
+};
+use proto::peer::ShardCall;
 use serde::Deserialize;
 use std::ops::RangeInclusive;
 use utoipa::ToSchema;
@@ -83,7 +91,39 @@ async fn enable(app: Data<App>, caller: ReqData<Caller>, body: Json<EndToEndBody
 }
 
 async fn reset(app: Data<App>, caller: ReqData<Caller>) -> Answer<Keyring> {
+    let keyring = visible_keyring(&app, &caller).await?;
+    // The keys are deleted last, so that the owner can repeat the request after a failure.
+    if !keyring.enabled && !keyring.keys.is_empty() {
+        // A bot never has an encrypted conversation.
+        for state in [SessionState::Snoozed, SessionState::Waiting, SessionState::Open] {
+            Box::pin(close_encrypted(&app, caller.site, state)).await?;
+        }
+    }
     change(&app, &caller, KeyringChange::Reset).await
+}
+
+/// Closes the site's encrypted conversations in this state. Without keys, neither side could continue them.
+async fn close_encrypted(app: &App, site: SiteId, state: SessionState) -> Result<(), Problem> {
+    let (site, state, mut after) = (Some(site), Some(state), None);
+    loop {
+        let request = SessionsRequest { site, state, agent: None, visitor: None, after, limit: LIMIT_MAX };
+        let found = find_sessions(app, request).await;
+        if !found.missing.is_empty() {
+            return Err(Problem::unavailable("some conversations cannot be closed now, so the keys remain: try again"));
+        }
+        for session in found.sessions.into_iter().map(|line| line.session) {
+            let view = sessions::of(app, session).await?;
+            if view.encrypted {
+                let reason = KEYS_DELETED_REASON.to_owned();
+                let close = Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason };
+                call_session(app, session, ShardCall::Propose(close)).await?;
+            }
+        }
+        after = found.next;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
 }
 
 async fn add_key(app: Data<App>, caller: ReqData<Caller>, Json(new): Json<NewSiteKey>) -> Answer<Keyring> {

@@ -286,12 +286,17 @@ fn from_items(items: Vec<(String, Appearance)>) -> Appearance {
 /// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be
 /// read now.
 pub(super) async fn widget_name(node: &ClusterNode, site: SiteId) -> Option<String> {
+    stored(node, site).await?.name
+}
+
+/// The appearance without its logo, for callers on the cluster's runtime.
+pub(crate) async fn stored(node: &ClusterNode, site: SiteId) -> Option<Appearance> {
     let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
     let shard = node.router.shard_of(Target::Desk(site));
     let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {
         return None;
     };
-    serde_json::from_str::<Appearance>(&items.iter().find(|item| item.name == ITEM)?.text).ok()?.name
+    serde_json::from_str::<Appearance>(&items.iter().find(|item| item.name == ITEM)?.text).ok()
 }
 
 #[cfg(test)]

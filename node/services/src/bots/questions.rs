@@ -177,7 +177,8 @@ impl Bots {
         let site = self.site(shard.peek(|state, rows| state.is_open(rows, session)).ok()??.0);
         let bot = self.bots_of(&site).into_iter().find(|known| known.id == bot)?;
         let llm = self.llm(site.id, bot.settings().llm.as_ref()?).filter(|llm| llm.settings.on)?;
-        let (view, events) = read(shard, session)?;
+        // An encrypted conversation would refuse the summary.
+        let (view, events) = read(shard, session).filter(|(view, _)| !view.is_encrypted)?;
         let (first_seq, _) = crate::transcript::conversation(&events, None)?;
         let history = turns(&events[events.partition_point(|event| event.seq < first_seq)..]);
         // An agent reads a single question faster than its summary.
@@ -185,7 +186,7 @@ impl Bots {
         let (task, user) = (Task::Summary { history, notes: Vec::new() }, user_of(session, true));
         let reply = self.call_llm(&site, &llm, |endpoint| Call::assist(endpoint, &task, &user), |_| {}).await.ok()?;
         // The visitor may have been erased in the meantime.
-        read(shard, session).filter(|(now, _)| now.conversations == view.conversations)?;
+        read(shard, session).filter(|(now, _)| now.conversations == view.conversations && !now.is_encrypted)?;
         let (from, device, cid) = (Party::Bot(bot.id), bot.display_name().into(), format!("summary-{seq}").into());
         let act = Act::Note { text: reply.text, mentions: Vec::new() };
         shard.propose_and_wait(&Command::Act { session, site: Some(site.id), from, device, n: 0, cid, act }).await;

@@ -2,6 +2,7 @@
 //! Invariant: user content adds no markup beyond the Markdown subset. No name can add a header, and composing the same
 //! email again gives the same result.
 
+use super::encrypted::EncryptedChat;
 use super::texts;
 use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, escaped, lines};
 use channels::email::reply_address::{self, epoch_day};
@@ -39,6 +40,8 @@ pub struct EmailContext {
     pub key: Option<EmailKey>,
     /// The time from which their expiry is counted, in milliseconds since 1970.
     pub now_ms: u64,
+    /// Set if the visitor cannot reply by email because of end-to-end encryption.
+    pub encrypted: Option<EncryptedChat>,
 }
 
 impl EmailContext {
@@ -67,7 +70,8 @@ impl EmailContext {
 
     /// The address to which `visitor` can reply, if the site accepts replies.
     fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
-        reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms)
+        let replies_to = site.replies_to.filter(|_| self.encrypted.is_none())?;
+        reply_address::signed(replies_to, session, self.key.as_ref()?, visitor, self.now_ms)
     }
 
     fn name(&self) -> Option<&str> {
@@ -215,7 +219,9 @@ pub fn sent_text(
     let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
     for texts in texts::ALL {
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
-        paragraphs.extend([texts.missed_intro, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
+        paragraphs.extend(
+            [texts.missed_intro, texts.answer, texts.open_chat, texts.unsubscribe, texts.cut].map(str::to_owned),
+        );
     }
     let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
         let files: String = line.files.iter().map(|name| file_label(name)).collect();
@@ -351,8 +357,12 @@ fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailP
     let base = site.rules.base_url.trim_end_matches('/');
     let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session));
     let reply_to = facts.reply_to(site, email.session, &to.email);
-    let (answer_text, answer_html) = match reply_to {
-        Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
+    let (answer_text, answer_html) = match &facts.encrypted {
+        Some(EncryptedChat { url: Some(url) }) => {
+            (format!("{} {url}\n\n", texts.open_chat), link(texts.open_chat, url))
+        }
+        Some(EncryptedChat { url: None }) => (format!("{}\n\n", texts.open_chat), paragraph(texts.open_chat)),
+        None if reply_to.is_some() => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
         None => (String::new(), String::new()),
     };
     let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);

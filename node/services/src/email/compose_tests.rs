@@ -75,6 +75,7 @@ fn facts(events: Vec<Event>) -> EmailContext {
         facts: Vec::new(),
         key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))),
         now_ms: 1_795_420_800_000,
+        encrypted: None,
     }
 }
 

@@ -5,9 +5,9 @@
 
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::InFlight;
-use super::presence;
 use super::refusals::Fault;
 use super::sender::{Mailer, SendError};
+use super::{encrypted, presence};
 use crate::transcript::DisplayNames;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
@@ -383,9 +383,10 @@ impl EmailWorker {
         // The shards of version 1 cannot check the signature of a reply.
         let replies_to =
             mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
-        let Ok(facts) = self.facts(email, &view, preferences.key) else {
+        let Ok(mut facts) = self.facts(email, &view, preferences.key) else {
             return record(failed(email, "the conversation cannot be read now".to_owned()));
         };
+        facts.encrypted = encrypted::chat_of(&self.node, &view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         // Builds of version 1 do not know the outcome `ConfirmationRequested`.
@@ -430,7 +431,16 @@ impl EmailWorker {
         let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
-        Ok(EmailContext { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
+        Ok(EmailContext {
+            events,
+            cut: first > email.first,
+            read,
+            attributes,
+            facts,
+            key,
+            now_ms: now_ms(),
+            encrypted: None,
+        })
     }
 
     /// Logs a change. Returns false if it was refused or the result is unknown.

@@ -9,6 +9,7 @@ mod in_flight;
 
 // The contents of emails.
 pub mod compose;
+pub mod encrypted;
 mod link_email;
 pub mod texts;
 

@@ -13,6 +13,8 @@ pub struct Texts {
     pub missed_intro: &'static str,
     /// Shown below missed messages if the visitor can reply by email.
     pub answer: &'static str,
+    /// Shown instead of `answer` if the conversation is end-to-end encrypted. A link may follow.
+    pub open_chat: &'static str,
     /// Text of the email that asks a recipient to confirm the address.
     pub confirm_intro: &'static str,
     pub confirm: &'static str,
@@ -41,6 +43,7 @@ const ENGLISH: Texts = Texts {
     missed: "New messages from",
     missed_intro: "You received new messages while you were away:",
     answer: "Reply to this email to continue the conversation.",
+    open_chat: "This chat is end-to-end encrypted. To read and reply, open it in the browser that you used before.",
     confirm_intro: "You have new messages. Someone asked us to send them to this email address. If that was you, please confirm below. Otherwise, you can ignore this email.",
     confirm: "Send messages to this address",
     confirmed: "Thank you. We will send any messages you miss to this address.",
@@ -59,6 +62,7 @@ const CHINESE: Texts = Texts {
     missed: "您有新消息：",
     missed_intro: "您离开期间收到以下消息：",
     answer: "直接回复此邮件即可继续对话。",
+    open_chat: "此对话已端到端加密。请在之前使用的浏览器中打开对话，查看并回复。",
     confirm_intro: "您有新消息。有人留下了此邮箱地址以接收消息。如果是您本人，请确认；否则请忽略本邮件。",
     confirm: "向此邮箱发送消息",
     confirmed: "谢谢。您错过的消息将发送到此邮箱。",

@@ -7,11 +7,13 @@ pub use outbound::{Attempt, Outbound};
 use crate::app::App;
 use crate::attachments::{check_visitor, from_channel};
 use actix_web::web::Data;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use host::{Error, FetchError, File, Host, Request, Response};
 use node_base::util::background;
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::Target;
+use proto::log::command::{Command, Target};
+use proto::model::notice::NOTICES_SINCE;
 use proto::peer::{ShardCall, ShardReply};
 use tokio::sync::Semaphore;
 
@@ -24,6 +26,10 @@ pub struct NodeHost(pub Data<App>);
 impl Host for NodeHost {
     async fn call(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
         let app = &self.0;
+        // A leader of an earlier release could not decode the command.
+        if matches!(call, ShardCall::Propose(Command::Notice { .. })) && app.cluster.version() < NOTICES_SINCE {
+            return Err(Error::new(422, UPGRADE_PENDING_TEXT));
+        }
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.

@@ -13,8 +13,9 @@ use plugins::{Action, Hook, Input};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
+use proto::model::notice::{NOTICES_SINCE, Notice, SystemNote};
 use proto::peer::feed::event_id;
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
 /// The start of the device name under which a plug-in writes.
@@ -74,8 +75,7 @@ pub fn act_of(action: Action) -> Option<Act> {
 impl Writer<'_> {
     async fn apply(&self, number: u32, action: Action) -> ShardReply {
         let (session, site, from) = (self.session, self.view.site, Party::System);
-        let (device, cid) =
-            (format!("{DEVICE_PREFIX}{}", self.plugin.row.id).into(), format!("{}-{number}", self.seq).into());
+        let (device, cid) = (format!("{DEVICE_PREFIX}{}", self.plugin.row.id).into(), format!("{}-{number}", self.seq));
         let recipient = match action {
             Action::Handoff { .. } if self.view.bot.is_none() => None,
             Action::Transfer { agent: Some(agent), .. } => Some(Recipient::Agent(agent)),
@@ -84,9 +84,14 @@ impl Writer<'_> {
             }
             _ => None,
         };
+        if let Some(to) = recipient {
+            let text = format!("The plug-in {} requested a transfer.", self.plugin.key.name);
+            let note = SystemNote { site, session, device, cid, text, notice: Notice::PluginTransfer };
+            return self.transfer(to, note).await;
+        }
         let act = match action {
             Action::Say(text) => {
-                let (text, attachments) = (text.into(), Vec::new());
+                let (cid, text, attachments) = (cid.into(), text.into(), Vec::new());
                 return self
                     .propose(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments })
                     .await;
@@ -98,22 +103,22 @@ impl Writer<'_> {
                 let until_ms = cluster::shard::now_ms() + u64::from(seconds) * 1_000;
                 Some(Act::Snooze { conversation: self.view.conversations, until_ms })
             }
-            _ if recipient.is_some() => {
-                act_of(Action::Note(format!("The plug-in {} requested a transfer.", self.plugin.key.name)))
-            }
             other => act_of(other).map(|act| with_site_spelling(self.hub, site, act)),
         };
         let Some(act) = act else { return ShardReply::Done };
-        match (self.propose(Command::Act { session, site: Some(site), from, device, n: 0, cid, act }).await, recipient)
-        {
-            // A retry gets the same seq for the note, and is refused if the conversation has moved since then.
-            (ShardReply::Sent { seq, .. }, Some(to)) => {
-                let actor = Actor { site, agent: None, can_manage_all: true, can_exceed_capacity: false };
-                let moved = conversation_actions::transfer((&self.node, self.hub), actor, session, to, seq).await;
-                moved.err().unwrap_or(ShardReply::Done)
-            }
-            (reply, _) => reply,
+        self.propose(Command::Act { session, site: Some(site), from, device, n: 0, cid: cid.into(), act }).await
+    }
+
+    /// Writes the note first. A retry gets the same seq, and is refused if the conversation has moved since then.
+    async fn transfer(&self, to: Recipient, note: SystemNote) -> ShardReply {
+        let mut reply = self.propose(note.detailed()).await;
+        if matches!(reply, ShardReply::Refused(Refused::PlainText)) && self.node.version() >= NOTICES_SINCE {
+            reply = self.propose(note.fixed()).await;
         }
+        let ShardReply::Sent { seq, .. } = reply else { return reply };
+        let actor = Actor { site: note.site, agent: None, can_manage_all: true, can_exceed_capacity: false };
+        let moved = conversation_actions::transfer((&self.node, self.hub), actor, note.session, to, seq).await;
+        moved.err().unwrap_or(ShardReply::Done)
     }
 
     async fn propose(&self, command: Command) -> ShardReply {

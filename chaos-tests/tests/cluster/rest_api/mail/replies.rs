@@ -2,6 +2,7 @@
 
 use super::*;
 use chaos_tests::http::Connection;
+use everdesk_client::encryption::{KeyringApi, SigningKey, Suite, VisitorSession, site_key};
 
 const PATH: &str = "/v1/mail/inbound/mime";
 
@@ -91,4 +92,47 @@ async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     let blocked = deliver(&mail, &bearer, &reply_email("ada@example.com", to, 4)).await?;
     ensure!(blocked.status == 403 && blocked.text().contains("blocked"), "{}", blocked.text());
     mail.ann.check()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn encrypted_conversation_links_to_the_chat_and_reports_a_reply() -> anyhow::Result<()> {
+    let (mail, ada) = (MailSite::with_nodes(1).await?, "ada@example.com");
+    let (addr, page) = (&mail.cluster.node(1).client, "https://chat.shop.example/chat/");
+    let reply_addresses = || -> Vec<String> {
+        let reply_to = |delivery: &Incoming| {
+            let parsed = MessageParser::default().parse(&delivery.text)?;
+            Some(parsed.reply_to()?.first()?.address()?.to_owned())
+        };
+        mail.server.accepted().iter().filter(|delivery| delivery.to == [ada]).filter_map(reply_to).collect()
+    };
+    let (session, token, visitor) = mail.visitor(ada).await?;
+    drop(visitor);
+    mail.ann.client.send(session, "your order has left").await?;
+    mail.wait_for_emails(ada, 1).await?;
+    let earlier = reply_addresses();
+
+    let (keyring, signing) = (KeyringApi::new(addr, &mail.owner), SigningKey::generate(Suite::P256));
+    keyring.add_key(&signing.next_site_key(&keyring.get().await?)?).await?;
+    keyring.enable(true).await?;
+    let mut keys = VisitorSession::new(session, &signing.fingerprint());
+    keys.start_conversation(&site_key(addr, SITE).await?)?;
+    let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
+    let me = Party::Visitor(view["visitor"].as_str().context("no visitor")?.parse()?);
+    let visitor = Person::start(Config::new(mail.cluster.clients_from(0), token, me));
+    visitor.client.send_content(session, keys.encrypt(&"hello".into())?).await?;
+    mail.report_facts(&visitor, session, &[("page", page)]).await?;
+    drop(visitor);
+    // A node cannot tell whose key made the ciphertext.
+    mail.ann.client.send_content(session, keys.encrypt(&"reply".into())?).await?;
+    let emails = mail.wait_for_emails(ada, 2).await?;
+    let locked = emails.iter().find(|email| email.text.contains('🔒')).context("no email about the encrypted reply")?;
+    ensure!(locked.text.contains(page) && !locked.text.contains("Reply to this email"), "{locked:?}");
+    ensure!(reply_addresses() == earlier, "the email has a Reply-To address");
+
+    let bearer = format!("Bearer {}", create_key(addr, &mail.owner, "mail", &["mail:receive"]).await?);
+    let reply = reply_email(ada, earlier.first().context("no Reply-To address")?, 1);
+    ensure!(deliver(&mail, &bearer, &reply).await?.status == 422);
+    let stored = mail.call_ok("GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string();
+    ensure!(stored.contains("An email reply was refused.") && !stored.contains("Thank you"), "{stored}");
+    Ok(())
 }

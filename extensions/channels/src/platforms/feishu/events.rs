@@ -3,6 +3,7 @@
 
 use crate::wire::{encode, one_line, text};
 use crate::{Content, InboundEvent, Media, Sender};
+use proto::model::notice::Notice;
 use serde_json::Value;
 
 /// `None`: the event is of another type, or is not a person's message in a private chat.
@@ -45,7 +46,12 @@ fn parse_approval(event: &Value) -> Option<InboundEvent> {
     let (session, _) = uuid.split_once('-').filter(|(_, seq)| seq.parse::<u64>().is_ok())?;
     let status = one_line(event["status"].as_str().filter(|&status| status != "PENDING")?, 32).to_ascii_lowercase();
     let text = format!("Feishu approval {}: {status}", one_line(event["instance_code"].as_str()?, 64));
-    let content = Content::Note { session: session.parse().ok()?, text };
+    let notice = match status.as_str() {
+        "approved" => Notice::ApprovalGranted,
+        "rejected" => Notice::ApprovalRejected,
+        _ => Notice::ApprovalWithdrawn,
+    };
+    let content = Content::Note { session: session.parse().ok()?, text, notice };
     Some(InboundEvent { id: format!("approval/{uuid}/{status}"), from: Sender::default(), at_ms: 0, content })
 }
 
