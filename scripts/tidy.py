@@ -249,6 +249,19 @@ def check_crate_sizes():
             yield f"{folder}: {lines} lines, the limit is {node_layers.CRATE_LINES_MAX}: split the crate"
 
 
+# Ways to reach another system. Commands run outside the node, so they are exempt.
+CONNECTS = re.compile(r"Client::(builder|new)\(\)|reqwest::get|Stream::connect|connect_tokio1|UdpSocket|ureq::|Operator::new")
+
+
+def check_isolation():
+    for folder, sources in node_sources().items():
+        for name, code in sources.items():
+            is_exempt = name.startswith(("cli/", "testing/")) or name.endswith("tests.rs")
+            code = code.split("#[cfg(test)]\nmod tests")[0]
+            if not is_exempt and CONNECTS.search(code) and "isolation::check()" not in code:
+                yield f"{folder}{name}: call isolation::check() before connecting, or a restored copy connects too"
+
+
 def counts():
     """The name of each count that may only shrink -> the places that it counts."""
     cycles = [
@@ -417,6 +430,7 @@ CHECKS = {
     "headers": check_headers,
     "dependencies": check_dependencies,
     "crate-sizes": check_crate_sizes,
+    "isolation": check_isolation,
     "counts": check_counts,
     "links": check_links,
     "paths": check_paths,

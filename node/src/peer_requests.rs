@@ -13,6 +13,7 @@ use node_admin::api::message_trace::{self, TraceRequest};
 use node_admin::api::node_requests::{
     EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
 };
+use node_admin::api::promotion::{self, QueuedRequest};
 use node_admin::api::replicas::{ReplicaState, ReplicasRequest};
 use node_admin::api::shards::TransferLeaderRequest;
 use node_admin::api::sockets::{self, SocketsRequest};
@@ -94,6 +95,7 @@ handlers! {
     UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
     MetricsRequest => |_| Ok(activity.recent_metrics.all()),
     LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
+    QueuedRequest => |_| read(node, |node| Ok(promotion::local_queues(node))).await,
     AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
     LeaderHistoryRequest => |_| Ok(activity.leaders.snapshot()),
     TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),

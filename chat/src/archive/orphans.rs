@@ -82,9 +82,22 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn orphan_objects(&self, rows: &dyn Rows, limit: usize) -> Result<Vec<OrphanObject>, ApplyError> {
+        self.orphan_objects_from(rows, None, limit)
+    }
+
+    /// Like [`Shard::orphan_objects`], starting at an object that an earlier call returned.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn orphan_objects_from(
+        &self,
+        rows: &dyn Rows,
+        from: Option<&OrphanObject>,
+        limit: usize,
+    ) -> Result<Vec<OrphanObject>, ApplyError> {
+        let from = from.map_or((SessionId(0), 0), |object| (object.session, xxh3_128(object.name.as_bytes())));
         let mut found: BTreeMap<ObjectKey, ObjectRow> = BTreeMap::new();
         let mut failure = None;
-        rows.scan(keys::OBJECTS, None, false, &mut |key, value| {
+        rows.scan(keys::OBJECTS, Some(&keys::object(from)[..]), false, &mut |key, value| {
             match (keys::read_object(key), rows::decode::<ObjectRow>("object", value)) {
                 // An entry in memory is newer than its row.
                 (Some(key), Ok(row)) if self.objects.peek(&key).is_none() => drop(found.insert(key, row)),
@@ -97,7 +110,7 @@ impl Shard {
         if let Some(error) = failure {
             return Err(error);
         }
-        let in_memory = self.objects.range((SessionId(0), 0)).filter_map(|(key, row)| Some((*key, row.clone()?)));
+        let in_memory = self.objects.range(from).filter_map(|(key, row)| Some((*key, row.clone()?)));
         found.extend(in_memory.take(limit));
         let to_orphan = |((session, _), row): (ObjectKey, ObjectRow)| OrphanObject {
             session,

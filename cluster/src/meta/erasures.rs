@@ -17,6 +17,19 @@ impl MetaState {
         self.erasures.len() >= ERASURES_MAX || self.lineage.is_some()
     }
 
+    /// Adds the erasures that a restore repeats, so that platforms and mailboxes cannot deliver their messages again.
+    pub fn import_erasures(&mut self, erased: impl Iterator<Item = (SessionId, u64)>) {
+        for (session, at_ms) in erased {
+            let row = self.erasures.entry(session).or_insert(ErasureRow { at_ms });
+            row.at_ms = row.at_ms.max(at_ms);
+        }
+        let mut by_age: Vec<_> = self.erasures.iter().map(|(session, row)| (row.at_ms, *session)).collect();
+        by_age.sort_unstable();
+        for (_, session) in &by_age[..by_age.len().saturating_sub(ERASURES_MAX)] {
+            self.erasures.remove(session);
+        }
+    }
+
     pub(super) fn record_erasures(&mut self, now_ms: u64, sessions: Vec<SessionId>) -> MetaReply {
         for session in sessions {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });

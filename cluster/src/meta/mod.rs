@@ -11,11 +11,14 @@ mod connectors;
 mod erasures;
 mod keyrings;
 mod machine;
+mod missing_secrets;
 mod names;
 mod operators;
+mod outgoing_ids;
 mod plan;
 mod plugins;
 mod profiles;
+mod promotion;
 mod restore;
 mod revisions;
 mod rows;
@@ -30,6 +33,7 @@ mod webhooks;
 pub use access::IDEMPOTENCY_BODY_BYTES_MAX;
 pub use audit_queue::prepend_queued_audit;
 pub use machine::MetaMachine;
+pub use outgoing_ids::OutgoingIds;
 pub use plan::{
     GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, next_placements, preferred_leaders, replicas_on,
 };

@@ -19,6 +19,8 @@ pub struct NewClusterParams {
     pub at_ms: u64,
     /// True when restored from a backup, false when recovered from the remaining data directories.
     pub restored: bool,
+    /// The restored cluster contacts no other system until it is promoted.
+    pub is_copy: bool,
     /// `None`: the old token stays valid.
     pub admin_token: Option<TokenHash>,
     /// argon2id hash in PHC form; `None`: the old password stays valid.
@@ -88,6 +90,11 @@ impl MetaState {
             self.replicas.insert(replica, ReplicaRow { shard, node, founder: false, retired: false, leaving: false });
             replicas.insert(shard, replica);
         }
+        self.start_timed_ids(params.at_ms);
+        if params.restored {
+            self.reset_promotion(params.is_copy);
+            self.guess_omitted_secrets();
+        }
         Ok((node, replicas))
     }
 
@@ -120,7 +127,7 @@ impl MetaState {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use proto::ids::SiteId;
     use proto::log::command::MetaCommand;
@@ -129,7 +136,7 @@ mod tests {
         NodeAddress { peer: "p".into(), client: "c".into(), admin: "a".into() }
     }
 
-    fn founded() -> MetaState {
+    pub fn founded() -> MetaState {
         let mut state = MetaState::default();
         let (admin_token, admin_password) = ([1; 32], String::new());
         state.apply(
@@ -144,11 +151,12 @@ mod tests {
         state
     }
 
-    fn params(cluster: u128) -> NewClusterParams {
+    pub fn params(cluster: u128) -> NewClusterParams {
         NewClusterParams {
             cluster,
             at_ms: 5,
             restored: false,
+            is_copy: false,
             admin_token: None,
             admin_password: None,
             revokes_credentials: false,

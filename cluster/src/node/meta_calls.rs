@@ -2,6 +2,7 @@
 //! Invariant: only idempotent commands are repeated. All meta commands are idempotent.
 
 use super::{ClusterNode, StartError};
+use crate::meta::{MetaState, OutgoingIds};
 use crate::raft::Group;
 use crate::raft::types::Applied;
 use crate::shard::now_ms;
@@ -25,6 +26,10 @@ pub const UPGRADE_PENDING_TEXT: &str =
     "the cluster is being upgraded: this feature is available after `everdesk admin upgrade finalize`";
 
 impl ClusterNode {
+    pub fn outgoing_ids(&self) -> OutgoingIds {
+        self.with_meta(MetaState::outgoing_ids).unwrap_or_default()
+    }
+
     /// Logs a command in the meta group, through its leader, and waits until this node's replica has applied it too.
     pub async fn meta_propose(&self, command: MetaCommand, within: Duration) -> MetaReply {
         if command.version() > self.version() {

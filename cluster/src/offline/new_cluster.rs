@@ -56,6 +56,10 @@ pub struct RestoreSummary {
     pub revoked: RevokedCredentials,
     /// Sites that accept only visitors with a signed identity, and whose keys for that were lost with the old cluster.
     pub without_identity_keys: Vec<String>,
+    /// The names of the secrets that must be set again.
+    pub missing_secrets: Vec<String>,
+    /// Whether any site has a webhook.
+    pub has_webhooks: bool,
     /// Agents that appear in a shard but have no account, because the meta group's data was older. They cannot log in.
     pub unknown_agents: Vec<AgentId>,
 }
@@ -165,6 +169,8 @@ impl ClusterBuilder {
             reconciled,
             revoked,
             without_identity_keys,
+            missing_secrets: self.meta.missing_secrets(),
+            has_webhooks: !self.meta.webhooks.is_empty(),
             unknown_agents,
         })
     }

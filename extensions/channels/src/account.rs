@@ -22,6 +22,8 @@ pub struct Settings {
     pub away_text: String,
     /// When the account was added, in milliseconds since 1970.
     pub created_ms: u64,
+    /// Set if the account was added at format version 5 or later. Older ones keep the keys of their queued messages.
+    pub allows_timed_keys: bool,
     pub fields: BTreeMap<String, String>,
 }
 
@@ -44,6 +46,12 @@ impl Account {
     pub fn missing_field(&self) -> Option<&'static str> {
         let required = self.platform.spec().fields.iter().filter(|field| field.is_required);
         required.map(|field| field.name).find(|name| self.get(name).is_empty())
+    }
+
+    /// Whether keys must not repeat even without a restore. These platforms remember the keys of an earlier
+    /// installation, and their admins cannot reset them.
+    pub fn needs_timed_keys(&self) -> bool {
+        self.settings.allows_timed_keys && matches!(self.platform.spec().name, "wecom" | "feishu")
     }
 
     /// The URL of an API path, which starts with a slash.

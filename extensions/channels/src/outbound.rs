@@ -11,6 +11,7 @@ use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::attachment::Attachment;
 use proto::model::channel::{ChannelLink, FailureReason, QueuedSend};
+use sha2::{Digest, Sha256};
 
 /// The device name of messages that stand for the account's template.
 const TEMPLATE_DEVICE: &str = "channel-template";
@@ -53,6 +54,15 @@ impl Part {
             queued_send.parts_sent
         );
         Part { session, key, body }
+    }
+
+    /// Like [`Part::new`], with a key that also depends on when the message was queued. A restored or reinstalled
+    /// cluster reuses seqs, and platforms drop a message whose key they know.
+    pub fn timed(session: SessionId, queued_send: &QueuedSend, body: Body) -> Part {
+        let mut part = Part::new(session, queued_send, body);
+        let hash = Sha256::digest(format!("{session} {}", queued_send.since_ms));
+        part.key.replace_range(..12, &hex::encode(&hash[..6]));
+        part
     }
 
     /// The key with the whole session id, for platforms that echo arbitrary text in their status callbacks.

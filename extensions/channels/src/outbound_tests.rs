@@ -104,6 +104,16 @@ fn choices_that_do_not_fit_buttons_become_numbered_lines() {
 }
 
 #[test]
+fn timed_keys_differ_when_a_seq_is_reused() {
+    let key = |since_ms| {
+        let queued = QueuedSend { seq: 5, attempt: 0, parts_sent: 0, since_ms };
+        Part::timed(SESSION, &queued, text_part("hi", &[]).body).key
+    };
+    assert!(key(1) != key(2) && key(1) != text_part("hi", &[]).key);
+    assert_eq!(Reference::parse(&key(1)), Some(Reference { session: None, seq: 5, attempt: 0 }));
+}
+
+#[test]
 fn keys_and_references_identify_their_message() {
     let part = text_part("hi", &[]);
     assert_eq!(part.key, "abcdef012345_5_0_0");

@@ -3,6 +3,7 @@
 
 pub mod bare_node;
 pub mod http;
+pub mod isolation;
 pub mod leader_tasks;
 pub mod node_handle;
 pub mod peer_request;

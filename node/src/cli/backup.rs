@@ -37,7 +37,9 @@ pub enum BackupCommand {
         target: Target,
     },
     /// List the backups at a location, oldest first.
-    List { place: String },
+    List {
+        place: String,
+    },
     /// Read every chunk of one backup, or of all backups, and report any damage.
     Verify {
         place: String,
@@ -62,9 +64,13 @@ pub enum BackupCommand {
         /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, even if they were revoked later. Password links are always revoked.
         #[arg(long)]
         keep_credentials: bool,
+        /// Create a copy that contacts no other system until `everdesk backup promote`. Without this flag, the cluster is live when it starts.
+        #[arg(long)]
+        copy: bool,
         #[command(flatten)]
         encryption: EncryptionSettings,
     },
+    Promote(super::promote::PromoteArgs),
 }
 
 pub fn main(command: BackupCommand) -> anyhow::Result<()> {
@@ -80,9 +86,10 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
             BackupCommand::List { place } => list(&place).await,
             BackupCommand::Verify { place, id, .. } => verify(&place, id.as_deref(), &masters).await,
             BackupCommand::Prune { place, keep } => prune(&place, keep as usize).await,
-            BackupCommand::Restore { place, id, data_dir, keep_credentials, encryption } => {
-                restore(&place, id.as_deref(), data_dir, keep_credentials, &encryption, &masters).await
+            BackupCommand::Restore { place, id, data_dir, keep_credentials, copy, encryption } => {
+                restore(&place, id.as_deref(), data_dir, keep_credentials, copy, &encryption, &masters).await
             }
+            BackupCommand::Promote(args) => super::promote::main(&args),
         }
     })
 }
@@ -195,6 +202,7 @@ async fn restore(
     id: Option<&str>,
     dir: PathBuf,
     keeps_credentials: bool,
+    is_copy: bool,
     encryption: &EncryptionSettings,
     masters: &MasterKeys,
 ) -> anyhow::Result<()> {
@@ -202,7 +210,7 @@ async fn restore(
     let new = NewDirectory::make(&dir)?;
     let filled = async {
         encryption.open(&dir, masters)?;
-        restore_into(&place, id, masters, &dir, keeps_credentials).await
+        restore_into(&place, id, masters, &dir, keeps_credentials, is_copy).await
     };
     let (restored, password) = new.finish(filled.await)?;
     if restored.manifest.encryption.is_none() && !masters.0.is_empty() {
@@ -210,6 +218,11 @@ async fn restore(
     }
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
     super::print_new_cluster(&restored.restore_summary, &dir);
+    if is_copy {
+        println!("This is a copy, which sends and polls nothing. To go live, run `everdesk backup promote`.");
+    } else {
+        println!("The cluster is live when it starts. To take over the archive, run `everdesk backup promote`.");
+    }
     print_reapplied(&restored);
     for site in &restored.restore_summary.without_identity_keys {
         println!("{}", new_identity_key(site));
@@ -255,6 +268,7 @@ async fn restore_into(
     masters: &MasterKeys,
     dir: &Path,
     keeps_credentials: bool,
+    is_copy: bool,
 ) -> anyhow::Result<(Restored, Option<Secret>)> {
     let token = secrets::mint_plain_token("admin")?;
     let password = if keeps_credentials { None } else { Some(secrets::mint_password()?) };
@@ -262,6 +276,7 @@ async fn restore_into(
         cluster: super::random_u128()?,
         at_ms: now_ms(),
         restored: true,
+        is_copy,
         admin_token: Some(token.hash()),
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         revokes_credentials: !keeps_credentials,

@@ -16,6 +16,7 @@ mod knowledge;
 mod new_directory;
 mod output;
 mod plugin;
+mod promote;
 mod recover;
 mod show;
 mod terminal;
@@ -399,6 +400,10 @@ fn print_new_cluster(summary: &RestoreSummary, dir: &Path) {
     );
     if !summary.unknown_agents.is_empty() {
         println!("conversations are assigned to these agents, who have no account: {:?}", summary.unknown_agents);
+    }
+    promote::print_missing_secrets(&summary.missing_secrets);
+    if summary.has_webhooks {
+        println!("New events reuse seqs under new IDs. Reset every webhook receiver that detects duplicates by `seq`.");
     }
     let key = at_rest::Keyring::of(dir)
         .map(|keyring| format!(" and the master key {}", keyring.master().id()))

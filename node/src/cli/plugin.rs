@@ -112,7 +112,8 @@ fn try_module(args: TryArgs) -> anyhow::Result<()> {
     };
     let (id, attributes) = (id.unwrap_or(SessionId(0)), args.attribute.into_iter().collect());
     let session = Session { id, site: "test".into(), visitor: Default::default(), labels: Vec::new(), attributes };
-    let input = Input { id: seq.map(|seq| proto::peer::feed::event_id(id, seq)).unwrap_or_default(), hook, session };
+    let ids = cluster::meta::OutgoingIds::default();
+    let input = Input { id: seq.map(|seq| ids.event(id, seq, 0)).unwrap_or_default(), hook, session };
     let settings = Settings { hosts: args.host, config: args.config.into_iter().collect(), ..Settings::default() };
     let (settings, values) = (settings.validated().map_err(Error::msg)?, args.secret.into_iter().collect());
     let responses = args.response.iter().map(|file| read_text(file)).collect::<Result<VecDeque<_>, _>>()?;

@@ -56,6 +56,7 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         cluster: super::random_u128()?,
         at_ms: now_ms(),
         restored: false,
+        is_copy: false,
         admin_token: None,
         admin_password: None,
         revokes_credentials: false,

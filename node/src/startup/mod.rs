@@ -211,6 +211,10 @@ fn start_cluster(
     let bots = services.bots.clone();
     let indexes = Indexes::new(Some(config.data_dir.clone()));
     let make_hooks = tasks::start_with_hooks(hub.clone(), config.allow_drills, services, indexes);
+    let make_hooks = move |node: std::sync::Weak<ClusterNode>| {
+        node_base::isolation::follow(node.clone());
+        make_hooks(node)
+    };
     let started = handle.block_on(async move {
         let listener = tokio::net::TcpListener::from_std(peers)?;
         let password = move || secrets::hash_password(founding.expose()).map_err(|error| error.to_string());

@@ -17,11 +17,6 @@ pub struct FeedPage {
     pub first: u64,
 }
 
-/// The public id of an event. It never changes.
-pub fn event_id(session: SessionId, seq: u64) -> String {
-    format!("{session}-{seq}")
-}
-
 /// An event, and its number in the shard's feed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct FeedItem {

@@ -817,6 +817,14 @@ export interface components {
             about: "alert_targets";
             names: string[];
         } | {
+            about: "restored_copy";
+        } | {
+            about: "foreign_archive";
+        } | {
+            about: "missing_secrets";
+            count: number;
+            names: string[];
+        } | {
             about: "replica_copy";
             copy: components["schemas"]["CopyView"];
             shard: string;

@@ -71,6 +71,12 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':
       return t('warning.alert_targets', { names: joinWithAnd(t, cause.names) })
+    case 'restored_copy':
+      return t('warning.restored_copy')
+    case 'foreign_archive':
+      return t('warning.foreign_archive')
+    case 'missing_secrets':
+      return t('warning.missing_secrets', { total: cause.count, names: cause.names.join('; ') })
     case 'replica_copy':
       return describeCopy(cause, t)
     case 'replicas_behind':

@@ -64,6 +64,11 @@ export const clusterEn = {
   'warning.sm_files': "{node} is still using its previous SM2 certificate because the new files can't be used ({why}).",
   'warning.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
   'warning.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
+  'warning.restored_copy':
+    'This cluster is a restored copy, which sends and polls nothing. To go live, run: everdesk backup promote',
+  'warning.foreign_archive':
+    "Erasure and retention don't delete the original cluster's archive objects. Once it is stopped permanently, run: everdesk backup promote",
+  'warning.missing_secrets': "Backups don't contain secrets. Set them again ({total} in total): {names}",
   'warning.alert_targets':
     "No alerts are sent to {names}, because backups don't contain their URLs. Set them again under Alerts, or remove them.",
   'warning.copy': '{node} is copying {shard}: {sent} of {total}.',

@@ -1,6 +1,7 @@
 //! A site with an owner and a small knowledge base, and its visitors.
 
 use super::*;
+use crate::rest_api::restores::backup_dir;
 use crate::rest_api::{add_account, admin_call, call_ok};
 use chaos_tests::http::{Answer, Connection};
 use chaos_tests::person::Person;
@@ -65,18 +66,26 @@ impl Shop {
 
     /// Replaces the cluster with one that is restored from a new backup.
     pub async fn restore(&mut self) -> anyhow::Result<()> {
-        let backups = self.cluster.dir().join("backups").display().to_string();
-        self.cluster.command(&["backup", "create", &backups], "").await?;
+        self.back_up().await?;
+        self.restore_with(&[]).await.map(drop)
+    }
 
+    pub async fn back_up(&self) -> anyhow::Result<String> {
+        self.cluster.command(&["backup", "create", &backup_dir(&self.cluster)], "").await
+    }
+
+    /// Replaces the cluster with one that is restored from its newest backup. Returns what the command printed.
+    pub async fn restore_with(&mut self, flags: &[&str]) -> anyhow::Result<String> {
+        let backups = backup_dir(&self.cluster);
         let mut restored = Cluster::empty(&NODE_ARGS[..2])?;
         let dir = restored.dir().join("restored");
         let restore = ["backup", "restore", &backups, "--data-dir", &dir.display().to_string(), "--keep-credentials"];
-        restored.offline(&restore, "").await?;
+        let printed = restored.offline(&[&restore[..], flags].concat(), "").await?;
         let number = restored.add_node(Some(dir.clone()))?;
         restored.run(number).await?;
         chaos_tests::restored::wait_for_voters(&restored, DEFAULT_TIMEOUT).await?;
         self.cluster = restored;
-        Ok(())
+        Ok(printed)
     }
 
     pub async fn add_entries(&self) -> anyhow::Result<()> {

@@ -260,6 +260,42 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
     desk.check_reads(&desk.cluster).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()> {
+    let (old, new) = (Key::generate(), Key::generate());
+    let mut desk = Desk::start(1, Some((&old, "aes"))).await?;
+    let [location, restored, key_file, archive] = ["backups", "restored", "key", "archive"].map(|name| desk.path(name));
+    desk.cluster.command(&["backup", "create", &location], "").await?;
+    desk.cluster = Cluster::empty(&["--archive", &archive, KEY_FILE, &key_file])?;
+    let restore = ["backup", "restore", &location, "--keep-credentials", "--data-dir", &restored, KEY_FILE, &key_file];
+    desk.cluster.offline(&restore, "").await?;
+    desk.cluster.add_node(Some(restored.into()))?;
+    desk.cluster.run(1).await?;
+
+    let conversation = desk.paths[0].trim_end_matches("/transcript");
+    let view = call_ok(&desk.cluster, &desk.owner, "GET", conversation, None).await?;
+    let session = conversation.trim_start_matches("/v1/conversations/").parse()?;
+    let objects = || objects_of(Path::new(&archive), session);
+    // The log does not know this object, like one that the original wrote after the backup.
+    std::fs::write(objects()[0].with_file_name("90-99-0000000000000001"), "later")?;
+    let visitor = format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?);
+    call_ok(&desk.cluster, &desk.owner, "DELETE", &visitor, None).await?;
+    let warns = async || {
+        let view = admin_call(&desk.cluster, "GET", "/admin/v1/cluster", &json!({})).await?;
+        anyhow::Ok(view["health"]["causes"].to_string().contains("foreign_archive"))
+    };
+    ensure!(warns().await? && objects().len() >= 3);
+
+    desk.cluster.command(&["backup", "promote", "--yes"], "").await?;
+    wait::until("the objects are deleted", ARCHIVE_TIMEOUT, async || objects().is_empty().then_some(())).await?;
+    ensure!(!warns().await?);
+    write_keys(&key_file, &[&new, &old])?;
+    desk.run("rotate").await?;
+    desk.wait_for_state("encrypted").await?;
+    ensure!(StoredFile::list(desk.path(&format!("archive/keys/{}", old.id())).as_ref())?.is_empty());
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_wrong_key_changes_no_file() -> anyhow::Result<()> {
     let (home, key) = (tempfile::tempdir()?, Key::generate());

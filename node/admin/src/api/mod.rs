@@ -22,6 +22,7 @@ pub(crate) mod move_session;
 pub mod node_requests;
 pub mod nodes;
 mod profile;
+pub mod promotion;
 mod redundancy;
 pub mod replicas;
 pub(crate) mod sessions;

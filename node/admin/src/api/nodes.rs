@@ -169,7 +169,9 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let node_warnings =
         reported.into_iter().flat_map(|(node, list)| list.into_iter().map(move |what| (Some(node), what)));
     let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
-    let cluster_warnings = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
+    let restore = super::promotion::warnings(&app);
+    let cluster_warnings =
+        founder_token_warning(&app).into_iter().chain(alerts).chain(restore).map(|what| (None, what));
     let causes = node_warnings
         .chain(cluster_warnings)
         .map(|(node, what)| WarningView::new(node, what))

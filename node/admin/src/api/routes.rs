@@ -40,6 +40,7 @@ pub fn table() -> Vec<Route> {
     table.extend(setting_and_drill_routes());
     table.extend(backup_and_upgrade_routes());
     table.extend(crate::api::encryption::routes());
+    table.extend(crate::api::promotion::routes());
     table.extend(audit_routes());
     table
 }

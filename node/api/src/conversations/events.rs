@@ -16,7 +16,7 @@ use node_sockets::calls::shards::call_shard;
 use node_sockets::connection::client_event;
 use proto::client;
 use proto::ids::{SiteId, VisitorId};
-use proto::peer::feed::{FeedItem, FeedPage, event_id};
+use proto::peer::feed::{FeedItem, FeedPage};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -129,7 +129,7 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
         batch.is_behind |= is_truncated || next < head;
         for item in items.into_iter().take(room) {
             cursor.after[index] = Some(item.number);
-            batch.events.push((view(item), cursor.text()));
+            batch.events.push((view(app, item), cursor.text()));
         }
         if !is_truncated {
             cursor.after[index] = Some(next);
@@ -138,8 +138,8 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
     Ok(batch)
 }
 
-fn view(FeedItem { session, visitor, event, .. }: FeedItem) -> EventView {
-    let id = event_id(session, event.seq);
+fn view(app: &App, FeedItem { session, visitor, event, .. }: FeedItem) -> EventView {
+    let id = app.cluster.outgoing_ids().event(session, event.seq, event.ts_ms);
     EventView { id, visitor, event: client_event(session, visitor, &event, true).into_owned() }
 }
 

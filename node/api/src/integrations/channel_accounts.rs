@@ -138,6 +138,7 @@ pub async fn set(
     let old = find(&app, site, checked_name(&path.name)?).await;
     let mut account =
         old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(Account::clone(old)))?;
+    account.settings.allows_timed_keys |= old.is_none() && app.cluster.version() >= 5;
     update(&mut account, body)?;
     validate(&app, &account)?;
     let settings = serde_json::to_string(&account.settings).expect("settings are plain data");

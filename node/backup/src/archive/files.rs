@@ -6,6 +6,7 @@ use super::{Archive, ArchiveError};
 use actix_web::web::Bytes;
 use chat::LocalFile;
 use cluster::shard::{Shard, now_ms};
+use node_base::isolation;
 use node_base::node_handle::NodeHandle;
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
 use proto::model::archive::{ArchiveChange, FILE_PART_BYTES, FileObject};
@@ -62,7 +63,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
         let Some(handle) = handle.upgrade() else { return };
-        let Some(node) = handle.node() else { continue };
+        let Some(node) = handle.node().filter(|_| !isolation::is_active()) else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         progress.retain(|id, _| led.iter().any(|shard| shard.id == *id));

@@ -4,6 +4,7 @@
 mod cleanup;
 mod encrypted;
 mod files;
+mod inherited;
 mod marker;
 mod mover;
 mod pack;
@@ -108,6 +109,10 @@ impl Archive {
             keys: Default::default(),
             deleting: Default::default(),
         }))
+    }
+
+    pub fn is_configured(&self) -> bool {
+        self.place.is_some()
     }
 
     fn place(&self) -> Result<&BackupLocation, ArchiveError> {

@@ -3,14 +3,16 @@
 //! Invariant: an object is recorded in the log before it is written, and events refer to it only after it was read
 //! back. If the leader dies in between, the next one finds all leftovers.
 
+use super::inherited::InheritedObjects;
 use super::pack::{self, Packed};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
-use chat::{ApplyError, ArchivableRange, SessionSummary};
+use chat::{ApplyError, ArchivableRange, OrphanObject, SessionSummary};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use futures_util::StreamExt;
+use node_base::isolation;
 use node_base::node_handle::NodeHandle;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event};
@@ -57,6 +59,7 @@ impl Rules {
 struct Round {
     after: Option<SessionId>,
     paused_until: Option<Instant>,
+    next_orphan: Option<OrphanObject>,
 }
 
 /// Archives old events in the shards that this node leads, until the node stops. `day` is the length of a day, which
@@ -66,18 +69,20 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         return;
     }
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
+    let mut inherited = InheritedObjects::default();
     let mut marker_checked_at = Instant::now();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(handle) = handle.upgrade() else { return };
-        let Some(node) = handle.node() else { continue };
+        let Some(node) = handle.node().filter(|_| !isolation::is_active()) else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         let pass = ArchivePass::new(&archive, &node, day);
+        inherited.delete_erased(&pass, &node).await;
         for shard in &led {
-            pass.clear(shard).await;
             let round = rounds.entry(shard.id).or_default();
+            pass.clear(shard, &mut round.next_orphan).await;
             let is_paused = round.paused_until.is_some_and(|until| Instant::now() < until);
             if is_paused || !rules.values().any(Rules::applies_to_events) {
                 continue;
@@ -85,7 +90,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
             match pass.process_slice(shard, &rules, round.after).await {
                 Ok(next) => {
                     let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
-                    *round = Round { after: next, paused_until: resume_at };
+                    (round.after, round.paused_until) = (next, resume_at);
                 }
                 Err(error) => tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
             }

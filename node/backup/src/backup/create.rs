@@ -9,7 +9,7 @@ use super::work::{Job, JobKind, Progress, mark, remove_marker};
 use super::{BackupError, BackupLocation};
 use crate::encryption::Encryption;
 use at_rest::{Cipher, Key};
-use cluster::meta::SECRET_KINDS;
+use cluster::meta::{MetaState, SECRET_KINDS};
 use cluster::node::{BackupSnapshot, BackupSnapshotError, ClusterNode};
 use cluster::shard::now_ms;
 use futures_util::future::BoxFuture;
@@ -171,6 +171,9 @@ impl BackupWriter {
             let is_last = page.is_none();
             if let Some(tail) = self.audit_tail.as_ref().filter(|_| is_last && shard == META_SHARD) {
                 tail.add_to(&self.node, &mut packer.meta_rows).await?;
+            }
+            if is_last && shard == META_SHARD {
+                packer.meta_rows.extend(self.node.with_meta(MetaState::omitted_secrets_row));
             }
             let pack = tokio::task::spawn_blocking(move || {
                 let packed = match page {

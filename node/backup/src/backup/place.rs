@@ -4,6 +4,7 @@
 use super::BackupError;
 use super::directory::Directory;
 use futures_util::{StreamExt, TryStreamExt};
+use node_base::isolation;
 use opendal::layers::{RetryLayer, TimeoutLayer};
 use opendal::{ErrorKind, Operator, services};
 use std::ops::Range;
@@ -70,6 +71,7 @@ impl BackupLocation {
     /// # Errors
     /// `Location`.
     pub async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
+        isolation::check().map_err(|why| BackupError::Busy(why.into()))?;
         let Some(directory) = self.directory.clone() else {
             return self.store.write(path, bytes).await.map(drop).map_err(|cause| self.failed("write", path, cause));
         };
@@ -166,6 +168,7 @@ impl BackupLocation {
     pub async fn delete(&self, paths: impl Iterator<Item = String>) -> Result<(), BackupError> {
         /// The maximum number of concurrent requests.
         const CONCURRENCY: usize = 8;
+        isolation::check().map_err(|why| BackupError::Busy(why.into()))?;
         let delete = |path: String| async move {
             self.store.delete(&path).await.map_err(|cause| self.failed("delete", &path, cause))
         };

@@ -68,6 +68,7 @@ pub async fn restore(
     state.apply(fresh.at_ms, setup_link::revoke());
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
     let erasures: Vec<_> = erasures.collect();
+    state.import_erasures(since.erased.iter().filter_map(|(id, at_ms)| Some((*id, (*at_ms)?))));
     let (mut erased, mut maybe_erased) = (0, Vec::new());
     let mut builder = ClusterBuilder::begin(dir, state, at(meta_group), fresh)?;
     let shards: Vec<_> = builder.data_shards().collect();

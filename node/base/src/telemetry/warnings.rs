@@ -102,6 +102,16 @@ pub enum Warning {
     EncryptionStalled { why: String },
     /// These alert targets receive nothing, because a restore does not bring back their URLs.
     AlertTargets { names: Vec<String> },
+    /// The cluster is a restored copy, which contacts no other system.
+    RestoredCopy,
+    /// The cluster was restored, and does not delete the archive objects of the original.
+    ForeignArchive,
+    /// A restore did not bring back these secrets.
+    MissingSecrets {
+        count: usize,
+        /// The first ten.
+        names: Vec<String>,
+    },
     /// The node is receiving a copy of a shard, or waits for one.
     ReplicaCopy {
         #[schema(value_type = String, example = "g1")]
@@ -150,9 +160,7 @@ impl fmt::Display for Warning {
             Warning::SlowLink { to, answer_ms } => {
                 write!(out, "the network to {} is slow: a response took {answer_ms} ms", names(to))
             }
-            Warning::CutLink { to } => {
-                write!(out, "cannot reach {to}, although other nodes can: check the network between them")
-            }
+            Warning::CutLink { to } => write_cut_link(out, *to),
             Warning::LossyLink { to, percent } => {
                 write!(out, "the network to {} is losing {percent}% of packets, which delays messages", names(to))
             }
@@ -193,6 +201,9 @@ impl fmt::Display for Warning {
                 "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
                 names.join(", ")
             ),
+            Warning::RestoredCopy => out.write_str(RESTORED_COPY),
+            Warning::ForeignArchive => out.write_str(FOREIGN_ARCHIVE),
+            Warning::MissingSecrets { count, names } => write_missing_secrets(out, *count, names),
             Warning::ReplicaCopy { shard, copy } => write!(out, "copying {shard}: {copy}"),
             Warning::ReplicasBehind { shards } => write!(out, "catching up on {}", names(shards)),
             Warning::NodesRequired { nodes } => write!(out, "Do not stop {}", names(nodes).replace(", ", " or ")),
@@ -201,6 +212,19 @@ impl fmt::Display for Warning {
             }
         }
     }
+}
+
+const RESTORED_COPY: &str =
+    "This cluster is a restored copy, which sends and polls nothing: run `everdesk backup promote` to go live";
+const FOREIGN_ARCHIVE: &str = "Erasure and retention do not delete the original cluster's archive objects: once it is stopped permanently, run `everdesk backup promote`";
+
+fn write_cut_link(out: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
+    write!(out, "cannot reach {to}, although other nodes can: check the network between them")
+}
+
+fn write_missing_secrets(out: &mut fmt::Formatter<'_>, count: usize, names: &[String]) -> fmt::Result {
+    let more = if count > names.len() { "; see `everdesk admin backups promotion` for the rest" } else { "" };
+    write!(out, "Set these secrets again, because backups do not contain them: {}{more}", names.join("; "))
 }
 
 fn write_expiry(out: &mut fmt::Formatter<'_>, kind: &str, expires_ms: u64, expired: bool) -> fmt::Result {

@@ -2,6 +2,7 @@
 //! Invariant: it connects only to validated addresses, even if a name resolves differently later or a receiver
 //! redirects.
 
+use crate::isolation;
 use actix_web::http::header::HttpDate;
 use host::FetchError;
 use ipnet::IpNet;
@@ -117,6 +118,7 @@ impl Allowed {
     /// # Errors
     /// The host has no address that may be called.
     pub async fn resolve(&self, host: &str, port: u16) -> Result<CheckedAddresses, &'static str> {
+        isolation::check()?;
         let found = tokio::time::timeout(EGRESS_TIMEOUT, tokio::net::lookup_host((host, port))).await;
         let found = found.ok().and_then(Result::ok).ok_or("the server's name could not be resolved")?;
         let addresses: Vec<SocketAddr> = found.filter(|address| self.has(address.ip())).collect();
@@ -300,6 +302,7 @@ impl Egress {
     /// See `FetchError`.
     pub async fn send(&self, request: reqwest::Request) -> Result<reqwest::Response, FetchError> {
         self.allowed.check(request.url()).map_err(|why| FetchError::Refused(why.to_owned()))?;
+        isolation::check().map_err(|why| FetchError::Failed(why.to_owned()))?;
         self.client.execute(request).await.map_err(|error| FetchError::Failed(reason(&error)))
     }
 
@@ -308,7 +311,7 @@ impl Egress {
     /// `Failed`.
     pub async fn post(&self, url: Url, headers: HeaderMap, body: impl Into<Body>) -> Result<(), Failed> {
         let failed = |why: String| Failed { why, ..Failed::default() };
-        self.allowed.check(&url).map_err(|why| failed(why.to_owned()))?;
+        self.allowed.check(&url).and_then(|()| isolation::check()).map_err(|why| failed(why.to_owned()))?;
         let sent = self.client.post(url).headers(headers).body(body).send().await;
         let mut answer = sent.map_err(|error| failed(reason(&error)))?;
         let status = answer.status();

@@ -9,7 +9,6 @@ use plugins::{Action, Hook, Input};
 use proto::ids::{SessionId, SiteId};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
-use proto::peer::feed::event_id;
 
 impl Bots {
     /// Returns whether a plug-in answered or handed off. `conversation` is `None` for a test in the admin pages.
@@ -22,6 +21,7 @@ impl Bots {
         answer: &mut BotAnswer,
     ) -> bool {
         let (id, seq) = (conversation.map_or(SessionId(0), |(id, _)| id), answer.record.question_seq);
+        let ids = self.node().map(|node| node.outgoing_ids()).unwrap_or_default();
         for name in &bot.settings().plugins {
             let found = self.node().and_then(|node| self.plugins.named(&node, site, name));
             let Some(plugin) = found.filter(|plugin| plugin.settings.on) else { continue };
@@ -36,7 +36,7 @@ impl Bots {
                 }
             }
             let hook = Hook::Question { seq, text: text.to_owned(), bot: bot.name.clone() };
-            let actions = plugin.ask(&Input { id: event_id(id, seq), hook, session }).await;
+            let actions = plugin.ask(&Input { id: ids.question(id, seq), hook, session }).await;
             actions.into_iter().for_each(|action| add(answer, action));
             answer.acts.truncate(BOT_ACTS_MAX);
             if answer.record.step.is_some() || answer.record.handoff.is_some() {

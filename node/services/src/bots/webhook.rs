@@ -23,8 +23,8 @@ impl Bots {
                 .filter_map(|(id, row)| Some((row.rules.url.clone(), state.webhook_secrets.get(id)?.clone())))
                 .collect()
         });
+        let (id, at_ms) = (format!("{}-question", node.outgoing_ids().question(session, bot.asked_seq)), now_ms());
         drop(node);
-        let (id, at_ms) = (format!("{}-question", proto::peer::feed::event_id(session, bot.asked_seq)), now_ms());
         let text = messages.iter().map(|message| message.text.as_str()).collect::<Vec<_>>().join("\n");
         let question = json!({
             "session": session,

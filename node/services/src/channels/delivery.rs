@@ -15,6 +15,7 @@ use channels::{Body, Failure, Media, OutboundFile, Part, inbound};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::{Shard, now_ms};
+use node_base::isolation;
 use node_base::leader_tasks::LeaderTasks;
 use node_sockets::calls::meta::catch_up;
 use proto::ids::{Epoch, SessionId};
@@ -36,7 +37,9 @@ const GIVE_UP_MS: u64 = 86_400_000;
 pub async fn watch(weak: Weak<App>) {
     let mut tasks = LeaderTasks::default();
     while let Some(app) = weak.upgrade() {
-        tasks.update(&app.hub.handle, |shard, epoch| run_shard(weak.clone(), shard, epoch));
+        if !isolation::is_active() {
+            tasks.update(&app.hub.handle, |shard, epoch| run_shard(weak.clone(), shard, epoch));
+        }
         drop(app);
         tokio::time::sleep(IDLE_INTERVAL / 2).await;
     }
@@ -103,6 +106,12 @@ impl Worker {
         find()
     }
 
+    /// Whether retries have ended. The time before a promotion does not count.
+    fn has_expired(&self, since_ms: u64) -> bool {
+        let promoted_ms = self.app.cluster.with_meta(|state| state.promoted_ms()).flatten();
+        now_ms() > since_ms.max(promoted_ms.unwrap_or(0)) + GIVE_UP_MS
+    }
+
     /// Ends early when an admin changes the account, which may have fixed it.
     async fn wait(&self, account: &LiveAccount, pause: Duration) {
         let until = Instant::now() + pause;
@@ -131,9 +140,7 @@ impl Worker {
                 return Ok(());
             }
             Err(Failure::Refused(reason, detail)) => (reason, detail),
-            Err(failure) if now_ms() > queued_send.since_ms + GIVE_UP_MS => {
-                (FailureReason::Expired, failure.to_string())
-            }
+            Err(failure) if self.has_expired(queued_send.since_ms) => (FailureReason::Expired, failure.to_string()),
             Err(failure) => return Err(failure),
         };
         self.log(
@@ -173,7 +180,9 @@ impl Worker {
             return Err(Failure::retry("the shard has a new leader"));
         }
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
-        let (client, part) = (account.client(&host), |body| Part::new(self.session, &queued_send, body));
+        let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
+        let new_part = if is_timed { Part::timed } else { Part::new };
+        let (client, part) = (account.client(&host), |body| new_part(self.session, &queued_send, body));
         let mut id = match piece {
             Piece::Text { text, choices } => client.send(to, &part(Body::Text { text, choices })).await?,
             Piece::File(file) => {
@@ -203,7 +212,7 @@ impl Worker {
             let _turn = account.calls.acquire().await;
             let (host, media) = (NodeHost(self.app.clone()), Media { id: file.id.clone(), name: file.name.clone() });
             let downloaded = match account.client(&host).download(&media).await {
-                Err(failure) if !matches!(failure, Failure::Refused(..)) && now_ms() < file.since_ms + GIVE_UP_MS => {
+                Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(file.since_ms) => {
                     return Err(failure);
                 }
                 downloaded => downloaded.map_err(|failure| failure.to_string()),

@@ -30,6 +30,9 @@ pub async fn watch(weak: Weak<App>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(app) = weak.upgrade() else { return };
+        if node_base::isolation::is_active() {
+            continue;
+        }
         let router = &app.cluster.router;
         let led: BTreeSet<_> = router.led().filter(|shard| shard.serving().is_some()).map(|shard| shard.id).collect();
         let mut before = std::mem::take(&mut tasks);

@@ -8,6 +8,7 @@ use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, escape
 use channels::email::reply_address::{self, epoch_day};
 use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
+use cluster::meta::OutgoingIds;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
@@ -38,6 +39,7 @@ pub struct EmailContext {
     pub facts: Vec<(String, String)>,
     /// Signs the links and the reply address.
     pub key: Option<EmailKey>,
+    pub ids: OutgoingIds,
     /// The time from which their expiry is counted, in milliseconds since 1970.
     pub now_ms: u64,
     /// Set if the visitor cannot reply by email because of end-to-end encryption.
@@ -45,6 +47,13 @@ pub struct EmailContext {
 }
 
 impl EmailContext {
+    /// The part of a Message-ID before the `@`. A restore reuses the numbers of emails, so the newest event counts too.
+    fn message_id(&self, site: SiteId, email: &Email, kind: &str) -> String {
+        let Email { session, first, number, upto, .. } = email;
+        let newest_ms = self.events.iter().rfind(|event| event.seq <= *upto).map_or(0, |event| event.ts_ms);
+        format!("{site}.{session}.{first}.{number}{}.{kind}", self.ids.suffix(newest_ms))
+    }
+
     fn attribute(&self, name: &str) -> Option<&str> {
         let known = self.attributes.iter().find(|(whose, known, _)| *whose == Whose::Visitor && known == name);
         known.map(|(_, _, value)| value.as_str())
@@ -143,8 +152,7 @@ pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContex
         EmailKind::Form => "form",
         EmailKind::Transcript => "transcript",
     };
-    let Email { session, first, number, .. } = email;
-    let id = format!("{}.{session}.{first}.{number}.{kind}", site.id);
+    let id = facts.message_id(site.id, email, kind);
     Some(message(from, &site.sender_name(), &id, parts))
 }
 
@@ -340,7 +348,7 @@ pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext)
     let url = format!("{base}/v1/confirm/{}?key={proof}{until}&address={at}", email.session);
     let text = format!("{}\n\n{}: {url}\n", texts.confirm_intro, texts.confirm);
     let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_intro), link(texts.confirm, &url)));
-    let id = format!("{}.{}.{}.{}.ask", site.id, email.session, email.first, email.number);
+    let id = facts.message_id(site.id, email, "ask");
     Some(message(from, &site.sender_name(), &id, EmailParts { text, html, reply_to: None, ..missed }))
 }
 

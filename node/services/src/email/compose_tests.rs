@@ -74,6 +74,7 @@ fn facts(events: Vec<Event>) -> EmailContext {
         attributes: vec![attribute("email", "ada@example.com"), attribute("name", "Ada")],
         facts: Vec::new(),
         key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))),
+        ids: OutgoingIds::default(),
         now_ms: 1_795_420_800_000,
         encrypted: None,
     }

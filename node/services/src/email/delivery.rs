@@ -345,7 +345,8 @@ impl EmailWorker {
         let Some(view) = view else { return record(EmailOutcome::Finished) };
         let Some(settings) = self.load_site_settings(email.site).await? else { return record(EmailOutcome::Finished) };
         let (name, rules) = settings.as_ref();
-        let is_stale = email.tries == 0 && email.due_ms + STALE_MS < now_ms();
+        let promoted_ms = self.node.with_meta(MetaState::promoted_ms).flatten().unwrap_or(0);
+        let is_stale = email.tries == 0 && email.due_ms.max(promoted_ms) + STALE_MS < now_ms();
         if email.stage == EmailStage::Dead || is_stale {
             return record(EmailOutcome::Finished);
         }
@@ -431,16 +432,8 @@ impl EmailWorker {
         let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
-        Ok(EmailContext {
-            events,
-            cut: first > email.first,
-            read,
-            attributes,
-            facts,
-            key,
-            now_ms: now_ms(),
-            encrypted: None,
-        })
+        let (cut, ids) = (first > email.first, self.node.outgoing_ids());
+        Ok(EmailContext { events, cut, read, attributes, facts, key, ids, now_ms: now_ms(), encrypted: None })
     }
 
     /// Logs a change. Returns false if it was refused or the result is unknown.

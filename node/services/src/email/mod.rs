@@ -62,7 +62,9 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
-        tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
+        if !node_base::isolation::is_active() {
+            tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
+        }
         let (mut waiting, mut dead) = (0, 0);
         for shard in node.router.led() {
             if let Ok((shard_waiting, shard_dead)) = shard.peek(|state, rows| state.emails_count(rows)) {

@@ -9,6 +9,7 @@ use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, MailBodyParameter, MailParameter};
 use lettre::{Address, Message};
+use node_base::isolation;
 use node_base::util::egress::CheckedAddresses;
 use node_base::util::secrets::Secret;
 use std::time::Duration;
@@ -126,7 +127,7 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn check(&self) -> Result<(), Failure> {
-        let mut connection = within(Stage::Connect, RESPONSE_TIMEOUT, self.connect()).await?;
+        let mut connection = self.open().await?;
         let signed_in = self.sign_in(&mut connection).await;
         let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         signed_in
@@ -136,11 +137,17 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
-        let mut connection = within(Stage::Connect, RESPONSE_TIMEOUT, self.connect()).await?;
+        let mut connection = self.open().await?;
         let sent = self.send_message(&mut connection, message).await;
         // The email's result is already known, so the response to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         sent
+    }
+
+    async fn open(&self) -> Result<AsyncSmtpConnection, Failure> {
+        let stage = Stage::Connect;
+        isolation::check().map_err(|why| Failure { stage, code: None, is_unsupported: false, reason: why.into() })?;
+        within(stage, RESPONSE_TIMEOUT, self.connect()).await
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {

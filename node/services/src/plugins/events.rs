@@ -14,7 +14,6 @@ use proto::ids::SessionId;
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::notice::{NOTICES_SINCE, Notice, SystemNote};
-use proto::peer::feed::event_id;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
@@ -46,7 +45,8 @@ impl Plugin {
             return Ok(());
         };
         let hook = Hook::Event(serde_json::json!(client_event(session, view.visitor, event, true)));
-        let input = Input { id: event_id(session, event.seq), hook, session: self.session(session, Some(&view)) };
+        let id = node.outgoing_ids().event(session, event.seq, event.ts_ms);
+        let input = Input { id, hook, session: self.session(session, Some(&view)) };
         let writer = Writer { plugin: self, node, hub, session, view, seq: event.seq };
         for (number, action) in (1..).zip(self.run(&input).await?) {
             match done(writer.apply(number, action).await).map_err(host::Error::from) {

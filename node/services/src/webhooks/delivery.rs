@@ -254,7 +254,10 @@ impl Target {
             self.breaker.lock().record_result(Instant::now(), result.is_ok(), is_trial);
             return result.map_err(|why| node_base::util::egress::Failed { why, ..Default::default() });
         }
-        let id = proto::peer::feed::event_id(session, event.seq);
+        let Some(ids) = self.node.upgrade().map(|node| node.outgoing_ids()) else {
+            return Err(node_base::util::egress::Failed { why: "the node is stopping".into(), ..Default::default() });
+        };
+        let id = ids.event(session, event.seq, event.ts_ms);
         let client_view = client_event(session, visitor, event, true);
         let kind = client_view.kind.name();
         let body = Body { id: &id, kind, timestamp: event.ts_ms, site: &self.site, visitor, event: client_view };
@@ -342,7 +345,7 @@ mod tests {
         let (from, device, n, reply_to) = (Party::Visitor, "d1".into(), 1, None);
         let body = EventBody::Message { from, device, n, cid, text, reply_to, attachments };
         let event = Event { seq: 15, ts_ms: 1_795_420_799_512, body };
-        let id = proto::peer::feed::event_id(session, event.seq);
+        let id = cluster::meta::OutgoingIds::default().event(session, event.seq, event.ts_ms);
         let client_view = client_event(session, visitor, &event, true);
         let kind = client_view.kind.name();
         let sent = Body { id: &id, kind, timestamp: event.ts_ms, site: "demo", visitor, event: client_view };

@@ -10,6 +10,8 @@ mod faults;
 mod features;
 /// Callbacks that are refused, secrets, the proxy flag and the format version.
 mod refusals;
+/// Copies, promotion, and the IDs of replies after a restore.
+mod restores;
 
 pub use callbacks::api_account;
 

@@ -44,6 +44,7 @@ impl CaClient {
     }
 
     async fn send(self, request: http::Request<BodyWrapper<Bytes>>) -> anyhow::Result<BytesResponse> {
+        node_base::isolation::check().map_err(anyhow::Error::msg)?;
         let (head, body) = request.into_parts();
         let request = http::Request::from_parts(head, body.collect().await?.to_bytes());
         let response = self.0.execute(request.try_into()?).await.context("cannot reach the CA")?;

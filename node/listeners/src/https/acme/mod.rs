@@ -61,7 +61,7 @@ impl Acme {
         let mut schedule = Schedule::default();
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
-            if !is_leader(&node) {
+            if !is_leader(&node) || node_base::isolation::is_active() {
                 report(None);
                 continue;
             }

@@ -3,6 +3,7 @@
 
 use channels::email::MailServer;
 use imap_proto::{AttributeValue, MailboxDatum, Response, ResponseCode};
+use node_base::isolation;
 use node_base::util::egress::CheckedAddresses;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
@@ -68,6 +69,7 @@ impl From<std::io::Error> for ImapError {
 
 impl Inbox {
     pub async fn open(server: &MailServer, to: &CheckedAddresses, login: (&str, &str)) -> Result<Inbox, ImapError> {
+        isolation::check().map_err(|why| ImapError::Broken(why.into()))?;
         let opening = async {
             let mut inbox = Inbox::over(Box::new(TcpStream::connect(&to.addresses[..]).await?));
             if server.is_implicit_tls {
