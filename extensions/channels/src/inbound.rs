@@ -193,13 +193,11 @@ pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
 async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
     let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
     let known = chat::session_of(account.site, derive_visitor_id(account, &from.user));
-    // The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the
-    // platform's clock.
-    let device = if at_ms > 0 && at_ms.saturating_add(60_000) < account.settings.created_ms {
-        DEVICE_WITHOUT_BOTS
-    } else {
-        DEVICE
-    };
+    let takeover = host.takeover(known);
+    if takeover.has_erased(at_ms) {
+        return Ok(Outcome::Duplicate);
+    }
+    let device = if takeover.follows(at_ms) || predates(account, at_ms) { DEVICE_WITHOUT_BOTS } else { DEVICE };
     match content {
         Content::Message { text, files } => {
             let session = open(host, account, &from).await?;
@@ -264,6 +262,12 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             Ok(Outcome::Undelivered { session, seq, detail })
         }
     }
+}
+
+/// The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the platform's
+/// clock.
+fn predates(account: &Account, at_ms: u64) -> bool {
+    at_ms > 0 && at_ms.saturating_add(60_000) < account.settings.created_ms
 }
 
 /// Copies a file now, or queues it for a later download. Returns whether a new message was stored.

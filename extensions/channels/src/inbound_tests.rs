@@ -85,6 +85,16 @@ fn bots_get_neither_stickers_nor_messages_older_than_the_account() {
 }
 
 #[test]
+fn messages_from_before_a_restore_skip_bots_and_respect_erasures() {
+    let fixture = fixture();
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000 };
+    for (id, at_ms) in [("erased", 1_000), ("answered", 1_500), ("new", 2_000)] {
+        deliver(&fixture, id, at_ms, Content::text(id)).unwrap();
+    }
+    assert_eq!(messages(&fixture), ["channel-direct answered 0", "channel new 0"]);
+}
+
+#[test]
 fn edit_received_before_original_replaces_it() {
     let fixture = fixture();
     fixture.host.state().responder = Some(Box::new(|call| {

@@ -31,6 +31,7 @@ pub struct FakeState {
     pub requests: Vec<Request>,
     /// How often a parser ran.
     pub parses: usize,
+    pub takeover: crate::Takeover,
 }
 
 impl FakeHost {
@@ -85,6 +86,10 @@ impl Host for FakeHost {
 
     fn now_ms(&self) -> u64 {
         self.state().now_ms
+    }
+
+    fn takeover(&self, _: SessionId) -> crate::Takeover {
+        self.state().takeover
     }
 }
 

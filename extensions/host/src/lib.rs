@@ -4,10 +4,12 @@
 mod error;
 mod fake;
 mod notes;
+mod takeover;
 
 pub use error::{Error, FetchError};
 pub use fake::{FakeHost, FakeState};
 pub use notes::add_note;
+pub use takeover::Takeover;
 
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::Target;
@@ -78,4 +80,7 @@ pub trait Host: Send + Sync {
 
     /// The node's time, in milliseconds since 1970.
     fn now_ms(&self) -> u64;
+
+    /// Check this before storing a message that a platform or a mailbox has kept.
+    fn takeover(&self, session: SessionId) -> Takeover;
 }

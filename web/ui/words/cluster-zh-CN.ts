@@ -47,7 +47,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.sm_files': '新的证书文件无法使用（{why}），{node} 仍在使用之前的 SM2 证书',
   'warning.https_order': '集群无法获取 HTTPS 证书（{why}），将于 {time} 重试',
   'warning.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
-  'warning.restored_copy': '此集群是从备份恢复的副本，不会对外发送或拉取消息。如需上线，请运行：everdesk backup promote',
+  'warning.restored_copy':
+    '此集群是从备份恢复的副本，不会对外发送或拉取消息。如需上线，请运行：everdesk backup promote',
   'warning.foreign_archive':
     '删除数据和到期清理不会删除原集群的归档对象。请在原集群永久停用后运行：everdesk backup promote',
   'warning.missing_secrets': '备份不包含密钥，请重新设置（共 {total} 项）：{names}',

@@ -274,7 +274,7 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
 
     let conversation = desk.paths[0].trim_end_matches("/transcript");
     let view = call_ok(&desk.cluster, &desk.owner, "GET", conversation, None).await?;
-    let session = conversation.trim_start_matches("/v1/conversations/").parse()?;
+    let session: proto::ids::SessionId = conversation.trim_start_matches("/v1/conversations/").parse()?;
     let objects = || objects_of(Path::new(&archive), session);
     // The log does not know this object, like one that the original wrote after the backup.
     std::fs::write(objects()[0].with_file_name("90-99-0000000000000001"), "later")?;

@@ -24,6 +24,8 @@ pub struct Incoming {
     pub has_reply_address: bool,
     /// Why the body is missing, if it was not fetched.
     pub skip_reason: Option<String>,
+    /// When the mailbox received it, in milliseconds since 1970. 0: unknown.
+    pub received_ms: u64,
     /// The sender's address in lower case. `None`: nobody can reply to it.
     pub(super) from: Option<String>,
     pub(super) name: String,
@@ -57,6 +59,7 @@ impl Incoming {
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
+            received_ms: 0,
             from,
             name: one_line(sender.and_then(|from| from.name()).unwrap_or_default()),
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),

@@ -51,6 +51,10 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
         return Ok(Arrival::Ignored("the channel's own address sent this email".into()));
     }
     let session = chat::session_of(account.site, derive_visitor_id(account, &from));
+    let (takeover, received_ms) = (host.takeover(session), email.received_ms);
+    if takeover.has_erased(received_ms) {
+        return Ok(Arrival::Ignored("the sender was erased after this email arrived".into()));
+    }
     let (events, authserv) = (history(host, account, session).await?, account.get("trusted_authserv"));
     let (is_verified, id, subject) = (email.passes_dmarc(authserv), email.id.clone(), email.thread.subject.clone());
     let earlier_device = find_message_device(&events, &derive_cid(&format!("{id}\n0")));
@@ -64,7 +68,7 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
     let sent = sent_text(account, session, &events, sent_from);
     let mut content = host.parse(move || read_body(&email, session, sent)).await?;
     let is_over_limit = earlier_device.is_none() && count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX;
-    let is_for_bots = is_verified && !is_over_limit && !content.text.is_empty();
+    let is_for_bots = is_verified && !is_over_limit && !content.text.is_empty() && !takeover.follows(received_ms);
     if content.text.is_empty() {
         content.text.clone_from(&subject);
     }

@@ -82,6 +82,17 @@ fn reply(work: &ChannelWork, from: &str, files: Vec<OutboundFile>) -> (String, S
 }
 
 #[test]
+fn emails_from_before_a_restore_skip_bots_and_respect_erasures() {
+    let fixture = fixture();
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000 };
+    for (id, received_ms, text) in [(1, 1_000, "erased"), (2, 1_500, "answered"), (3, 2_000, "new")] {
+        accept_after(&fixture, &[], Incoming { received_ms, ..email(PASS, id, text) });
+    }
+    let messages: Vec<String> = stored(&fixture).into_iter().filter(|text| text.starts_with("channel")).collect();
+    assert_eq!(messages, ["channel-direct: answered", "channel: new"]);
+}
+
+#[test]
 fn a_first_email_keeps_its_quotes_and_is_stored_once() {
     let (fixture, body) =
         (fixture(), "See below.\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Your order has left.");

@@ -68,4 +68,12 @@ impl Host for NodeHost {
     fn now_ms(&self) -> u64 {
         cluster::shard::now_ms()
     }
+
+    fn takeover(&self, session: SessionId) -> host::Takeover {
+        let known = self.0.cluster.with_meta(|state| host::Takeover {
+            at_ms: state.takeover_ms(),
+            erased_ms: state.erasures.get(&session).map_or(0, |row| row.at_ms),
+        });
+        known.unwrap_or_default()
+    }
 }

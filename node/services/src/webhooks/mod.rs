@@ -89,7 +89,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node().filter(|_| !node_base::isolation::is_active()) else { continue };
+        let Some(node) = hub.node() else { continue };
         let Some(known) = subscribers(&node, &plugins) else { continue };
         deliveries.keep(|id| known.contains_key(id));
         // Reading the shards' webhook state is expensive, so it is done only after a change.
@@ -110,6 +110,9 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
                 let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
                 targets.insert(id, (Arc::new(target), LeaderTasks::default()));
             }
+        }
+        if node_base::isolation::is_active() {
+            continue;
         }
         for (target, tasks) in targets.values_mut() {
             tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, target.clone()));

@@ -1,7 +1,7 @@
 //! Fetches a mailbox's new emails by IMAP.
 //! Invariant: the cursor passes an email only after it is acknowledged, permanently refused, or listed for a retry.
 
-use super::imap::{ImapError, Inbox, LISTED_MAX};
+use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{resolve, store, without_password};
 use crate::app::App;
 use crate::channels::accounts::LiveAccount;
@@ -96,7 +96,7 @@ impl Poll<'_> {
         cursor.retries.retain(|uid| !due.contains(uid) || listed.contains_key(uid));
         for (uid, email) in listed {
             cursor.retries.remove(&uid);
-            if let Err(error) = Box::pin(self.read(uid, email.bytes)).await {
+            if let Err(error) = Box::pin(self.read(uid, email)).await {
                 // Without a leader, the emails keep their order and wait.
                 if error.status == 503 || error.is_temporary() && cursor.retries.len() >= RETRIES_MAX {
                     return Err(error);
@@ -114,7 +114,7 @@ impl Poll<'_> {
         Ok(())
     }
 
-    async fn read(&mut self, uid: u32, bytes: usize) -> Result<(), Error> {
+    async fn read(&mut self, uid: u32, MessageInfo { bytes, received_s }: MessageInfo) -> Result<(), Error> {
         let busy = || Error::new(503, "this node is receiving too many emails");
         let (_slot, is_too_large) =
             (INBOUND_SLOTS.take(self.account.site).ok_or_else(busy)?, bytes > INBOUND_BYTES_MAX);
@@ -128,6 +128,7 @@ impl Poll<'_> {
         };
         let mut email = NodeHost(self.app.clone()).parse(move || Incoming::read(raw.into())).await??;
         email.skip_reason = is_too_large.then(|| format!("it is larger than {} MiB", INBOUND_BYTES_MAX >> 20));
+        email.received_ms = u64::try_from(received_s).unwrap_or(0).saturating_mul(1_000);
         store(self.app, self.account, email).await.map(drop)
     }
 
