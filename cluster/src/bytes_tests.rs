@@ -151,6 +151,14 @@ fn queued_audit_row_matches_its_golden_bytes() {
 }
 
 #[test]
+fn restore_record_rows_match_their_golden_bytes() {
+    let locations = crate::meta::BackupLocationsRow { locations: vec![("/backups".into(), NodeId(3))] };
+    assert_golden("backup-locations-row", vec![("locations", locations)]);
+    let visitor = crate::meta::VisitorAccessRow { at_ms: 300, signed_out_ms: 200, blocked_until_ms: 70_000 };
+    assert_golden("visitor-access-row", vec![("visitor", visitor)]);
+}
+
+#[test]
 fn acme_row_matches_its_golden_bytes() {
     assert_golden("acme-row", vec![("acme", AcmeRow { revision: 2, state: SecretBytes(b"{}".to_vec()) })]);
 }

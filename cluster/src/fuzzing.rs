@@ -24,6 +24,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         LineageRow, ApiTokenRow, SettingRow, IdempotencyRow, WebhookRow, WebhookSecretRow, ApiKeyRow, SiteConfigRow, IdentityKeysRow, SiteEmailRow, AccountRow, SiteRulesRow, FounderRow, ErasureRow, AgentProfileRow, Identity, Credentials,
         crate::meta::PluginRow, crate::meta::ModuleChunkRow, crate::meta::RevisionRow,
         ConnectorRow, ConnectorSecretRow, AcmeRow, QueuedAuditRow, proto::model::sign_in::SignInRow, proto::model::sign_in::SignInSecretRow,
+        crate::meta::BackupLocationsRow, crate::meta::VisitorAccessRow,
         proto::model::end_to_end::KeyringRow,
     )
 }

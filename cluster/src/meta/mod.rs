@@ -20,6 +20,7 @@ mod plugins;
 mod profiles;
 mod promotion;
 mod restore;
+mod restore_records;
 mod revisions;
 mod rows;
 mod sign_in;
@@ -40,6 +41,7 @@ pub use plan::{
 pub use plugins::MODULE_CHUNK_BYTES;
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{NewClusterParams, RevokedCredentials};
+pub use restore_records::BACKUP_LOCATIONS_MAX;
 pub use revisions::{CLUSTER_SETTINGS, STALE_REVISION};
 pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
@@ -47,5 +49,6 @@ pub use rows::{
     ModuleChunkRow, NodeRow, NodeRowV1, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow,
     SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
+pub use rows::{BackupLocationsRow, VisitorAccessRow};
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

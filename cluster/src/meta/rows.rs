@@ -217,7 +217,22 @@ pub struct QueuedAuditRow {
     pub act: AuditAction,
 }
 
-/// A session that was erased completely.
+/// The locations of the cluster's backups, each with the node that last made one there. Since version 5.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BackupLocationsRow {
+    pub locations: Vec<(String, NodeId)>,
+}
+
+/// A visitor who was signed out or blocked. Times are in milliseconds since 1970, and 0 means never. Since version 5.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub struct VisitorAccessRow {
+    /// The time of the last change.
+    pub at_ms: u64,
+    pub signed_out_ms: u64,
+    pub blocked_until_ms: u64,
+}
+
+/// A session or a site that was erased completely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ErasureRow {
     /// Milliseconds since 1970.
@@ -408,5 +423,7 @@ proto::frozen!(
     PluginRow = 224,
     ModuleChunkRow = 225,
     RevisionRow = 226,
+    BackupLocationsRow = 236,
+    VisitorAccessRow = 237,
     QueuedAuditRow = 229
 );

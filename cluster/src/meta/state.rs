@@ -10,6 +10,7 @@ use super::rows::{
     PluginRow, QueuedAuditRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow,
     TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
+use super::rows::{BackupLocationsRow, VisitorAccessRow};
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
 use crate::config::SHARDS_MAX;
 use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
@@ -80,6 +81,9 @@ pub struct MetaState {
     pub founder: Option<FounderRow>,
     /// Sessions that were erased completely.
     pub erasures: BTreeMap<SessionId, ErasureRow>,
+    pub erased_sites: BTreeMap<SiteId, ErasureRow>,
+    pub visitor_access: BTreeMap<SessionId, VisitorAccessRow>,
+    pub(super) backup_locations: Option<BackupLocationsRow>,
     /// By chain and position in the chain's queue.
     pub(super) audit_queue: BTreeMap<(SiteId, u64), QueuedAuditRow>,
     /// By number. Numbers are never reused, so the highest one is the newest.
@@ -173,6 +177,7 @@ impl MetaState {
             MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
             MetaCommand::ChangeKeyring { site, change } => self.change_keyring(site, *change),
             MetaCommand::RecordErasures { sessions } => self.record_erasures(now_ms, sessions),
+            MetaCommand::RecordForRestore { record } => self.record_for_restore(now_ms, record),
             MetaCommand::QueueAudit { chain, act } => self.queue_audit(now_ms, chain, *act),
             MetaCommand::DequeueAudit { chain, act, phase } => self.dequeue_audit(chain, act, phase),
         }

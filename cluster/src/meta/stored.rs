@@ -55,6 +55,9 @@ impl MetaState {
             b'h' => put(self.acme.as_ref()),
             b'f' => put(self.founder.as_ref()),
             b'e' => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
+            b'E' => put(self.erased_sites.get(&SiteId(number(id)?))),
+            b'z' => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
+            b'B' => put(self.backup_locations.as_ref()),
             b'P' => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
             b'G' => put(self.settings.get(std::str::from_utf8(id).ok()?)),
             b'O' => put(self.idempotency_keys.get::<TokenHash>(id.try_into().ok()?)),
@@ -101,6 +104,8 @@ impl MetaState {
         let identity = self.identity_keys.keys().map(|id| per_site(b'I', id));
         let emails = self.site_emails.keys().map(|id| per_site(b'm', id));
         let erasures = self.erasures.keys().map(|id| key(b'e', &id.0.to_be_bytes()));
+        let erasures = erasures.chain(self.erased_sites.keys().map(|id| per_site(b'E', id))).chain([vec![b'B']]);
+        let erasures = erasures.chain(self.visitor_access.keys().map(|id| key(b'z', &id.0.to_be_bytes())));
         let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
         let connectors =
@@ -158,10 +163,10 @@ impl MetaState {
             b'L' => self.lineage = Some(get(value)?),
             b'h' => self.acme = Some(get(value)?),
             b'f' => self.founder = Some(get(value)?),
-            b'e' => {
-                let id = u128::from_be_bytes(id.try_into().map_err(|_| unknown())?);
-                self.erasures.insert(SessionId(id), get(value)?);
-            }
+            b'e' => drop(self.erasures.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
+            b'E' => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
+            b'z' => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
+            b'B' => self.backup_locations = Some(get(value)?),
             b'P' => drop(self.api_tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
             b'G' => {
                 let name = std::str::from_utf8(id).map_err(|_| unknown())?;
@@ -194,6 +199,9 @@ impl MetaState {
     }
 }
 
+fn session_id(id: &[u8]) -> Option<SessionId> {
+    Some(SessionId(u128::from_be_bytes(id.try_into().ok()?)))
+}
 pub(super) fn connector_id(ConnectorKey { site, kind, name }: &ConnectorKey) -> Vec<u8> {
     [&site.0.to_be_bytes()[..], &[*kind as u8], name.as_bytes()].concat()
 }

@@ -7,6 +7,7 @@ use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
+use crate::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
 use crate::version::{VERSION_FIRST, Versions};
@@ -148,6 +149,8 @@ pub enum MetaCommand {
     QueueAudit { chain: SiteId, act: Box<AuditAction> },
     /// Removes the chain's queued entry with this ID and phase. Idempotent.
     DequeueAudit { chain: SiteId, act: u128, phase: AuditPhase },
+    /// Records a backup location, or a change that a restore must repeat. Idempotent.
+    RecordForRestore { record: RestoreRecord },
 }
 
 /// Several changes of the cluster's settings, or of one site's.
@@ -202,6 +205,7 @@ impl MetaCommand {
             | MetaCommand::PutConfig { .. } => 4,
             MetaCommand::ChangeKeyring { .. } => 4,
             MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => AUDIT_QUEUE_SINCE,
+            MetaCommand::RecordForRestore { .. } => RESTORE_RECORDS_SINCE,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

@@ -15,6 +15,7 @@ pub mod end_to_end;
 pub mod experiment;
 pub mod notice;
 pub mod resources;
+pub mod restore_record;
 pub mod sign_in;
 pub mod sla;
 pub mod webhook;

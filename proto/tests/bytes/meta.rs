@@ -8,6 +8,7 @@ use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{ReplicaId, ShardId};
 use proto::log::command::*;
+use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::{SignInOwner, SignInRow};
 use proto::version::Versions;
 
@@ -58,6 +59,17 @@ pub fn samples() -> Vec<(&'static str, MetaCommand)> {
         ("close site", MetaCommand::ConfigureSite { site: SITE, change: SiteChange::Closed { closed: true } }),
         ("keep logins", MetaCommand::ConfigureSite { site: SITE, change: SiteChange::KeepLogins { keep: true } }),
     ]
+}
+
+pub fn restore_samples() -> Vec<(&'static str, MetaCommand)> {
+    let records = [
+        ("backup location", RestoreRecord::Location { location: "/backups".into(), node: NODE }),
+        ("forget backup location", RestoreRecord::ForgetLocation { location: "/backups".into() }),
+        ("site erased", RestoreRecord::SiteErased { site: SITE }),
+        ("visitor signed out", RestoreRecord::SignedOut { session: SESSION }),
+        ("visitor blocked", RestoreRecord::Blocked { session: SESSION, until_ms: NOW_MS }),
+    ];
+    records.map(|(name, record)| (name, MetaCommand::RecordForRestore { record })).into()
 }
 
 fn agent_role() -> impl Strategy<Value = AgentRole> {
@@ -121,7 +133,8 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
             MetaCommand::PutSignIn { owner: SignInOwner::Agent(agent), row, secret: SecretBytes(secret) }
         }),
         proptest::sample::select(super::end_to_end::meta_samples()).prop_map(|(_, command)| command),
-        proptest::sample::select(super::audit::meta_samples()).prop_map(|(_, command)| command),
+        proptest::sample::select([super::audit::meta_samples(), restore_samples()].concat())
+            .prop_map(|(_, command)| command),
         proptest::sample::select(super::extensions::meta_samples()).prop_map(|(_, command)| command),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),

@@ -274,6 +274,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         super::extensions::meta_samples(),
         super::end_to_end::meta_samples(),
         audit::meta_samples(),
+        meta::restore_samples(),
     ]
     .concat()
 }

@@ -1,0 +1,22 @@
+//! What the meta group records so that a restore can repeat it, and where nodes write those records.
+//! Invariant: enums grow only at their end.
+
+use crate::ids::{NodeId, SessionId, SiteId};
+use bincode::{Decode, Encode};
+
+/// The first format version with these records.
+pub const RESTORE_RECORDS_SINCE: u16 = 5;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum RestoreRecord {
+    /// `node` makes a backup at this location.
+    Location { location: String, node: NodeId },
+    /// Nodes stop writing to this location.
+    ForgetLocation { location: String },
+    /// The site's data is being erased.
+    SiteErased { site: SiteId },
+    /// One or all of the visitor's tokens were revoked.
+    SignedOut { session: SessionId },
+    /// The visitor is blocked until this time, in milliseconds since 1970. 0 unblocks them.
+    Blocked { session: SessionId, until_ms: u64 },
+}
