@@ -4,6 +4,7 @@
 use cluster::node::{ClusterNode, TransferError};
 use node_actors::hooks::{LocalNode, ReplicaReportRequest};
 use node_admin::alerts::AlertReportRequest;
+use node_admin::api::backups::ErasureListsRequest;
 use node_admin::api::drills::{self, Fault};
 use node_admin::api::figures::MetricsRequest;
 use node_admin::api::history::LeaderHistoryRequest;
@@ -90,6 +91,7 @@ handlers! {
     WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
     WarningsRequest => |_| Ok(warnings::all()),
     EncoderRequest => |_| Ok(node_services::bots::encoder::status()),
+    ErasureListsRequest => |_| Ok(node_backup::backup::list_failures(node)),
     HttpsRequest => |_| Ok(node_listeners::https::status()),
     EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
     UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),

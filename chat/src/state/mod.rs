@@ -1,5 +1,6 @@
 //! Storage, caching, hashing and reads of a shard's state.
 
+pub(crate) mod backup_rows;
 pub(crate) mod cache;
 pub(crate) mod checkpoint;
 pub(crate) mod keys;

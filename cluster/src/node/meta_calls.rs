@@ -57,6 +57,11 @@ impl ClusterNode {
         true
     }
 
+    /// The index of the last log entry that this node's replica of the meta group has applied.
+    pub fn meta_index(&self) -> u64 {
+        self.meta_group().map_or(0, |group| group.core.applied_index())
+    }
+
     async fn meta_call(&self, call: MetaCall, within: Duration) -> MetaReply {
         let until = Instant::now() + within;
         let mut target: Option<NodeId> = None;

@@ -7,6 +7,7 @@
 
 mod best_replicas;
 mod new_cluster;
+mod revocations;
 mod shard_builder;
 
 pub use best_replicas::{AcceptedLosses, ChosenReplica, Survivors};

@@ -73,18 +73,10 @@ impl ShardBuilder {
         if body.first() != Some(&Batch::TAG) {
             return Ok(());
         }
-        self.write_rows()?;
-        let (id, rows) = (self.id, TableRows(&self.table));
-        let failed = |error: chat::ApplyError| OfflineError::of(id, error);
-        let batch: Batch = codec::decode(body).map_err(|error| OfflineError::of(id, error))?;
-        let state = match &mut self.state {
-            Some(state) => state,
-            None => self.state.insert(chat::Shard::open(id, self.shards, &rows).map_err(failed)?),
-        };
-        for command in batch.commands {
-            state.apply(&rows, batch.now_ms, command).map_err(failed)?;
-        }
-        if state.dirty_bytes() >= DIRTY_BYTES_MAX { self.write_state() } else { Ok(()) }
+        let batch: Batch = codec::decode(body).map_err(|error| OfflineError::of(self.id, error))?;
+        self.with_state(|state, rows| {
+            batch.commands.into_iter().try_for_each(|command| state.apply(rows, batch.now_ms, command).map(drop))
+        })
     }
 
     /// Repeats the erasure of a session. Call it after the last row.
@@ -127,6 +119,25 @@ impl ShardBuilder {
                 other => return Err(OfflineError::of(id, format!("{session} cannot be erased: {other:?}"))),
             }
         }
+    }
+
+    /// Reads or changes the shard's state. Call it after the last row.
+    pub(super) fn with_state<T>(
+        &mut self,
+        work: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> Result<T, chat::ApplyError>,
+    ) -> Result<T, OfflineError> {
+        self.write_rows()?;
+        let (id, rows) = (self.id, TableRows(&self.table));
+        let failed = |error: chat::ApplyError| OfflineError::of(id, error);
+        let state = match &mut self.state {
+            Some(state) => state,
+            None => self.state.insert(chat::Shard::open(id, self.shards, &rows).map_err(failed)?),
+        };
+        let result = work(state, &rows).map_err(failed)?;
+        if state.dirty_bytes() >= DIRTY_BYTES_MAX {
+            self.write_state()?;
+        }
+        Ok(result)
     }
 
     /// Writes all rows and changes to the table.

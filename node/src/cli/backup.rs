@@ -61,12 +61,15 @@ pub enum BackupCommand {
         /// The data directory to create. If it exists, it must be empty.
         #[arg(long)]
         data_dir: PathBuf,
-        /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, even if they were revoked later. Password links are always revoked.
+        /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, except those that the erasure list shows as revoked later. Password links are always revoked.
         #[arg(long)]
         keep_credentials: bool,
         /// Create a copy that contacts no other system until `everdesk backup promote`. Without this flag, the cluster is live when it starts.
         #[arg(long)]
         copy: bool,
+        /// Refuse a backup that is not encrypted. Only an encrypted backup proves that it was made with your master key.
+        #[arg(long)]
+        require_encrypted: bool,
         #[command(flatten)]
         encryption: EncryptionSettings,
     },
@@ -86,8 +89,11 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
             BackupCommand::List { place } => list(&place).await,
             BackupCommand::Verify { place, id, .. } => verify(&place, id.as_deref(), &masters).await,
             BackupCommand::Prune { place, keep } => prune(&place, keep as usize).await,
-            BackupCommand::Restore { place, id, data_dir, keep_credentials, copy, encryption } => {
-                restore(&place, id.as_deref(), data_dir, keep_credentials, copy, &encryption, &masters).await
+            BackupCommand::Restore { place, id, data_dir, keep_credentials, copy, require_encrypted, encryption } => {
+                let place = BackupLocation::open(&place, false)?;
+                let manifest = backup::find(&place, id.as_deref()).await?;
+                check_encrypted(&manifest, &masters, require_encrypted)?;
+                restore(place, manifest, data_dir, keep_credentials, copy, &encryption, &masters).await
             }
             BackupCommand::Promote(args) => super::promote::main(&args),
         }
@@ -197,25 +203,34 @@ async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Anyone who can write to the location can add a plain backup, so warn about one before anything is restored.
+fn check_encrypted(manifest: &Manifest, masters: &MasterKeys, is_required: bool) -> anyhow::Result<()> {
+    if manifest.encryption.is_none() && is_required {
+        bail!("backup {} is not encrypted: specify the ID of an encrypted backup", manifest.id);
+    }
+    if manifest.encryption.is_none() && !masters.0.is_empty() {
+        println!(
+            "This backup is not encrypted, so the master key cannot confirm that it is authentic. Use --require-encrypted to refuse such backups."
+        );
+    }
+    Ok(())
+}
+
 async fn restore(
-    place: &str,
-    id: Option<&str>,
+    place: BackupLocation,
+    manifest: Manifest,
     dir: PathBuf,
     keeps_credentials: bool,
     is_copy: bool,
     encryption: &EncryptionSettings,
     masters: &MasterKeys,
 ) -> anyhow::Result<()> {
-    let place = BackupLocation::open(place, false)?;
     let new = NewDirectory::make(&dir)?;
     let filled = async {
         encryption.open(&dir, masters)?;
-        restore_into(&place, id, masters, &dir, keeps_credentials, is_copy).await
+        restore_into(&place, manifest, masters, &dir, keeps_credentials, is_copy).await
     };
     let (restored, password) = new.finish(filled.await)?;
-    if restored.manifest.encryption.is_none() && !masters.0.is_empty() {
-        println!("This backup is not encrypted, so the master key cannot confirm that it is authentic.");
-    }
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
     super::print_new_cluster(&restored.restore_summary, &dir);
     if is_copy {
@@ -234,7 +249,7 @@ async fn restore(
             println!("{}", password_line(&dir, &password, std::io::stdout().is_terminal())?);
         }
         None => println!(
-            "All other credentials in the backup are valid, including any that were revoked after it was created."
+            "All other credentials in the backup are valid, including any whose revocation the erasure list lacks."
         ),
     }
     Ok(())
@@ -259,12 +274,14 @@ fn print_reapplied(restored: &Restored) {
             println!("{text}: {}", names.join(", "));
         }
     }
+    restored.later_changes.iter().for_each(|line| println!("{line}"));
+    println!("Create a backup as soon as this cluster is in use. Until then, it does not update the erasure list.");
 }
 
 /// Fills the directory. Returns the new admin password, unless credentials are kept.
 async fn restore_into(
     place: &BackupLocation,
-    id: Option<&str>,
+    manifest: Manifest,
     masters: &MasterKeys,
     dir: &Path,
     keeps_credentials: bool,
@@ -281,7 +298,7 @@ async fn restore_into(
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         revokes_credentials: !keeps_credentials,
     };
-    let restored = backup::restore(place, id, masters, dir, &fresh).await?;
+    let restored = backup::restore(place, manifest, masters, dir, &fresh).await?;
     crate::startup::save_credential(dir, "", &token)?;
     Ok((restored, password))
 }
@@ -304,9 +321,7 @@ fn print_revoked(revoked: &RevokedCredentials) {
     );
     println!("  admin API tokens: {}", listed(api_tokens));
     println!("  site API keys: {}", listed(api_keys));
-    println!(
-        "  logins of {agents} agents. Their passwords are restored from the backup, even if they were changed later"
-    );
+    println!("  logins of {agents} agents");
 }
 
 fn listed(names: &[String]) -> String {

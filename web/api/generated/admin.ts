@@ -811,6 +811,9 @@ export interface components {
             retry_ms: number;
             why: string;
         } | {
+            about: "erasure_lists";
+            locations: string[];
+        } | {
             about: "encryption_stalled";
             why: string;
         } | {

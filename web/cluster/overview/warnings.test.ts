@@ -61,6 +61,12 @@ it('HTTPS warnings name the date or the cause', async () => {
   ])
 })
 
+it('an outdated erasure list names its location', async () => {
+  const causes: WarningCause[] = [{ node: null, text: 'a', about: 'erasure_lists', locations: ['/backups'] }]
+  const shown = warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('en'))
+  expect(shown[0]?.text).toMatch(/^No node updates the erasure list at \/backups,/)
+})
+
 it('stalled encryption and lost alert targets name the cause or the targets', async () => {
   const causes: WarningCause[] = [
     { node: 'n1', text: 'a', about: 'encryption_stalled', why: 'the archive is unavailable' },

@@ -67,6 +67,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.sm_files', { node, why: cause.why })
     case 'https_order':
       return t('warning.https_order', { why: cause.why, time: formatShortTime(t, cause.retry_ms) })
+    case 'erasure_lists':
+      return t('warning.erasure_lists', { locations: joinWithAnd(t, cause.locations) })
     case 'encryption_stalled':
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':

@@ -63,6 +63,8 @@ export const clusterEn = {
   'warning.sm_expired': 'The SM2 certificate on {node} expired on {date}. Renew it so that SM clients can connect.',
   'warning.sm_files': "{node} is still using its previous SM2 certificate because the new files can't be used ({why}).",
   'warning.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
+  'warning.erasure_lists':
+    'No node updates the erasure list at {locations}, so a restore from there would undo erasures and removals. Create a backup there, or run everdesk admin backups forget.',
   'warning.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
   'warning.restored_copy':
     'This cluster is a restored copy, which sends and polls nothing. To go live, run: everdesk backup promote',

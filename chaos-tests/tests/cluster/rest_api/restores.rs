@@ -140,3 +140,92 @@ async fn restore_invalidates_the_setup_link() -> anyhow::Result<()> {
     ensure!(again.status == 422, "{} {}", again.status, again.text());
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restore_repeats_sign_outs_blocks_and_a_site_erasure() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
+    let service = chaos_tests::receiver::Receiver::start("127.0.0.1").await?;
+    let client = cluster.node(1).client.clone();
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(&client, &owner, "crm", &["conversations:read"]).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (_, shop_owner) = add_account(&cluster, "shop", "sam", "owner").await?;
+    call_ok(&cluster, &shop_owner, "PUT", "/v1/canned/hi", Some(json!({ "text": "shop-text" }))).await?;
+    let (left, ended) = (http::create_visitor(&client, SITE).await?, http::create_visitor(&client, SITE).await?);
+    let (stays, shopper) = (http::create_visitor(&client, SITE).await?, http::create_visitor(&client, "shop").await?);
+    let subscription = crate::requests::push_subscription(&format!("http://{}/one", service.address));
+    let push = call_ok(&cluster, &owner, "PUT", "/v1/me/push", Some(subscription)).await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+
+    call_ok(&cluster, &left.token, "POST", "/v1/visitors/logout", None).await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}/logins", ended.visitor), None).await?;
+    call_ok(&cluster, &owner, "PUT", &format!("/v1/conversations/{}/block", stays.session), Some(json!({}))).await?;
+    let made_up = format!("v1.{}.{}", stays.session, left.token.rsplit('.').next().context("no secret")?);
+    call_ok(&cluster, &made_up, "POST", "/v1/visitors/logout", None).await?;
+    call_ok(&cluster, &owner, "DELETE", "/v1/keys/crm", None).await?;
+    admin_call(&cluster, "DELETE", "/admin/v1/sites/shop", &json!({})).await?;
+    wait_for_list(&cluster, &owner).await?;
+
+    let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
+    for line in ["(visitors signed out): 2", "(visitors blocked): 1", "(site erased): shop", "revoked): demo/crm"] {
+        ensure!(printed.contains(line), "{line}: {printed}");
+    }
+    ensure!(call_any(&new, "", "POST", "/v1/sites/shop/visitors", Some(json!({}))).await?.status == 403);
+    ensure!(call_any(&new, &key, "GET", "/v1/conversations", None).await?.status == 401);
+    admin_call(&new, "PUT", "/admin/v1/sites/shop/closed", &json!({ "closed": false })).await?;
+    for (visitor, is_valid) in [(&left, false), (&ended, false), (&shopper, false), (&stays, true)] {
+        // The token is checked before the file is looked up.
+        let path = format!("/v1/files/{}/{:032x}", visitor.session, 1);
+        let status = call_any(&new, &visitor.token, "GET", &path, None).await?.status;
+        ensure!((status != 401) == is_valid, "{}: {status}", visitor.session);
+    }
+    let (_, new_owner) = add_account(&new, "shop", "nina", "owner").await?;
+    ensure!(!call_ok(&new, &new_owner, "GET", "/v1/canned", None).await?.to_string().contains("shop-text"));
+
+    // The backup has no push key, so the console gets a new one and subscribes again.
+    let lost = call_ok(&new, &owner, "GET", "/v1/me/push", None).await?;
+    ensure!(lost["key"].is_string() && lost["key"] != push["key"] && lost["on"] == false, "{lost}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(3).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (bob, _) = add_account(&cluster, SITE, "bob", "agent").await?;
+    let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let (location, folder) = (backup_dir(&cluster), cluster.dir().join("backups/erasures"));
+    cluster.command(&["backup", "create", &location], "").await?;
+    cluster.process(1).context("not running")?.terminate(DEFAULT_TIMEOUT).await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{bob}"), None).await?;
+    let listed = wait::until("both other nodes list the removal", DEFAULT_TIMEOUT, async || {
+        let files = std::fs::read_dir(&folder).ok()?.flatten();
+        let lists = files.filter_map(|file| serde_json::from_slice::<Value>(&std::fs::read(file.path()).ok()?).ok());
+        (lists.filter(|list| list["agents"]["removed"] == json!([bob.to_string()])).count() == 2).then_some(())
+    });
+    listed.await?;
+    let (new, printed) = restore(&cluster, &[]).await?;
+    ensure!(printed.contains("erasure list was last updated") && !printed.contains("WARNING"), "{printed}");
+    ensure!(http::login(&new.node(1).client, SITE, "bob", PASSWORD).await.is_err(), "a removed agent is back");
+
+    std::fs::remove_dir_all(&folder)?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    let (admin, token) = (&cluster.node(2).admin, cluster.admin_token()?);
+    let warns = async || {
+        let view = json_of(&call(admin, &token, "GET", "/admin/v1/cluster", None).await.ok()?).ok()?;
+        Some(view["health"]["warnings"].to_string().contains("no node updates the erasure list"))
+    };
+    wait::until("the status warns", DEFAULT_TIMEOUT, async || warns().await?.then_some(())).await?;
+    let body = json!({ "location": location });
+    let forgotten = call(admin, &token, "POST", "/admin/v1/backups/forget", Some(&body)).await?;
+    ensure!(forgotten.status == 204, "{}", forgotten.text());
+    wait::until("the warning ends", DEFAULT_TIMEOUT, async || (!warns().await?).then_some(())).await?;
+
+    let target = cluster.dir().join("again").display().to_string();
+    let args = ["backup", "restore", &location, "--data-dir", &target, "--require-encrypted"];
+    let refused = cluster.offline(&args, "").await;
+    ensure!(refused.is_err_and(|error| error.to_string().contains("is not encrypted")));
+    let printed = cluster.offline(&args[..5], "").await?;
+    ensure!(printed.contains("WARNING: this location has no erasure list"), "{printed}");
+    Ok(())
+}

@@ -1,4 +1,4 @@
-//! The routes that start a backup and report its progress.
+//! The routes that start a backup, report its progress and forget its location, and the warning about erasure lists.
 //! Invariant: a node runs one backup at a time.
 
 use actix_web::HttpResponse;
@@ -6,10 +6,18 @@ use actix_web::web::{Data, Json};
 use cluster::shard::now_ms;
 use node_backup::backup::{self, BackupError, BackupLocation, BackupOptions, JobState};
 use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_base::telemetry::warnings::Warning;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask_responsive;
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use proto::log::command::MetaCommand;
+use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 use utoipa::ToSchema;
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -44,13 +52,12 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
         return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
     };
     let options = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
-    let (node, recorder, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
+    let (node, running) = (app.cluster.clone(), job.clone());
     app.cluster.spawn(async move {
         let result = backup::create(node, place, options, running.clone()).await;
         *running.state.lock() = match result {
             Ok(manifest) => {
                 tracing::info!(id = running.id, bytes = manifest.bytes(), "backup created");
-                backup::remember(&recorder, &running.to);
                 JobState::Done(Box::new(manifest))
             }
             Err(error) => {
@@ -61,6 +68,47 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
         };
     });
     Ok(HttpResponse::Accepted().json(StartedBackup { id: job.id.clone() }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ForgottenLocation {
+    /// The backup location, exactly as it was given when the backup was created.
+    location: String,
+}
+
+/// Stops updating the erasure list at a location. The backups there are not deleted.
+pub async fn forget(app: Data<App>, body: Json<ForgottenLocation>) -> Result<HttpResponse, Problem> {
+    let location = body.into_inner().location;
+    if app.cluster.version() < RESTORE_RECORDS_SINCE {
+        return Err(Problem::refused(cluster::node::UPGRADE_PENDING_TEXT));
+    }
+    catch_up(&app).await;
+    if !read_meta(&app, |state| state.backup_locations().iter().any(|(known, _)| *known == location))? {
+        return Err(Problem::refused("location: the cluster has no backup location with this name"));
+    }
+    propose(&app, MetaCommand::RecordForRestore { record: RestoreRecord::ForgetLocation { location } }).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Requests the backup locations that a node knows, each with whether it failed to write its erasure list there.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ErasureListsRequest;
+
+impl PeerRequest for ErasureListsRequest {
+    const NAME: &str = "erasure_lists";
+    type Response = BTreeMap<String, bool>;
+}
+
+/// Returns a warning that lists the backup locations where no running node can write an erasure list.
+pub(super) async fn erasure_list_warning(app: &App, timeout: Duration) -> Option<Warning> {
+    let mut all_failed: BTreeMap<String, bool> = BTreeMap::new();
+    let responses = ask_responsive(app, &ErasureListsRequest, timeout).await;
+    for (location, has_failed) in responses.into_iter().flat_map(|(_, failures)| failures) {
+        *all_failed.entry(location).or_insert(true) &= has_failed;
+    }
+    all_failed.retain(|_, has_failed| *has_failed);
+    (!all_failed.is_empty()).then(|| Warning::ErasureLists { locations: all_failed.into_keys().collect() })
 }
 
 /// Formats an error with its causes, which show the operator what to fix.

@@ -18,7 +18,7 @@ use node_sockets::calls::sessions::of;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
 use proto::model::desk::SiteRules;
-use proto::model::email::EmailRules;
+use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -47,6 +47,9 @@ pub struct SiteErased {
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
+    if app.cluster.version() >= RESTORE_RECORDS_SINCE {
+        propose(&app, MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site } }).await?;
+    }
     let request = SessionsRequest {
         site: Some(site),
         state: None,
@@ -75,24 +78,7 @@ async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
     let (agents, commands) = read_meta(app, |state| {
         let agents: Vec<(AgentId, bool)> =
             state.agents_of(site).map(|agent| (agent, state.is_removed(agent))).collect();
-        let webhooks = state.webhooks.iter().filter(|(_, row)| row.site == site);
-        let api_keys = state.api_keys.values().filter(|row| row.site == site);
-        let identity_keys = state.identity_keys.get(&site).into_iter().flat_map(|row| &row.keys);
-        let change = |change: SiteChange| MetaCommand::ConfigureSite { site, change };
-        let commands: Vec<MetaCommand> = webhooks
-            .map(|(webhook, _)| MetaCommand::RemoveWebhook { webhook: *webhook })
-            .chain(
-                state
-                    .connectors
-                    .keys()
-                    .filter(|key| key.site == site)
-                    .map(|key| MetaCommand::RemoveConnector { key: key.clone() }),
-            )
-            .chain(api_keys.map(|row| MetaCommand::RevokeApiKey { site, name: row.name.clone() }))
-            .chain(identity_keys.map(|(name, _)| change(SiteChange::IdentityKey { name: name.clone(), secret: None })))
-            .chain([change(SiteChange::Email { rules: EmailRules::default() })])
-            .collect();
-        (agents, commands)
+        (agents, state.integration_removals(site))
     })?;
     for (agent, is_removed) in agents {
         if !is_removed {

@@ -7,7 +7,7 @@ mod guard;
 mod routes;
 
 pub(crate) mod accounts;
-mod backups;
+pub mod backups;
 mod credentials;
 pub mod drills;
 mod encryption;

@@ -156,8 +156,9 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let collected = app.on_cluster_runtime(Box::pin(async move { collect_status(&node).await }));
     let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
     let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
-    let (collected, reported, legacy_warnings, encoders, https) =
-        tokio::join!(collected, warnings, legacy_warnings, encoders, https);
+    let erasure_lists = Box::pin(super::backups::erasure_list_warning(&app, WARNINGS_TIMEOUT));
+    let (collected, reported, legacy_warnings, encoders, https, erasure_lists) =
+        tokio::join!(collected, warnings, legacy_warnings, encoders, https, erasure_lists);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
     let (nodes, shards, link_warnings) =
@@ -174,6 +175,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
         founder_token_warning(&app).into_iter().chain(alerts).chain(restore).map(|what| (None, what));
     let causes = node_warnings
         .chain(cluster_warnings)
+        .chain(erasure_lists.map(|what| (None, what)))
         .map(|(node, what)| WarningView::new(node, what))
         .chain(link_warnings)
         .collect();

@@ -420,6 +420,11 @@ fn backup_and_upgrade_routes() -> Vec<Route> {
             .audited()
             .takes::<backups::NewBackup>()
             .answers::<backups::StartedBackup>(202),
+        Route::post("/admin/v1/backups/forget", Admin, "backups forget", "Forget a backup location", || {
+            web::post().to(backups::forget)
+        })
+        .audited()
+        .takes::<backups::ForgottenLocation>(),
         Route::get(
             "/admin/v1/upgrade",
             Monitor,

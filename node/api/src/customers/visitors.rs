@@ -11,7 +11,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::propose;
+use node_sockets::calls::meta::{propose, record_for_restore};
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::connection::client_event;
@@ -19,6 +19,7 @@ use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -46,6 +47,7 @@ async fn set_block(app: &Data<App>, site: SiteId, session: &str, until_ms: Optio
     let view = own(app, site, session).await?;
     let command = Command::Block { session: view.session, until_ms };
     call_session(app, view.session, ShardCall::Propose(command)).await?;
+    record_for_restore(app, RestoreRecord::Blocked { session: view.session, until_ms: until_ms.unwrap_or(0) }).await;
     Ok(Json(of(app, view.session).await?.shown))
 }
 
@@ -178,6 +180,7 @@ pub async fn end_logins(
     }
     for session in earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session) {
         call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
+        record_for_restore(&app, RestoreRecord::SignedOut { session }).await;
     }
     Ok(HttpResponse::NoContent().finish())
 }

@@ -14,7 +14,8 @@ use node_base::shedding::{self, Work};
 use node_base::util::client_address;
 use node_base::util::secrets::{self, Bearer, IdentityKey, Secret};
 use node_services::app::App;
-use node_sockets::calls::meta::find_site;
+use node_services::auth::visitor_login::authenticate;
+use node_sockets::calls::meta::{find_site, record_for_restore};
 use node_sockets::calls::sessions::of;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::connection::error_of;
@@ -25,6 +26,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
+use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -220,8 +222,14 @@ pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let Some((Bearer::Visitor { session, .. }, hash)) = token else {
         return refuse(ErrorCode::Unauthorized, "a visitor token is required");
     };
+    // A restore revokes all tokens of a recorded session, so a made-up token must not be recorded.
+    let is_made_up = authenticate(&app, &request).await.is_err_and(|problem| problem.status == 401);
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(&app, shard, ShardCall::Propose(Command::Logout { session, token: hash })).await {
+        ShardReply::Done if !is_made_up => {
+            record_for_restore(&app, RestoreRecord::SignedOut { session }).await;
+            HttpResponse::NoContent().finish()
+        }
         ShardReply::Done | ShardReply::Refused(Refused::UnknownSession) => HttpResponse::NoContent().finish(),
         other => refuse_with(error_of(&other)),
     }

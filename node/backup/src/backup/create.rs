@@ -52,6 +52,8 @@ pub async fn create(
 ) -> Result<Manifest, BackupError> {
     let started_ms = now_ms();
     mark(&place, JobKind::Backup, &job.id, started_ms).await?;
+    // The list exists before the backup does, so a restore that finds none knows that it was lost.
+    Box::pin(super::recorder::remember(&node, place.text())).await;
     let work = Box::pin(run(&node, &place, options, &job, started_ms));
     let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
     let unmarked = remove_marker(&place, JobKind::Backup, &job.id).await;
@@ -270,8 +272,14 @@ impl Packer {
                     Err(error) => failed = Some(error.to_string()),
                 }
             }
-            if self.open.push(key, value) {
-                self.seal(&mut out);
+            match chat::without_secrets(key, value) {
+                Ok(value) => {
+                    let is_full = value.is_some_and(|value| self.open.push(key, &value));
+                    if is_full {
+                        self.seal(&mut out);
+                    }
+                }
+                Err(error) => failed = Some(error.to_string()),
             }
             Ok(())
         });

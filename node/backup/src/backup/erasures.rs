@@ -1,36 +1,24 @@
-//! Records erased sessions with their times, removed and suspended agents, and agent roles next to the backups. A
-//! restore reapplies them. No names are written.
+//! Reads and writes the erasure lists next to the backups: erased sessions and sites, signed-out visitors, agents'
+//! access, and the fingerprints of all grants. A restore reapplies them. No names are written.
 //! Invariant: an erased session stays on the list, even after the cluster has forgotten it.
-//!
-//! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every location where it has made a backup.
 
+use super::grants::Grants;
 use super::{BackupError, BackupLocation, Manifest};
 use cluster::meta::{AccountRow, MetaState};
-use cluster::node::ClusterNode;
 use cluster::offline::Erasure;
 use cluster::shard::now_ms;
 use node_base::roles::Role;
-use proto::ids::{AgentId, ClusterId, SessionId};
+use proto::ids::{AgentId, ClusterId, SessionId, SiteId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Weak;
-use std::time::Duration;
 
-/// A file in the data directory that lists the locations of this node's backups, one per line.
-const LOCATIONS_FILE: &str = "backup-places";
-/// The maximum number of remembered locations. The oldest is dropped first.
-const LOCATIONS_MAX: usize = 16;
-/// The maximum interval between checks for new erasures, and the delay before a failed write is retried.
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// The minimum interval between checks. Each one copies the erasures and roles, and every login changes the meta state.
-const CHECK_PAUSE: Duration = Duration::from_millis(200);
 /// The maximum size of a list, in bytes. This is enough for half a million people.
 const BYTES_MAX: u64 = 64 << 20;
 /// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not
 /// know.
 const FORMAT: u16 = 1;
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct Erasures {
     format: u16,
     sessions: BTreeSet<SessionId>,
@@ -40,6 +28,30 @@ struct Erasures {
     /// `None` if the list was written by a build that did not record agents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     agents: Option<AgentAccess>,
+    /// Older builds did not write this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    snapshot: Option<Snapshot>,
+}
+
+/// The access rights at one position in the meta group's log.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Snapshot {
+    /// When the cluster was restored or recovered, or 0. Log indexes are comparable only if this is equal.
+    lineage_ms: u64,
+    index: u64,
+    /// When the writer last confirmed that it had every change, in milliseconds since 1970.
+    confirmed_ms: u64,
+    pub access: Access,
+}
+
+/// Times are in milliseconds since 1970.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Access {
+    pub grants: Grants,
+    pub erased_sites: BTreeMap<SiteId, u64>,
+    /// When each visitor was last signed out, and until when they are blocked.
+    pub visitors: BTreeMap<SessionId, (u64, u64)>,
+    pub visitors_dropped_until_ms: u64,
 }
 
 /// The agents' access rights at a point in time.
@@ -64,19 +76,33 @@ impl AgentAccess {
         let roles = current.map(|(agent, row)| (*agent, row.role.into())).collect();
         AgentAccess { at_ms: 0, removed: agents_where(|account| account.removed), suspended, roles }
     }
+}
 
-    fn is_same(&self, other: &AgentAccess) -> bool {
-        self.removed == other.removed && self.suspended == other.suspended && self.roles == other.roles
-    }
+/// The position of a backup in its cluster's history.
+pub struct BackupPoint {
+    pub name: ClusterId,
+    pub started_ms: u64,
+    pub lineage_ms: u64,
+    /// The last entry of the meta group's log that the backup includes.
+    pub index: u64,
 }
 
 /// The changes since a backup was made, as recorded at its location.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub struct ChangesSinceBackup {
     /// The erased sessions, each with the time of its last erasure if a list has it.
     pub erased: BTreeMap<SessionId, Option<u64>>,
-    /// The newest list of agents, if it is from after the backup.
-    pub agents: AgentAccess,
+    /// The newest lists of agents from after the backup.
+    pub agents: Vec<AgentAccess>,
+    /// The newest snapshot from after the backup, of the backup's cluster and of each one that was restored later.
+    /// All of them apply, so a test copy cannot hide a revocation in the original.
+    pub snapshots: Vec<Snapshot>,
+    /// The number of lists that were found.
+    pub lists: usize,
+    /// When a list was last known to be complete, in milliseconds since 1970, or 0.
+    pub updated_ms: u64,
+    /// Whether the newest list has no snapshot.
+    pub is_from_older_build: bool,
 }
 
 /// Determines when an erasure happened relative to a backup. `listed_ms` is its time in the lists, and `state` is the
@@ -91,14 +117,19 @@ pub fn erasure_of(session: SessionId, listed_ms: Option<u64>, manifest: &Manifes
     }
 }
 
-fn list_path(cluster: ClusterId, node: &str) -> String {
-    format!("erasures/{cluster}-{node}.json")
+pub fn lineage_ms(state: &MetaState) -> u64 {
+    state.lineage.as_ref().map_or(0, |row| row.at_ms)
+}
+
+/// The paths of all lists of the cluster `name`.
+pub async fn list_paths(place: &BackupLocation, name: ClusterId) -> Result<Vec<String>, BackupError> {
+    let objects = place.list("erasures/").await?.into_iter();
+    let own = objects.filter(|object| object.starts_with(&name.to_string()) && object.ends_with(".json"));
+    Ok(own.map(|object| format!("erasures/{object}")).collect())
 }
 
 async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupError> {
-    let Some(bytes) = place.get(path, BYTES_MAX).await? else {
-        return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
-    };
+    let Some(bytes) = place.get(path, BYTES_MAX).await? else { return Ok(Erasures::default()) };
     let damaged = |reason: String| BackupError::Damaged(format!("the erasure list {path} {reason}"));
     let list: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
     if list.format > FORMAT {
@@ -107,124 +138,89 @@ async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupErro
     Ok(list)
 }
 
-/// Reads the erased sessions of the cluster `name`, and the newest list of agents if it is newer than the backup.
+/// Merges the lists of all nodes.
 /// # Errors
 /// `Location`, `Damaged`.
-pub async fn since(place: &BackupLocation, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
-    let (mut since, mut lists) = (ChangesSinceBackup::default(), Vec::new());
-    for object in place.list("erasures/").await? {
-        if object.starts_with(&name.to_string()) && object.ends_with(".json") {
-            let list = read(place, &format!("erasures/{object}")).await?;
-            for session in list.sessions {
-                let at_ms = since.erased.entry(session).or_default();
-                *at_ms = list.erased_ms.get(&session).copied().max(*at_ms);
-            }
-            lists.extend(list.agents.filter(|agents| agents.at_ms > backup_ms));
+pub async fn since(place: &BackupLocation, backup: &BackupPoint) -> Result<ChangesSinceBackup, BackupError> {
+    let (mut since, mut older, mut snapshot_written_ms) = (ChangesSinceBackup::default(), Vec::new(), None::<u64>);
+    let mut newest: BTreeMap<u64, (Snapshot, AgentAccess)> = BTreeMap::new();
+    for path in list_paths(place, backup.name).await? {
+        let list = read(place, &path).await?;
+        since.lists += 1;
+        for session in list.sessions {
+            let at_ms = since.erased.entry(session).or_default();
+            *at_ms = list.erased_ms.get(&session).copied().max(*at_ms);
+        }
+        let agents = list.agents.unwrap_or_default();
+        let Some(snapshot) = list.snapshot else {
+            since.updated_ms = since.updated_ms.max(agents.at_ms);
+            older.push(agents);
+            continue;
+        };
+        since.updated_ms = since.updated_ms.max(snapshot.confirmed_ms);
+        snapshot_written_ms = snapshot_written_ms.max(Some(agents.at_ms));
+        // A node that is behind can write last, so the log decides which list is the newest.
+        if (snapshot.lineage_ms, snapshot.index) > (backup.lineage_ms, backup.index)
+            && newest.get(&snapshot.lineage_ms).is_none_or(|(known, _)| known.index < snapshot.index)
+        {
+            newest.insert(snapshot.lineage_ms, (snapshot, agents));
         }
     }
-    lists.sort_by_key(|agents| agents.at_ms);
-    // The newest list has no roles if an older build wrote it.
-    let roles = lists.iter().flat_map(|agents| agents.roles.clone()).collect();
-    since.agents = AgentAccess { roles, ..lists.pop().unwrap_or_default() };
+    (since.snapshots, since.agents) = newest.into_values().unzip();
+    older.retain(|agents| Some(agents.at_ms) > snapshot_written_ms);
+    since.is_from_older_build = !older.is_empty();
+    older.retain(|agents| agents.at_ms > backup.started_ms);
+    older.sort_by_key(|agents| agents.at_ms);
+    // The first releases wrote no roles.
+    let roles = older.iter().flat_map(|agents| agents.roles.clone()).collect();
+    since.agents.extend(older.pop().map(|agents| AgentAccess { roles, ..agents }));
     Ok(since)
 }
 
-/// Updates this node's list at a backup location.
-async fn write(node: &ClusterNode, place: &BackupLocation, now: &CurrentState) -> Result<(), BackupError> {
-    // The last update before a stop must not overlap with another, or the older state could be written last.
-    static WRITER: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(1);
-    let _permit = WRITER.acquire().await;
-    let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
-    let path = list_path(name, &node.me.to_string());
-    let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
-    let is_listed = now.erased.iter().all(|(session, at_ms)| erased_ms.get(session) == Some(at_ms));
-    if is_listed && agents.is_some_and(|agents| agents.is_same(&now.agents)) {
-        return Ok(());
-    }
+/// Updates the list at `path` with the state at `index` of the meta group's log. `confirmed_ms` is `None` if the state
+/// may be outdated.
+pub async fn write(
+    place: &BackupLocation,
+    path: &str,
+    now: &CurrentState,
+    index: u64,
+    confirmed_ms: Option<u64>,
+) -> Result<(), BackupError> {
+    let Erasures { mut sessions, mut erased_ms, snapshot, .. } = read(place, path).await?;
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
-    let list = Erasures { format: FORMAT, sessions, erased_ms, agents };
-    place.put(&path, serde_json::to_vec(&list).expect("the list is plain data")).await
+    let confirmed_ms = confirmed_ms.or(snapshot.map(|snapshot| snapshot.confirmed_ms)).unwrap_or(0);
+    let snapshot = Some(Snapshot { lineage_ms: now.lineage_ms, index, confirmed_ms, access: now.access.clone() });
+    let list = Erasures { format: FORMAT, sessions, erased_ms, agents, snapshot };
+    place.put(path, serde_json::to_vec(&list).expect("the list is plain data")).await
 }
 
-/// The erasures and access rights that this node currently knows.
-#[derive(PartialEq, Eq)]
-struct CurrentState {
+/// The erasures and access rights that a node currently knows.
+#[derive(Default, PartialEq, Eq)]
+pub struct CurrentState {
+    lineage_ms: u64,
     erased: BTreeMap<SessionId, u64>,
     agents: AgentAccess,
+    access: Access,
 }
 
 impl CurrentState {
-    fn of(state: &MetaState) -> CurrentState {
+    pub fn of(state: &MetaState) -> CurrentState {
+        let visitors = state.visitor_access.iter().map(|(id, row)| (*id, (row.signed_out_ms, row.blocked_until_ms)));
+        let access = Access {
+            grants: Grants::of(state),
+            erased_sites: state.erased_sites.iter().map(|(site, row)| (*site, row.at_ms)).collect(),
+            visitors: visitors.collect(),
+            visitors_dropped_until_ms: state.visitors_dropped_until_ms(),
+        };
         let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
-        CurrentState { erased, agents: AgentAccess::of(state) }
+        CurrentState { lineage_ms: lineage_ms(state), erased, agents: AgentAccess::of(state), access }
     }
-}
 
-fn known_locations(node: &ClusterNode) -> Vec<String> {
-    let text = std::fs::read_to_string(node.data_dir().join(LOCATIONS_FILE)).unwrap_or_default();
-    text.lines().map(str::to_owned).collect()
-}
-
-/// Remembers a location where this node has made a backup. The node then also writes its list of erasures there.
-pub fn remember(node: &ClusterNode, place: &str) {
-    let mut known = known_locations(node);
-    known.retain(|known| known != place);
-    known.push(place.to_owned());
-    let surplus = known.len().saturating_sub(LOCATIONS_MAX);
-    let text: String = known[surplus..].iter().map(|place| format!("{place}\n")).collect();
-    if let Err(error) = cluster::atomic_file::replace(node.data_dir(), LOCATIONS_FILE, &[text.as_bytes()]) {
-        tracing::error!(%error, "cannot save the backup location; future erasures will not be recorded with this node's backups");
-    }
-}
-
-/// The state and the locations of the last successful update.
-type Written = (CurrentState, Vec<String>);
-
-/// Updates the lists at all of this node's backup locations, unless nothing changed since `written`. Returns false if a
-/// write failed.
-async fn update(node: &ClusterNode, written: &mut Option<Written>) -> bool {
-    let known_locations = known_locations(node);
-    let Some(now) = (!known_locations.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else {
-        return true;
-    };
-    if written.as_ref().is_some_and(|(known, locations)| *known == now && *locations == known_locations) {
-        return true;
-    }
-    let mut is_done = true;
-    for text in &known_locations {
-        if let Err(error) = async { write(node, &BackupLocation::open(text, true)?, &now).await }.await {
-            is_done = false;
-            tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location");
-        }
-    }
-    *written = is_done.then_some((now, known_locations));
-    is_done
-}
-
-/// Updates the lists once more before the node stops.
-pub async fn flush(node: &ClusterNode) {
-    update(node, &mut None).await;
-}
-
-/// Updates the lists after every change, until the node stops.
-pub async fn watch(node: Weak<ClusterNode>) {
-    let mut written = None;
-    while let Some(node) = node.upgrade() {
-        let mut changes = node.watch_meta();
-        if let Some(changes) = &mut changes {
-            changes.mark_unchanged();
-        }
-        let is_done = update(&node, &mut written).await;
-        drop(node);
-        match changes.filter(|_| is_done) {
-            Some(mut changes) => {
-                tokio::time::sleep(CHECK_PAUSE).await;
-                let _ = tokio::time::timeout(POLL_INTERVAL, changes.changed()).await;
-            }
-            None => tokio::time::sleep(POLL_INTERVAL).await,
-        }
+    /// Whether the cluster was restored or recovered.
+    pub fn is_descendant(&self) -> bool {
+        self.lineage_ms > 0
     }
 }
 
@@ -232,37 +228,60 @@ pub async fn watch(node: Weak<ClusterNode>) {
 mod tests {
     use super::*;
 
+    const MINE: ClusterId = ClusterId(7);
+
+    fn backup(started_ms: u64, lineage_ms: u64, index: u64) -> BackupPoint {
+        BackupPoint { name: MINE, started_ms, lineage_ms, index }
+    }
+
+    fn list_path(cluster: ClusterId, node: &str) -> String {
+        format!("erasures/{cluster}-{node}.json")
+    }
+
     #[tokio::test]
-    async fn erasure_lists_of_all_nodes_of_a_cluster_are_merged() {
+    async fn erasure_lists_of_older_builds_are_merged() {
         let dir = tempfile::tempdir().unwrap();
         let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
-        let (mine, other) = (ClusterId(7), ClusterId(8));
-        for (cluster, node, id) in [(mine, "n1", 1), (mine, "n2", 2), (other, "n1", 3)] {
+        for (cluster, node, id) in [(MINE, "n1", 1), (MINE, "n2", 2), (ClusterId(8), "n1", 3)] {
             // Only the first node has a build that lists times and roles.
             let roles = (id == 1).then_some((AgentId(5), Role::Viewer)).into_iter().collect();
             let erased_ms = (id == 1).then_some((SessionId(1), 9)).into_iter().collect();
             let agents =
                 AgentAccess { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
             let sessions = [SessionId(1), SessionId(id)].into();
-            let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
+            let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents), snapshot: None };
             place.put(&list_path(cluster, node), serde_json::to_vec(&list).unwrap()).await.unwrap();
         }
-        let changes = since(&place, mine, 0).await.unwrap();
+        let changes = since(&place, &backup(0, 0, 0)).await.unwrap();
         assert_eq!(changes.erased, [(SessionId(1), Some(9)), (SessionId(2), None)].into());
-        assert_eq!(
-            (changes.agents.removed, changes.agents.roles),
-            ([AgentId(2)].into(), [(AgentId(5), Role::Viewer)].into())
-        );
-        let changes = since(&place, mine, 2).await.unwrap();
-        assert_eq!(
-            (changes.erased.len(), changes.agents),
-            (2, AgentAccess::default()),
-            "the backup is not older than the lists"
-        );
-        place.put(&list_path(mine, "n3"), b"{".to_vec()).await.unwrap();
+        assert_eq!(changes.agents[0].removed, BTreeSet::from([AgentId(2)]));
+        assert_eq!(changes.agents[0].roles, BTreeMap::from([(AgentId(5), Role::Viewer)]));
+        assert_eq!((changes.lists, changes.updated_ms, changes.is_from_older_build), (2, 2, true));
+        let changes = since(&place, &backup(2, 0, 0)).await.unwrap();
+        assert_eq!((changes.erased.len(), changes.agents.len()), (2, 0), "the backup is not older than the lists");
+        place.put(&list_path(MINE, "n3"), b"{".to_vec()).await.unwrap();
         assert!(
-            matches!(since(&place, mine, 0).await, Err(BackupError::Damaged(_))),
+            matches!(since(&place, &backup(0, 0, 0)).await, Err(BackupError::Damaged(_))),
             "a damaged list must not undo erasures"
         );
+    }
+
+    #[tokio::test]
+    async fn neither_a_lagging_node_nor_a_copy_hides_a_removal() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        for (node, lineage_ms, index, confirmed_ms) in
+            [("n1", 0, 9, Some(50)), ("n2", 0, 8, None), ("n3", 40, 20, None)]
+        {
+            let agents = AgentAccess { removed: [AgentId(index)].into(), ..AgentAccess::default() };
+            let access = Access { erased_sites: [(SiteId(2), 30)].into(), ..Access::default() };
+            let now = CurrentState { lineage_ms, agents, access, ..CurrentState::default() };
+            write(&place, &list_path(MINE, node), &now, index, confirmed_ms).await.unwrap();
+        }
+        for (lineage_ms, index, removed) in [(0, 5, vec![9_u64, 20]), (0, 9, vec![20]), (40, 20, vec![])] {
+            let changes = since(&place, &backup(0, lineage_ms, index)).await.unwrap();
+            let found: Vec<u64> = changes.agents.iter().flat_map(|agents| &agents.removed).map(|id| id.0).collect();
+            assert_eq!((found, changes.updated_ms, changes.is_from_older_build), (removed, 50, false));
+        }
     }
 }

@@ -10,19 +10,22 @@ pub mod chunk;
 mod create;
 mod directory;
 mod erasures;
+mod grants;
 mod manifest;
 mod place;
 mod prune;
+mod reapply;
+mod recorder;
 mod restore;
 mod verify;
 mod work;
 
 pub use create::{BackupOptions, create};
-pub use erasures::{flush, remember, since, watch};
 pub use manifest::{Group, Manifest, ids, new_id};
 pub use place::BackupLocation;
 pub use prune::{Pruned, prune};
-pub use restore::{Restored, restore};
+pub use recorder::{flush, list_failures, watch};
+pub use restore::{Restored, find, restore};
 pub use verify::{Verified, verify};
 pub use work::{Job, JobState, Jobs};
 

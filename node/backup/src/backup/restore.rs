@@ -1,10 +1,11 @@
 //! Restores a backup into a new data directory, which `cluster::offline` writes.
 //! Invariant: every chunk is checked against its name before it is used.
 
-use super::erasures::erasure_of;
+use super::erasures::{BackupPoint, erasure_of, lineage_ms, since};
 use super::manifest::{self, Group, Manifest};
+use super::reapply::Revocations;
 use super::verify::{READS_MAX, fetch};
-use super::{BackupError, BackupLocation, since};
+use super::{BackupError, BackupLocation};
 use at_rest::{Key, MasterKeys};
 use cluster::meta::{MetaState, NewClusterParams};
 use cluster::offline::{ClusterBuilder, ErasureOutcome, OfflineError, RestoreSummary};
@@ -30,19 +31,14 @@ pub struct Restored {
     pub agents_demoted: Vec<String>,
     /// Names of agents whose password link was revoked.
     pub links_revoked: Vec<String>,
+    /// Lines for the operator about the erasure list, and about the other changes from after the backup.
+    pub later_changes: Vec<String>,
 }
 
-/// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do
-/// not run it on a node's own runtime.
+/// Reads the manifest of the backup `id`, or of the newest one.
 /// # Errors
-/// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Location`, `Offline`.
-pub async fn restore(
-    place: &BackupLocation,
-    id: Option<&str>,
-    masters: &MasterKeys,
-    dir: &Path,
-    fresh: &NewClusterParams,
-) -> Result<Restored, BackupError> {
+/// `Damaged`, `Location`.
+pub async fn find(place: &BackupLocation, id: Option<&str>) -> Result<Manifest, BackupError> {
     let id = match id {
         Some(id) => id.to_owned(),
         None => manifest::ids(place)
@@ -50,7 +46,21 @@ pub async fn restore(
             .pop()
             .ok_or_else(|| BackupError::Damaged(format!("there is no backup at {}", place.text())))?,
     };
-    let manifest = Manifest::read(place, &id).await?;
+    Manifest::read(place, &id).await
+}
+
+/// Creates a cluster of one node in `dir` from a backup. This uses blocking calls, so do not run it on a node's own
+/// runtime.
+/// # Errors
+/// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Location`, `Offline`.
+pub async fn restore(
+    place: &BackupLocation,
+    manifest: Manifest,
+    masters: &MasterKeys,
+    dir: &Path,
+    fresh: &NewClusterParams,
+) -> Result<Restored, BackupError> {
+    let id = manifest.id.clone();
     let master = manifest.key(masters)?;
     let meta_group = manifest.groups.iter().find(|group| group.shard == META_SHARD);
     let meta_group = meta_group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
@@ -59,13 +69,23 @@ pub async fn restore(
         state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
     };
     rows(place, master.as_ref(), meta_group, load).await?;
-    let since = since(place, manifest.name, manifest.started_ms).await?;
-    let agents_deactivated = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
-    let agents_demoted =
-        state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
+    let (name, started_ms) = (manifest.name, manifest.started_ms);
+    let point = BackupPoint { name, started_ms, lineage_ms: lineage_ms(&state), index: meta_group.index };
+    let mut since = since(place, &point).await?;
+    // The shards may lack an erasure from while the backup ran, even if the list was lost.
+    for (session, row) in state.erasures.iter().filter(|(_, row)| row.at_ms >= started_ms) {
+        since.erased.entry(*session).or_insert(Some(row.at_ms));
+    }
+    let (mut agents_deactivated, mut agents_demoted) = (Vec::new(), Vec::new());
+    for agents in &since.agents {
+        agents_deactivated.extend(state.reapply_suspensions(&agents.removed, &agents.suspended));
+        agents_demoted
+            .extend(state.lower_roles(&agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect()));
+    }
     // Password links are single-use and may have been used since the backup, so they are always revoked.
     let links_revoked = state.revoke_links(fresh.at_ms);
     state.apply(fresh.at_ms, setup_link::revoke());
+    let mut revocations = Revocations::apply_to_meta(&mut state, &since, &point, fresh)?;
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
     let erasures: Vec<_> = erasures.collect();
     state.import_erasures(since.erased.iter().filter_map(|(id, at_ms)| Some((*id, (*at_ms)?))));
@@ -88,10 +108,20 @@ pub async fn restore(
                 ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
             }
         }
+        revocations.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         builder.filled(shard_builder, Some(at(group)))?;
     }
     let restore_summary = builder.finish()?;
-    Ok(Restored { manifest, restore_summary, erased, maybe_erased, agents_deactivated, agents_demoted, links_revoked })
+    Ok(Restored {
+        manifest,
+        restore_summary,
+        erased,
+        maybe_erased,
+        agents_deactivated,
+        agents_demoted,
+        links_revoked,
+        later_changes: revocations.report(),
+    })
 }
 
 fn at(group: &Group) -> LogPoint {

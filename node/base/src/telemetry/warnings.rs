@@ -98,6 +98,8 @@ pub enum Warning {
         /// When the next attempt begins, in milliseconds since 1970.
         retry_ms: u64,
     },
+    /// No running node can write the erasure list at these backup locations.
+    ErasureLists { locations: Vec<String> },
     /// The node cannot finish a key rotation or a rewrite of its encrypted data.
     EncryptionStalled { why: String },
     /// These alert targets receive nothing, because a restore does not bring back their URLs.
@@ -193,6 +195,7 @@ impl fmt::Display for Warning {
                 let retry = format_time(*retry_ms);
                 write!(out, "cannot get the HTTPS certificate: {why}; the next attempt is on {retry}")
             }
+            Warning::ErasureLists { locations } => write_erasure_lists(out, locations),
             Warning::EncryptionStalled { why } => {
                 write!(out, "encryption at rest cannot finish its work and will try again: {why}")
             }
@@ -225,6 +228,14 @@ fn write_cut_link(out: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
 fn write_missing_secrets(out: &mut fmt::Formatter<'_>, count: usize, names: &[String]) -> fmt::Result {
     let more = if count > names.len() { "; see `everdesk admin backups promotion` for the rest" } else { "" };
     write!(out, "Set these secrets again, because backups do not contain them: {}{more}", names.join("; "))
+}
+
+fn write_erasure_lists(out: &mut fmt::Formatter<'_>, locations: &[String]) -> fmt::Result {
+    write!(
+        out,
+        "no node updates the erasure list at {}, so a restore from there would undo erasures and removals: create a backup there, or run `everdesk admin backups forget`",
+        names(locations)
+    )
 }
 
 fn write_expiry(out: &mut fmt::Formatter<'_>, kind: &str, expires_ms: u64, expired: bool) -> fmt::Result {

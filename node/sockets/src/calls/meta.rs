@@ -9,6 +9,7 @@ use node_base::http::problem::Problem;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::MetaCommand;
+use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use proto::peer::MetaReply;
 use std::time::Duration;
 
@@ -29,6 +30,19 @@ pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<Met
             Err(Problem::unavailable("the meta group has no leader right now: try again in a moment"))
         }
         Some(reply) => Ok(reply),
+    }
+}
+
+/// Records a visitor's sign-out or block, so that a restore repeats it. The change has already taken effect and must
+/// work while the meta group has no leader, so a failure is only logged.
+pub async fn record_for_restore(client: &ClusterClient, record: RestoreRecord) {
+    let is_needed = |state: &MetaState| {
+        state.version() >= RESTORE_RECORDS_SINCE && (!state.backup_locations().is_empty() || state.lineage.is_some())
+    };
+    if client.cluster.with_meta(is_needed) == Some(true)
+        && let Err(problem) = propose(client, MetaCommand::RecordForRestore { record: record.clone() }).await
+    {
+        tracing::error!(?record, error = %problem.detail, "cannot record a change; restoring an older backup would undo it");
     }
 }
 

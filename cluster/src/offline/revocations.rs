@@ -1,0 +1,74 @@
+//! Repeats sign-outs, blocks and the erasure of a site in a shard that is being restored.
+//! Invariant: nothing here gives anyone access that they lack in the backup.
+
+use super::{Erasure, OfflineError, ShardBuilder};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Command;
+use proto::model::desk::SiteRules;
+use proto::model::resources::ItemKind;
+
+/// The number of sessions that are read at once.
+const SESSIONS_PER_PAGE: usize = 1_000;
+
+impl ShardBuilder {
+    /// Revokes all of a visitor's tokens. Returns false if they had none.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn sign_out(&mut self, session: SessionId, now_ms: u64) -> Result<bool, OfflineError> {
+        self.with_state(|state, rows| {
+            let has_tokens = state.session(rows, session)?.is_some_and(|view| !view.tokens.is_empty());
+            state.apply(rows, now_ms, Command::EndVisitorLogins { session })?;
+            Ok(has_tokens)
+        })
+    }
+
+    /// Blocks a visitor until `until_ms`. Returns false if the backup has no such visitor, or blocks them as long.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn block(&mut self, session: SessionId, until_ms: u64, now_ms: u64) -> Result<bool, OfflineError> {
+        self.with_state(|state, rows| {
+            let is_longer = state.session(rows, session)?.is_some_and(|view| view.blocked_ms < Some(until_ms));
+            if is_longer {
+                state.apply(rows, now_ms, Command::Block { session, until_ms: Some(until_ms) })?;
+            }
+            Ok(is_longer)
+        })
+    }
+
+    /// Erases the site's sessions in this shard.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn erase_sessions_of(&mut self, site: SiteId, now_ms: u64) -> Result<(), OfflineError> {
+        let mut after = None;
+        loop {
+            let page = self.with_state(|state, rows| {
+                state.find_sessions(rows, after, SESSIONS_PER_PAGE, |summary| summary.site == site)
+            })?;
+            for summary in page.sessions {
+                self.erase(summary.session, Erasure::After, now_ms)?;
+            }
+            after = page.next;
+            if after.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Removes the site's resources, teams and rules. Call it for the shard of the site's desk.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn clear_desk(&mut self, site: SiteId, now_ms: u64) -> Result<(), OfflineError> {
+        self.with_state(|state, rows| {
+            for kind in ItemKind::ALL {
+                for item in state.items(rows, site, kind)? {
+                    state.apply(rows, now_ms, Command::PutResource { site, kind, name: item.name, text: None })?;
+                }
+            }
+            for (team, _) in state.desk(rows, site)?.teams {
+                state.apply(rows, now_ms, Command::PutTeam { site, team, rules: None })?;
+            }
+            state.apply(rows, now_ms, Command::PutSite { site, rules: SiteRules::default() })?;
+            Ok(())
+        })
+    }
+}

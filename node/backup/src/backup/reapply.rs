@@ -1,0 +1,200 @@
+//! Repeats the revocations and site erasures from after a backup in the cluster that is being restored.
+//! Invariant: the operator learns what was repeated, what could not be, and how old the erasure list is.
+
+use super::BackupError;
+use super::erasures::{BackupPoint, ChangesSinceBackup};
+use super::grants::{self, Grants};
+use cluster::meta::{MetaState, NewClusterParams};
+use cluster::offline::ShardBuilder;
+use node_base::util::secrets;
+use node_base::util::time::format_time;
+use proto::ids::{AgentId, SessionId, SiteId};
+use proto::log::command::Target;
+use proto::model::restore_record::RESTORE_RECORDS_SINCE;
+use proto::model::sign_in::SignInOwner;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The changes that are still to be repeated in the data shards, and the report so far.
+#[derive(Default)]
+pub struct Revocations {
+    erased_sites: BTreeSet<SiteId>,
+    signed_out: BTreeSet<SessionId>,
+    /// The end of each block, in milliseconds since 1970.
+    blocked: BTreeMap<SessionId, u64>,
+    signed_out_count: u64,
+    blocked_count: u64,
+    lines: Vec<String>,
+}
+
+impl Revocations {
+    /// Repeats the changes that belong in the meta group.
+    /// # Errors
+    /// `Invalid`: the system provides no random bytes.
+    pub fn apply_to_meta(
+        state: &mut MetaState,
+        since: &ChangesSinceBackup,
+        backup: &BackupPoint,
+        fresh: &NewClusterParams,
+    ) -> Result<Revocations, BackupError> {
+        let mut found = Revocations::find(state, since, backup, fresh.at_ms);
+        if state.version() < RESTORE_RECORDS_SINCE {
+            found.lines.push(BEFORE_UPGRADE.to_owned());
+        }
+        for site in &found.erased_sites {
+            remove_accounts(state, *site, fresh.at_ms);
+            found.lines.extend(state.sites.get(site).map(|row| format!("Reapplied (site erased): {}", row.name)));
+        }
+        let later: Vec<&Grants> = since.snapshots.iter().map(|snapshot| &snapshot.access.grants).collect();
+        if !later.is_empty() {
+            let password = secrets::mint_password().map_err(|error| BackupError::Invalid(error.to_string()))?;
+            let hash = secrets::hash_password(password.expose());
+            let hash = hash.map_err(|error| BackupError::Invalid(error.to_string()))?;
+            found.lines.extend(grants::revoke_missing(state, &later, !fresh.revokes_credentials, &hash, fresh.at_ms));
+        }
+        Ok(found)
+    }
+
+    fn find(state: &MetaState, since: &ChangesSinceBackup, backup: &BackupPoint, now_ms: u64) -> Revocations {
+        let mut found = Revocations { lines: describe_list(since, backup, now_ms), ..Revocations::default() };
+        // The meta group is read last, so it can have changes that the shards lack.
+        let during_backup = |at_ms: u64| at_ms >= backup.started_ms;
+        found
+            .erased_sites
+            .extend(state.erased_sites.iter().filter(|(_, row)| during_backup(row.at_ms)).map(|(id, _)| *id));
+        let mut visitors: BTreeMap<SessionId, (u64, u64)> =
+            state.visitor_access.iter().map(|(id, row)| (*id, (row.signed_out_ms, row.blocked_until_ms))).collect();
+        for access in since.snapshots.iter().map(|snapshot| &snapshot.access) {
+            for (site, at_ms) in &access.erased_sites {
+                let known_ms = state.erased_sites.get(site).map_or(0, |row| row.at_ms);
+                if *at_ms > known_ms && access.grants.has_site(state, *site) {
+                    found.erased_sites.insert(*site);
+                }
+            }
+            for (session, (signed_out_ms, blocked_until_ms)) in &access.visitors {
+                let known = visitors.entry(*session).or_default();
+                *known = (known.0.max(*signed_out_ms), known.1.max(*blocked_until_ms));
+            }
+        }
+        for (session, (signed_out_ms, blocked_until_ms)) in visitors {
+            let known_ms = state.visitor_access.get(&session).map_or(0, |row| row.signed_out_ms);
+            if signed_out_ms > known_ms || during_backup(signed_out_ms) {
+                found.signed_out.insert(session);
+            }
+            if blocked_until_ms > now_ms {
+                found.blocked.insert(session, blocked_until_ms);
+            }
+        }
+        found
+    }
+
+    /// Repeats the changes that belong in one of the cluster's `shards`. Call it after the shard's last row.
+    /// # Errors
+    /// `Offline`.
+    pub fn apply_to_shard(&mut self, builder: &mut ShardBuilder, shards: u32, now_ms: u64) -> Result<(), BackupError> {
+        let shard = builder.id;
+        let is_local = |target: Target| target.shard(shards) == shard;
+        for site in &self.erased_sites {
+            builder.erase_sessions_of(*site, now_ms)?;
+            if is_local(Target::Desk(*site)) {
+                builder.clear_desk(*site, now_ms)?;
+            }
+        }
+        for session in self.signed_out.iter().filter(|session| is_local(Target::Session(**session))) {
+            self.signed_out_count += u64::from(builder.sign_out(*session, now_ms)?);
+        }
+        for (session, until_ms) in self.blocked.iter().filter(|(session, _)| is_local(Target::Session(**session))) {
+            self.blocked_count += u64::from(builder.block(*session, *until_ms, now_ms)?);
+        }
+        Ok(())
+    }
+
+    /// The lines for the operator.
+    pub fn report(mut self) -> Vec<String> {
+        for (change, count) in [("signed out", self.signed_out_count), ("blocked", self.blocked_count)] {
+            if count > 0 {
+                self.lines.push(format!("Reapplied (visitors {change}): {count}"));
+            }
+        }
+        self.lines.push(NOT_RECORDED.to_owned());
+        self.lines
+    }
+}
+
+const BEFORE_UPGRADE: &str = "WARNING: this backup is from before format version 5. Until that upgrade was finalized, nodes did not record erased sites or signed-out and blocked visitors: repeat those changes from your own records.";
+const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: recalled or edited messages, deleted notes and entries, merged customers, new blocklist entries, unsubscribed addresses, and single revoked agent logins.";
+
+/// Removes an erased site's agents, integrations and sign-in settings.
+fn remove_accounts(state: &mut MetaState, site: SiteId, now_ms: u64) {
+    let agents: BTreeSet<AgentId> = state.agents_of(site).collect();
+    state.reapply_suspensions(&agents, &BTreeSet::new());
+    state.profiles.retain(|agent, _| !agents.contains(agent));
+    state.sign_ins.remove(&SignInOwner::Site(site));
+    for command in state.integration_removals(site) {
+        state.apply(now_ms, command);
+    }
+}
+
+/// Says how far the lists can be relied on.
+fn describe_list(since: &ChangesSinceBackup, backup: &BackupPoint, now_ms: u64) -> Vec<String> {
+    if since.lists == 0 {
+        return vec!["WARNING: this location has no erasure list of the cluster in erasures/. Everyone who was erased, removed or signed out after the backup is back. Restore again with that folder, or repeat those changes from your own records.".to_owned()];
+    }
+    let mut lines = vec![match since.updated_ms {
+        0 => "WARNING: the age of the erasure list is unknown. Check it against your own records.".to_owned(),
+        at_ms => {
+            let age_s = i64::try_from(now_ms.saturating_sub(at_ms) / 1_000).unwrap_or(i64::MAX);
+            format!(
+                "The erasure list was last updated on {}, {:#} ago. Repeat later erasures, removals and revocations from your own records.",
+                format_time(at_ms),
+                jiff::SignedDuration::from_secs(age_s)
+            )
+        }
+    }];
+    if since.is_from_older_build {
+        lines.push("WARNING: an older release wrote the erasure list. It lacks closed sites, sign-outs, revoked keys, changed passwords and encryption settings: repeat those changes from your own records.".to_owned());
+    }
+    let dropped_ms = since.snapshots.iter().map(|snapshot| snapshot.access.visitors_dropped_until_ms).max();
+    if let Some(until_ms) = dropped_ms.filter(|until_ms| *until_ms >= backup.started_ms) {
+        lines.push(format!(
+            "WARNING: the erasure list was full. Visitors who were signed out or blocked before {} may have access again.",
+            format_time(until_ms)
+        ));
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::erasures::Snapshot;
+    use super::*;
+    use cluster::meta::VisitorAccessRow;
+
+    const BACKUP: BackupPoint =
+        BackupPoint { name: proto::ids::ClusterId(7), started_ms: 100, lineage_ms: 0, index: 9 };
+
+    #[test]
+    fn missing_old_or_full_list_is_reported() {
+        let text = |since: &ChangesSinceBackup| describe_list(since, &BACKUP, 7_201_000).join("\n");
+        assert!(text(&ChangesSinceBackup::default()).contains("has no erasure list"));
+        let mut since = ChangesSinceBackup { lists: 1, updated_ms: 1_000, ..ChangesSinceBackup::default() };
+        assert!(text(&since).contains(", 2h ago.") && !text(&since).contains("WARNING"), "{}", text(&since));
+        since.snapshots.push(Snapshot::default());
+        (since.snapshots[0].access.visitors_dropped_until_ms, since.is_from_older_build) = (100, true);
+        assert!(text(&since).contains("was full") && text(&since).contains("an older release"), "{}", text(&since));
+    }
+
+    #[test]
+    fn only_sign_outs_that_the_shards_may_lack_are_repeated() {
+        let (mut state, mut snapshot) = (MetaState::default(), Snapshot::default());
+        // The clock of the meta group's leader was behind for session 3.
+        for (id, in_backup_ms, listed_ms) in [(1, 50, 50), (2, 110, 110), (3, 50, 60), (4, 0, 200)] {
+            let row = VisitorAccessRow { at_ms: in_backup_ms, signed_out_ms: in_backup_ms, blocked_until_ms: 0 };
+            state.visitor_access.insert(SessionId(id), row);
+            snapshot.access.visitors.insert(SessionId(id), (listed_ms, listed_ms * 2));
+        }
+        let since = ChangesSinceBackup { snapshots: vec![snapshot], ..ChangesSinceBackup::default() };
+        let found = Revocations::find(&state, &since, &BACKUP, 300);
+        assert_eq!(found.signed_out, BTreeSet::from([2, 3, 4].map(SessionId)));
+        assert_eq!(found.blocked, BTreeMap::from([(SessionId(4), 400)]), "the other blocks have ended");
+    }
+}

@@ -1,0 +1,178 @@
+//! Keeps the erasure lists at the backup locations up to date.
+//! Invariant: every node that can reach a location writes its own list there, so the list outlives the node that made
+//! the backup.
+
+use super::erasures::{self, CurrentState};
+use super::{BackupError, BackupLocation};
+use cluster::meta::BACKUP_LOCATIONS_MAX;
+use cluster::node::ClusterNode;
+use cluster::shard::now_ms;
+use parking_lot::Mutex;
+use proto::log::command::MetaCommand;
+use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
+use proto::peer::MetaReply;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
+
+/// A file in the data directory that lists locations, one per line, until the meta group has them.
+const LOCATIONS_FILE: &str = "backup-places";
+/// The maximum interval between checks for changes, and the delay before a failed write is retried.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// The minimum interval between checks. Each one copies the erasures and roles, and every login changes the meta state.
+const CHECK_PAUSE: Duration = Duration::from_millis(200);
+/// An unchanged list is written again after this time, so that its age shows when the cluster last maintained it.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(15 * 60);
+/// The delay before a node tries again to reach another node's location, which is often on that node's own disk.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(60);
+/// Time limit for finding the lists at another node's location.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time limit for a call to the meta group. A list is written even if the group has no leader.
+const META_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Updates must not overlap, or the older state could be written last.
+static WRITER: Semaphore = Semaphore::const_new(1);
+/// The last attempt at each location.
+static ATTEMPTS: Mutex<BTreeMap<String, Attempt>> = Mutex::new(BTreeMap::new());
+
+struct Attempt {
+    at: Instant,
+    /// `None` if the attempt failed.
+    written: Option<Arc<CurrentState>>,
+}
+
+/// Updates the lists after every change, until the node stops.
+pub async fn watch(node: Weak<ClusterNode>) {
+    while let Some(node) = node.upgrade() {
+        let mut changes = node.watch_meta();
+        if let Some(changes) = &mut changes {
+            changes.mark_unchanged();
+        }
+        update(&node, None, REFRESH_INTERVAL).await;
+        drop(node);
+        match changes {
+            Some(mut changes) => {
+                tokio::time::sleep(CHECK_PAUSE).await;
+                let _ = timeout(POLL_INTERVAL, changes.changed()).await;
+            }
+            None => tokio::time::sleep(POLL_INTERVAL).await,
+        }
+    }
+}
+
+/// Updates the lists once more before the node stops.
+pub async fn flush(node: &ClusterNode) {
+    update(node, None, Duration::ZERO).await;
+}
+
+/// Remembers a location where this node makes a backup, and writes the list there.
+pub(super) async fn remember(node: &ClusterNode, location: &str) {
+    update(node, Some(location), REFRESH_INTERVAL).await;
+}
+
+/// The locations that this node knows, each with whether the node failed to write its list there.
+pub fn list_failures(node: &ClusterNode) -> BTreeMap<String, bool> {
+    let shared = node.with_meta(|state| state.backup_locations().to_vec()).unwrap_or_default();
+    let mut failures: BTreeMap<String, bool> = shared.into_iter().map(|(location, _)| (location, false)).collect();
+    failures.extend(ATTEMPTS.lock().iter().map(|(location, attempt)| (location.clone(), attempt.written.is_none())));
+    failures
+}
+
+/// Writes the lists that have changed or are older than `age_max`. `new` is the location of a backup that begins.
+async fn update(node: &ClusterNode, new: Option<&str>, age_max: Duration) {
+    let _permit = WRITER.acquire().await;
+    let local = local_locations(node, new);
+    let shared = node.with_meta(|state| state.backup_locations().to_vec()).unwrap_or_default();
+    let mut locations: BTreeMap<String, bool> =
+        shared.into_iter().map(|(location, owner)| (location, owner == node.me)).collect();
+    locations.extend(local.iter().map(|location| (location.clone(), true)));
+    ATTEMPTS.lock().retain(|location, _| locations.contains_key(location) && new != Some(location.as_str()));
+    // A node's own locations come first, so that searching for others does not delay them.
+    let mut locations: Vec<(String, bool)> = locations.into_iter().collect();
+    locations.sort_by_key(|(_, is_own)| !is_own);
+    for (location, is_own) in &locations {
+        if is_due(node, location, *is_own, age_max) {
+            attempt(node, location, *is_own).await;
+        }
+    }
+    if !local.is_empty() && node.version() >= RESTORE_RECORDS_SINCE {
+        share(node, local).await;
+    }
+}
+
+fn is_due(node: &ClusterNode, location: &str, is_own: bool, age_max: Duration) -> bool {
+    let last = ATTEMPTS.lock().get(location).map(|attempt| (attempt.at.elapsed(), attempt.written.clone()));
+    match last {
+        None => true,
+        Some((age, None)) => age >= if is_own { POLL_INTERVAL.min(age_max) } else { SEARCH_INTERVAL },
+        Some((age, Some(written))) => age >= age_max || node.with_meta(CurrentState::of).as_ref() != Some(&*written),
+    }
+}
+
+async fn attempt(node: &ClusterNode, location: &str, is_own: bool) {
+    let written = match Box::pin(write(node, location, is_own)).await {
+        Ok(written) => Some(Arc::new(written)),
+        Err(error) => {
+            if is_own {
+                tracing::warn!(place = location, %error, "cannot write the erasure list to the backup location");
+            } else {
+                tracing::debug!(place = location, %error, "cannot reach another node's backup location");
+            }
+            None
+        }
+    };
+    ATTEMPTS.lock().insert(location.to_owned(), Attempt { at: Instant::now(), written });
+}
+
+async fn write(node: &ClusterNode, location: &str, is_own: bool) -> Result<CurrentState, BackupError> {
+    let not_ready = || BackupError::Busy("this node has not loaded the cluster's state yet".into());
+    let name = node.with_meta(|state| state.name()).flatten().ok_or_else(not_ready)?;
+    let place = BackupLocation::open(location, is_own)?;
+    if !is_own {
+        // On this machine, the same path may be another directory.
+        let lists = timeout(SEARCH_TIMEOUT, erasures::list_paths(&place, name)).await;
+        if lists.unwrap_or_else(|_| Ok(Vec::new()))?.is_empty() {
+            return Err(BackupError::Invalid("the cluster's erasure lists were not found there".into()));
+        }
+    }
+    let started_ms = now_ms();
+    let is_current = timeout(META_TIMEOUT, node.meta_catch_up(META_TIMEOUT)).await.unwrap_or(false);
+    let now = node.with_meta(CurrentState::of).ok_or_else(not_ready)?;
+    // Lists of a restored cluster get new names, because it can reuse the node IDs of the cluster that it replaces.
+    let suffix = if now.is_descendant() { format!("-{}", node.cluster) } else { String::new() };
+    let path = format!("erasures/{name}-{}{suffix}.json", node.me);
+    erasures::write(&place, &path, &now, node.meta_index(), is_current.then_some(started_ms)).await?;
+    Ok(now)
+}
+
+/// Reads the locations that the meta group does not have yet, and adds `new` to them.
+fn local_locations(node: &ClusterNode, new: Option<&str>) -> Vec<String> {
+    let text = std::fs::read_to_string(node.data_dir().join(LOCATIONS_FILE)).unwrap_or_default();
+    let mut known: Vec<String> = text.lines().filter(|known| Some(*known) != new).map(str::to_owned).collect();
+    let Some(new) = new else { return known };
+    known.push(new.to_owned());
+    known.drain(..known.len().saturating_sub(BACKUP_LOCATIONS_MAX));
+    save_local_locations(node, &known);
+    known
+}
+
+fn save_local_locations(node: &ClusterNode, locations: &[String]) {
+    let text: String = locations.iter().flat_map(|location| [location.as_str(), "\n"]).collect();
+    if let Err(error) = cluster::atomic_file::replace(node.data_dir(), LOCATIONS_FILE, &[text.as_bytes()]) {
+        tracing::error!(%error, "cannot save the backup locations in the data directory");
+    }
+}
+
+/// Moves this node's locations to the meta group. If that fails, the next update tries again.
+async fn share(node: &ClusterNode, locations: Vec<String>) {
+    for location in locations {
+        let record = RestoreRecord::Location { location, node: node.me };
+        if Box::pin(node.meta_propose(MetaCommand::RecordForRestore { record }, POLL_INTERVAL)).await != MetaReply::Done
+        {
+            return;
+        }
+    }
+    save_local_locations(node, &[]);
+}
