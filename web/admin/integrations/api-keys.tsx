@@ -8,23 +8,9 @@ import { AsyncContent, EmptyState, SectionTitle } from '../components/section.ts
 import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { isBroad, SCOPES } from './scopes.ts'
 import { Secret } from './secret.tsx'
 
-const SCOPES = [
-  ...['conversations:read', 'conversations:write', 'desk:read', 'desk:write', 'events:read', 'people:read'],
-  ...[
-    'people:write',
-    'webhooks:read',
-    'webhooks:write',
-    'plugins:read',
-    'plugins:write',
-    'visitors:erase',
-    'audit:read',
-    'reports:read',
-    'settings:write',
-    'mail:receive',
-  ],
-]
 const DAY = 86_400
 
 /** The keys that other systems use to call the API. */
@@ -60,6 +46,7 @@ export function ApiKeys() {
                   <div>
                     <b>{name}</b> {expired && <span class="tag warn">{t('api_key.expired')}</span>}{' '}
                     {can_set_passwords && <span class="tag warn">{t('api_key.passwords')}</span>}{' '}
+                    {scopes.some(isBroad) && <span class="tag warn">{t('api_key.broad')}</span>}{' '}
                     <span class="muted">
                       {expires_ms
                         ? t('api_key.expires_on', { day: date(expires_ms) })
@@ -67,6 +54,7 @@ export function ApiKeys() {
                     </span>
                     <span class="truncate">{scopes.join(', ')}</span>
                     {can_set_passwords && <p class="hint error">{t('api_key.passwords_hint')}</p>}
+                    {scopes.some(isBroad) && <p class="hint error">{t('api_key.broad_hint')}</p>}
                   </div>
                   <button
                     type="button"

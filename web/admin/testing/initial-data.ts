@@ -191,7 +191,7 @@ export const initialData = () => ({
       },
       {
         name: 'import',
-        scopes: ['desk:write'],
+        scopes: ['desk:write', 'webhooks:write'],
         created_ms: 1_780_000_000_000,
         expires_ms: 1_790_000_000_000,
         expired: true,

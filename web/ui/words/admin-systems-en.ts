@@ -41,6 +41,9 @@ export const adminSystemsEn = {
   'api_key.passwords': 'Can set passwords',
   'api_key.passwords_hint':
     'This older key can create teammates with passwords, which gives it access to conversations. Switch to a new key, then revoke this one.',
+  'api_key.broad': 'Broad access',
+  'api_key.broad_hint':
+    'The webhooks permissions of this key also cover channels and LLMs. Switch to a new key with only the permissions it needs, then revoke this one.',
   'api_key.expires_on': 'expires {day}',
   'api_key.created_on': 'created {day}',
   'api_key.revoke': 'Revoke',

@@ -250,8 +250,10 @@ impl Callers {
         let names: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         let every_scope = create_key(&addr, &owner, "demo-all", &names).await?;
         let mut lacking = BTreeMap::new();
-        for (_, lacks) in SCOPES {
-            let others: Vec<&str> = names.iter().copied().filter(|name| *name != lacks).collect();
+        for (scope, lacks) in SCOPES {
+            let broad = scope.included_in().and_then(Scope::name);
+            let others: Vec<&str> =
+                names.iter().copied().filter(|name| *name != lacks && Some(*name) != broad).collect();
             let name = format!("demo-not-{}", lacks.replace(':', "-"));
             lacking.insert(lacks, create_key(&addr, &owner, &name, &others).await?);
         }

@@ -41,6 +41,8 @@ mod reports;
 mod reports_sla;
 /// Changes that a restore replays, and data that it keeps.
 pub mod restores;
+/// What the scopes of a key do not grant.
+mod scopes;
 mod search;
 /// An agent's actions on their own seat.
 mod seat;

@@ -4,6 +4,7 @@
 use super::send_body::NoteBody;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::content::labels;
+use crate::customers::redaction::conversation_for;
 use crate::names::Named;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -331,7 +332,7 @@ pub async fn close(
     let CloseBody { reason, seen } = body.into_inner();
     let writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     writer.close(reason, seen.unwrap_or(writer.view.head)).await?;
-    Ok(Json(writer.end().await))
+    Ok(Json(conversation_for(&caller, writer.end().await)))
 }
 
 /// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
@@ -365,7 +366,7 @@ pub async fn transfer(
     }
     writer.can_exceed_capacity = force;
     writer.transfer_to(agent, team, note).await?;
-    Ok(Json(writer.end().await))
+    Ok(Json(conversation_for(&caller, writer.end().await)))
 }
 
 pub fn not_assignee_error() -> Problem {

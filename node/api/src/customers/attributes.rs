@@ -1,6 +1,7 @@
 //! The routes for the attributes of visitors and conversations: which exist, their types, and their values.
 //! Invariant: a value matches the type that its attribute had when the value was set.
 
+use super::redaction::conversation_for;
 use crate::conversations::writes::{SessionWriter, WriteKind};
 use crate::customers;
 use crate::tenant::Tenant;
@@ -259,7 +260,7 @@ pub async fn set_values(
         let part = format!("attribute {key} {}", write.name());
         writer.write_event(&part, write).await?;
     }
-    Ok(Json(writer.end().await))
+    Ok(Json(conversation_for(&caller, writer.end().await)))
 }
 
 #[cfg(test)]

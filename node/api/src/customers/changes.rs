@@ -3,6 +3,7 @@
 
 use super::details::{Detail, checked_detail, visitor_of};
 use super::find;
+use super::redaction::customer_for;
 use crate::customers::attributes::Definitions;
 use crate::gateway::session_of;
 use actix_web::http::StatusCode;
@@ -168,12 +169,17 @@ pub async fn update(
     let session = find(&app, caller.site, known(&path.session)?).await?.session;
     let definitions = Definitions::of(&app, caller.site).await?;
     let values = checked([("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
-    change_details(&app, &caller, session, values).await?;
-    Ok(Json(find(&app, caller.site, session).await?))
+    change_details(&app, &caller, session, values.clone()).await?;
+    Ok(Json(customer_for(&caller, find(&app, caller.site, session).await?, values)))
 }
 
-/// Adds or updates one customer, and returns their session.
-async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer) -> Result<SessionId, Problem> {
+/// Adds or updates one customer, and returns their session and the values that were set.
+async fn upsert(
+    app: &App,
+    caller: &Caller,
+    definitions: &Definitions,
+    new: NewCustomer,
+) -> Result<(SessionId, Vec<Detail>), Problem> {
     let NewCustomer { session, user, name, email, phone, attributes } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
     let mut values = checked(details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
@@ -182,7 +188,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
         // The session ID identifies the customer, so `user` is ignored.
         let session = known(session.trim())?;
         values.retain(|(name, _)| name != "user");
-        return change_details(app, caller, session, values).await.map(|()| session);
+        return change_details(app, caller, session, values.clone()).await.map(|()| (session, values));
     }
     if values.iter().any(|(name, _)| name == "user") {
         require_supervisor(caller, "user: requires the supervisor role")?;
@@ -198,14 +204,14 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
             Err(problem) => return Err(problem),
         }
     }
-    store(app, caller, (session, Some(visitor)), values).await.map(|()| session)
+    store(app, caller, (session, Some(visitor)), values.clone()).await.map(|()| (session, values))
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let session = upsert(&app, &caller, &definitions, body.into_inner()).await?;
-    Ok(Json(find(&app, caller.site, session).await?))
+    let (session, values) = upsert(&app, &caller, &definitions, body.into_inner()).await?;
+    Ok(Json(customer_for(&caller, find(&app, caller.site, session).await?, values)))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -273,7 +279,7 @@ pub async fn merge(
     let refusal = match () {
         () if session == into => Some("a customer cannot be merged into itself"),
         // This is a retry.
-        () if source.session == into => return Ok(Json(target)),
+        () if source.session == into => return Ok(Json(customer_for(&caller, target, Vec::new()))),
         () if source.session != session => Some("the customer is already merged into another one"),
         () if source.identified || source.user.is_some() => {
             Some("a customer with a user ID cannot be merged into another one: merge the other way")
@@ -294,5 +300,5 @@ pub async fn merge(
         }
         tokio::time::sleep(MERGE_CHECKS.1).await;
     }
-    Ok(Json(find(&app, caller.site, into).await?))
+    Ok(Json(customer_for(&caller, find(&app, caller.site, into).await?, Vec::new())))
 }

@@ -1,6 +1,7 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
+use super::redaction::conversation_for;
 use crate::gateway::session_of;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -43,18 +44,18 @@ pub struct BlockBody {
     pub for_s: Option<u64>,
 }
 
-async fn set_block(app: &Data<App>, site: SiteId, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
-    let view = own(app, site, session).await?;
+async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
+    let view = own(app, caller.site, session).await?;
     let command = Command::Block { session: view.session, until_ms };
     call_session(app, view.session, ShardCall::Propose(command)).await?;
     record_for_restore(app, RestoreRecord::Blocked { session: view.session, until_ms: until_ms.unwrap_or(0) }).await;
-    Ok(Json(of(app, view.session).await?.shown))
+    Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
 }
 
 /// Refuses everything that the visitor sends from now on.
 pub async fn block(
     app: Data<App>,
-    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<SessionPath>,
     body: Json<BlockBody>,
 ) -> Answer<Conversation> {
@@ -63,12 +64,12 @@ pub async fn block(
         Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => now_ms() + seconds * 1_000,
         Some(_) => return Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
     };
-    set_block(&app, site, &path.session, Some(until_ms)).await
+    set_block(&app, &caller, &path.session, Some(until_ms)).await
 }
 
 /// Succeeds even if the visitor was not blocked.
-pub async fn unblock(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
-    set_block(&app, site, &path.session, None).await
+pub async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Conversation> {
+    set_block(&app, &caller, &path.session, None).await
 }
 
 /// The path parameter that identifies a visitor.

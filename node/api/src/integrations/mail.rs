@@ -270,6 +270,10 @@ pub async fn transcript(
         let text = "sending a transcript to an address other than the visitor's requires the role supervisor";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
+    if given.is_some() && given != known && !caller.can_read_conversations() {
+        let text = "sending a transcript to an address other than the visitor's requires the scope conversations:read";
+        return Err(Problem::new(StatusCode::FORBIDDEN, text));
+    }
     let recipient = given.or(known);
     if let Some(recipient) = &recipient {
         audit_transcript(&app, &caller, &request, recipient).await?;

@@ -98,7 +98,7 @@ pub(crate) fn knowledge_routes() -> Vec<Route<Access>> {
 
 pub(crate) fn connector_routes() -> Vec<Route<Access>> {
     // Like a webhook, a connector sends conversations to a URL that its creator chooses.
-    let (read, write) = (Access::new(Supervisor, Scope::ReadWebhooks), Access::new(Admin, Scope::WriteWebhooks));
+    let (read, write) = (Access::new(Supervisor, Scope::ReadLlms), Access::new(Admin, Scope::WriteLlms));
     let one = "/v1/connectors/{name}";
     vec![
         Route::get("/v1/connectors", read, "connectors list", "List LLM connectors", || {

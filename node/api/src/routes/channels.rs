@@ -8,7 +8,7 @@ use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Admin, Agent};
 
 pub fn channel_routes() -> Vec<Route<Access>> {
-    let (read, write) = (Access::new(Admin, Scope::ReadWebhooks), Access::new(Admin, Scope::WriteWebhooks));
+    let (read, write) = (Access::new(Admin, Scope::ReadChannels), Access::new(Admin, Scope::WriteChannels));
     let (all, one, test) = ("/v1/channel-accounts", "/v1/channel-accounts/{name}", "/v1/channel-accounts/{name}/test");
     let reply = Access::new(Agent, Scope::WriteConversations);
     vec![

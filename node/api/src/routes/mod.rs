@@ -425,6 +425,20 @@ mod tests {
     }
 
     #[test]
+    fn webhooks_channels_and_llms_each_have_their_own_scopes() {
+        for route in table() {
+            let path = match route.access.scope {
+                Scope::ReadWebhooks | Scope::WriteWebhooks => "/v1/webhooks",
+                Scope::ReadChannels | Scope::WriteChannels => "/v1/channel-accounts",
+                Scope::ReadLlms | Scope::WriteLlms => "/v1/connectors",
+                Scope::ReadIntegrations | Scope::WriteIntegrations => panic!("{} needs a narrow scope", route.path),
+                _ => continue,
+            };
+            assert!(route.path.starts_with(path), "{}", route.path);
+        }
+    }
+
+    #[test]
     fn viewers_cannot_write_and_only_admins_manage_roles_and_keys() {
         for route in table() {
             let Some(min_role) = route.access.role else {

@@ -18,6 +18,14 @@ pub enum Scope {
     WritePeople,
     ReadWebhooks,
     WriteWebhooks,
+    ReadChannels,
+    WriteChannels,
+    ReadLlms,
+    WriteLlms,
+    /// Includes the scopes that read webhooks, channels and LLMs. No route requires it.
+    ReadIntegrations,
+    /// Includes the scopes that change webhooks, channels and LLMs. No route requires it.
+    WriteIntegrations,
     /// Erases everything that is known about visitors.
     ErasePeople,
     ReadAudit,
@@ -34,7 +42,7 @@ pub enum Scope {
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 16] = [
+pub const SCOPES: [(Scope, &str); 22] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -42,8 +50,8 @@ pub const SCOPES: [(Scope, &str); 16] = [
     (Scope::ReadEvents, "events:read"),
     (Scope::ReadPeople, "people:read"),
     (Scope::WritePeople, "people:write"),
-    (Scope::ReadWebhooks, "webhooks:read"),
-    (Scope::WriteWebhooks, "webhooks:write"),
+    (Scope::ReadIntegrations, "webhooks:read"),
+    (Scope::WriteIntegrations, "webhooks:write"),
     (Scope::ErasePeople, "visitors:erase"),
     (Scope::ReadAudit, "audit:read"),
     (Scope::ReadReports, "reports:read"),
@@ -51,12 +59,32 @@ pub const SCOPES: [(Scope, &str); 16] = [
     (Scope::ReceiveMail, "mail:receive"),
     (Scope::ReadPlugins, "plugins:read"),
     (Scope::WritePlugins, "plugins:write"),
+    (Scope::ReadWebhooks, "webhook-endpoints:read"),
+    (Scope::WriteWebhooks, "webhook-endpoints:write"),
+    (Scope::ReadChannels, "channels:read"),
+    (Scope::WriteChannels, "channels:write"),
+    (Scope::ReadLlms, "llms:read"),
+    (Scope::WriteLlms, "llms:write"),
 ];
 
 impl Scope {
     /// The name of the scope; `None` when no key can have it.
     pub fn name(self) -> Option<&'static str> {
         SCOPES.iter().find(|(scope, _)| *scope == self).map(|(_, name)| *name)
+    }
+
+    /// The broad scope that includes this one.
+    pub fn included_in(self) -> Option<Scope> {
+        match self {
+            Scope::ReadWebhooks | Scope::ReadChannels | Scope::ReadLlms => Some(Scope::ReadIntegrations),
+            Scope::WriteWebhooks | Scope::WriteChannels | Scope::WriteLlms => Some(Scope::WriteIntegrations),
+            _ => None,
+        }
+    }
+
+    fn is_granted_by(self, scopes: &[String]) -> bool {
+        let is_listed = self.name().is_some_and(|name| scopes.iter().any(|scope| scope == name));
+        is_listed || self.included_in().is_some_and(|broad| broad.is_granted_by(scopes))
     }
 }
 
@@ -93,7 +121,7 @@ impl Access {
                 let is_excluded = self.except_agents && *role == AgentRole::Agent;
                 self.role.is_some_and(|least| *role >= least && !is_excluded)
             }
-            Who::Key { scopes, .. } => self.scope.name().is_some_and(|name| scopes.iter().any(|scope| scope == name)),
+            Who::Key { scopes, .. } => self.scope.is_granted_by(scopes),
         }
     }
 
@@ -153,6 +181,11 @@ impl Caller {
         Actor { chain: self.site, who, role }
     }
 
+    /// Whether the caller may read conversations and customers. Otherwise, a write must not return their data.
+    pub fn can_read_conversations(&self) -> bool {
+        Access::new(AgentRole::Viewer, Scope::ReadConversations).allows(&self.who)
+    }
+
     /// The caller's role. A key counts as a supervisor on the routes that its scopes allow.
     pub fn role(&self) -> AgentRole {
         match self.who {
@@ -183,5 +216,21 @@ mod tests {
         let all: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         assert!(!people.allows(&key(&all)) && people.allows(&agent(AgentRole::Owner)));
         assert!(!Access { role: None, scope: Scope::ReadDesk, except_agents: false }.allows(&agent(AgentRole::Owner)));
+    }
+
+    #[test]
+    fn only_the_broad_webhook_scopes_include_others() {
+        for (scope, name) in SCOPES {
+            let key = Who::Key { name: "k".into(), scopes: vec![name.to_owned()] };
+            let all = SCOPES.iter().map(|(needed, _)| *needed);
+            let granted: Vec<Scope> =
+                all.filter(|needed| Access::new(AgentRole::Admin, *needed).allows(&key)).collect();
+            let expected = match name {
+                "webhooks:read" => vec![scope, Scope::ReadWebhooks, Scope::ReadChannels, Scope::ReadLlms],
+                "webhooks:write" => vec![scope, Scope::WriteWebhooks, Scope::WriteChannels, Scope::WriteLlms],
+                _ => vec![scope],
+            };
+            assert_eq!(granted, expected, "{name}");
+        }
     }
 }

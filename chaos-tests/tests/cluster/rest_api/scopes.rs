@@ -1,0 +1,55 @@
+//! Tests that a key gets no more than the names of its scopes say.
+
+use super::*;
+
+#[tokio::test]
+async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let addr = &cluster.node(1).client;
+    for (number, (scope, expected)) in [
+        ("webhooks:read", [200, 200, 200]),
+        ("webhook-endpoints:read", [200, 403, 403]),
+        ("channels:read", [403, 200, 403]),
+        ("llms:read", [403, 403, 200]),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let key = create_key(addr, &owner, &format!("key{number}"), &[scope]).await?;
+        for (path, status) in ["/v1/webhooks", "/v1/channel-accounts", "/v1/connectors"].into_iter().zip(expected) {
+            ensure!(call_any(&cluster, &key, "GET", path, None).await?.status == status, "{scope}: {path}");
+        }
+    }
+
+    let add = async |token: &str, body: Value| call_ok(&cluster, token, "POST", "/v1/customers", Some(body)).await;
+    call_ok(&cluster, &owner, "PUT", "/v1/attributes/visitor/plan", Some(json!({ "type": "text" }))).await?;
+    let email = "ada@example.com";
+    let ada =
+        add(&owner, json!({ "email": email, "name": "Stored name", "attributes": { "plan": "Stored plan" } })).await?;
+    let other = add(&owner, json!({ "email": "other@example.com" })).await?;
+    let [session, other] = [&ada, &other].map(|customer| customer["session"].as_str().unwrap_or_default());
+    let key = create_key(addr, &owner, "writer", &["conversations:write"]).await?;
+    let added = add(&key, json!({ "email": email })).await?;
+    ensure!(added["session"] == session && added["email"] == email && !added.to_string().contains("Stored"), "{added}");
+    let conversation = format!("/v1/conversations/{session}");
+    for (method, path, body) in [
+        ("PUT", format!("/v1/customers/{session}"), Some(json!({ "phone": "12345" }))),
+        ("POST", format!("/v1/customers/{other}/merge"), Some(json!({ "into": session }))),
+        ("PUT", format!("{conversation}/attributes"), Some(json!({ "visitor": { "phone": "23456" } }))),
+        ("POST", format!("{conversation}/close"), Some(json!({}))),
+        ("PUT", format!("{conversation}/block"), Some(json!({}))),
+        ("DELETE", format!("{conversation}/block"), None),
+    ] {
+        let written = call_ok(&cluster, &key, method, &path, body).await?;
+        let text = written.to_string();
+        ensure!(written["session"] == session && !text.contains("Stored") && !text.contains(email), "{path}: {text}");
+    }
+    let (path, body) = (format!("{conversation}/transcript/mail"), json!({ "to": "eve@example.com" }));
+    let mailed = call_any(&cluster, &key, "POST", &path, Some(body)).await?;
+    ensure!(mailed.status == 403, "{}", mailed.text());
+
+    let reader = create_key(addr, &owner, "reader", &["conversations:read", "conversations:write"]).await?;
+    ensure!(add(&reader, json!({ "email": email })).await?["name"] == "Stored name");
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! Removes a customer's stored data from the response to a write, if the caller may not read it.
+//! Invariant: a response keeps all its fields, so that typed clients can still parse it.
+
+use super::details::Detail;
+use node_services::auth::access::Caller;
+use node_sockets::calls::sessions::{AttributesView, Conversation, SessionState};
+use node_sockets::reads::customers::Customer;
+use node_sockets::site::desk::ChannelName;
+use std::collections::BTreeMap;
+
+/// Without the read scope, the result has only the IDs and the `sent` values.
+pub fn customer_for(caller: &Caller, customer: Customer, sent: Vec<Detail>) -> Customer {
+    if caller.can_read_conversations() {
+        return customer;
+    }
+    let mut attributes: BTreeMap<String, String> =
+        sent.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    let [user, name, email, phone] = ["user", "name", "email", "phone"].map(|name| attributes.remove(name));
+    Customer {
+        session: customer.session,
+        visitor: customer.visitor,
+        user,
+        name,
+        email,
+        phone,
+        identified: false,
+        attributes,
+        channel: ChannelName::Web,
+        state: SessionState::Closed,
+        conversations: 0,
+        at_ms: 0,
+        blocked_until_ms: None,
+    }
+}
+
+/// Without the read scope, the result has only the state that the next write depends on.
+pub fn conversation_for(caller: &Caller, conversation: Conversation) -> Conversation {
+    if caller.can_read_conversations() {
+        return conversation;
+    }
+    Conversation {
+        labels: Vec::new(),
+        attributes: AttributesView::default(),
+        rating: None,
+        facts: Vec::new(),
+        link: None,
+        prompts: Vec::new(),
+        ..conversation
+    }
+}

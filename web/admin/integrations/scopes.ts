@@ -1,0 +1,10 @@
+const readAndWrite = (subject: string) => [`${subject}:read`, `${subject}:write`]
+
+/** The scopes that a new key can get. */
+export const SCOPES = [
+  ...['conversations', 'desk', 'people', 'webhook-endpoints', 'channels', 'llms', 'plugins'].flatMap(readAndWrite),
+  ...['events:read', 'visitors:erase', 'audit:read', 'reports:read', 'settings:write', 'mail:receive'],
+]
+
+/** Whether a scope covers channels and LLMs, although its name says only webhooks. */
+export const isBroad = (scope: string) => scope.startsWith('webhooks:')
