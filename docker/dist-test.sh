@@ -64,6 +64,9 @@ systemctl enable --quiet --now everdesk
 INSTALL
   wait_until inside everdesk health
   nsenter --target "$(pgrep -P "$container" -x systemd)" --net bash "$repository/scripts/https-clients.sh" https://127.0.0.1 "$work/cert.pem"
+  pid=$(pgrep -P "$container" -x systemd)
+  nsenter --target "$pid" --net bash "$repository/scripts/import-document.sh" http://127.0.0.1:8080 \
+    nsenter --target "$pid" --all env -i PATH=/usr/sbin:/usr/bin EVERDESK_DATA_DIR=/var/lib/everdesk everdesk
   inside everdesk status --data-dir /var/lib/everdesk | grep HTTPS >&2
   stop
   say "ok: $(basename "$file")"

@@ -3,7 +3,7 @@
 #     docker/test.sh              the image's last two stages, with the binary of `make build`
 #     docker/test.sh --compile    all stages: compiles in the container, from vendored sources (half an hour on two cores)
 #
-# Needs root, and Debian's packages docker.io, docker-compose and debootstrap, which it installs when they are missing. Pulls
+# Needs root, and Debian's packages docker.io, docker-compose, debootstrap, curl and jq, which it installs when they are missing. Pulls
 # no image: Debian's base image is made by debootstrap under the name that the Dockerfile uses. Starts an engine of its own
 # below the cache directory when none runs, and ends it. Prints what it checked and `N passed, N failed`.
 set -euo pipefail
@@ -73,6 +73,8 @@ install_tools() {
   command -v dockerd >/dev/null || missing+=(docker.io)
   command -v docker-compose >/dev/null || missing+=(docker-compose)
   command -v debootstrap >/dev/null || missing+=(debootstrap)
+  command -v curl >/dev/null || missing+=(curl)
+  command -v jq >/dev/null || missing+=(jq)
   [ ${#missing[@]} -gt 0 ] || return 0
   [ "$(id -u)" -eq 0 ] || fail "run this as root, or install ${missing[*]}"
   say "installs ${missing[*]}"
@@ -217,6 +219,11 @@ chat_across() {
   ok "a visitor and an agent at different nodes; the visitor's was killed; all $lines lines came once and in order"
 }
 
+import_document() {
+  bash scripts/import-document.sh "http://127.0.0.1:$EVERDESK_PORT_3" docker exec -i "$(container 3)" everdesk || fail "the import of a document"
+  ok "a node in a container imports a document"
+}
+
 bring_back() {
   docker start "$(container 1)" >/dev/null
   wait_healthy 1
@@ -278,6 +285,7 @@ make_base_image
 if [ -n "$compile" ]; then build_all_stages; else build_with_host_binary; fi
 check_image
 start_three
+import_document
 chat_across
 bring_back
 stop_one

@@ -23,7 +23,10 @@ pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
 
 use crate::Entry;
 use collector::Collector;
+use regex::Regex;
 use serde::{Deserialize, Serialize};
+use std::fmt::Display;
+use std::sync::LazyLock;
 
 /// Maximum size of an imported file, in bytes.
 pub const FILE_BYTES_MAX: usize = 16 << 20;
@@ -33,6 +36,8 @@ const ROWS_MAX: usize = 500_000;
 const CELLS_MAX: usize = 1_000_000;
 /// Maximum size of an unpacked workbook, and also of the text of all cells after merged cells are copied, in bytes.
 const EXPANDED_BYTES_MAX: usize = 128 << 20;
+/// Maximum size of one cell, line or HTML tag, in bytes. Converting one can take a hundred times its size.
+const PIECE_BYTES_MAX: usize = 1 << 20;
 
 /// The result of an import.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +142,21 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
 fn without_fence(text: &str) -> &str {
     let inner = text.trim().strip_prefix("```").and_then(|rest| rest.strip_suffix("```"));
     inner.filter(|inner| !inner.contains("\n```")).and_then(|inner| Some(&inner[inner.find('\n')?..])).unwrap_or(text)
+}
+
+/// Refuses an overlong cell, line or tag. Embedded images do not count, because word processors export them inline.
+fn check_length(piece: &str, name: impl Display) -> Result {
+    static EMBEDDED: LazyLock<Regex> = LazyLock::new(|| text::regex(r";base64,[A-Za-z0-9+/=\n]*"));
+    let embedded = || EMBEDDED.find_iter(piece).map(|found| found.len()).sum::<usize>();
+    if piece.len() > PIECE_BYTES_MAX && piece.len() - embedded() > PIECE_BYTES_MAX {
+        Err(too_long(name))
+    } else {
+        Ok(())
+    }
+}
+
+fn too_long(name: impl Display) -> ImportError {
+    ImportError::TooLarge(format!("{name} is longer than {} MiB; split it or shorten it", PIECE_BYTES_MAX >> 20))
 }
 
 fn too_large(limit: usize, unit: &str) -> ImportError {

@@ -1,47 +1,23 @@
 //! Tests that files which need gigabytes to parse are refused without harming the node.
 
+use super::expanding_files::expanding_files;
 use super::*;
-use knowledge::fuzzing::zip;
 use node_services::bots::document_parser::CHILD_ARGUMENT;
 use std::process::Stdio;
 use std::time::Duration;
 
 const NODE_GROWTH_BYTES_MAX: u64 = 256 << 20;
 
-/// A workbook with a header, the given rows, and a number format that repeats a cell's text 255 times.
-fn workbook(rows: &str) -> Vec<u8> {
-    let header = "<row><c t='str'><v>Question</v></c><c t='str'><v>Answer</v></c></row>";
-    let format = format!("<s><numFmt numFmtId='164' formatCode='{}'/>", "@".repeat(255));
-    zip(&[
-        ("xl/workbook.xml", "<workbook><sheets><sheet name='FAQ' r:id='a'/></sheets></workbook>"),
-        ("xl/_rels/workbook.xml.rels", "<R><Relationship Id='a' Target='a.xml'/></R>"),
-        ("xl/styles.xml", &(format + "<cellXfs><xf numFmtId='164'/></cellXfs></s>")),
-        ("xl/a.xml", &format!("<worksheet><sheetData>{header}{rows}</sheetData></worksheet>")),
-    ])
-}
-
-fn expanding_files() -> [(&'static str, Vec<u8>); 5] {
-    let question = format!("<row><c t='str'><v>{}</v></c><c t='str'><v>b</v></c></row>", "a|".repeat(63_000_000));
-    let (base, links) = ("(".repeat(2_000), "<a href=a>x</a> ".repeat(66_000));
-    [
-        ("numbers.xlsx", workbook(&"<row><c><v>1e-300</v></c></row>".repeat(60_000))),
-        ("question.xlsx", workbook(&question)),
-        ("links.html", format!("<html><base href='https://a.example/{base}/'><h2>Why?</h2>{links}").into()),
-        ("tag.html", format!("<html><a {}>", "\"".repeat(15 << 20)).into()),
-        ("heading.md", format!("# {}", "*a".repeat(7 << 20)).into()),
-    ]
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_that_expand_are_refused_and_the_largest_valid_file_is_read() -> anyhow::Result<()> {
     let mut shop = Shop::start(1).await?;
     shop.set_bot("helper", json!({})).await?;
     let before = shop.cluster.process(1).context("no node")?.rss_peak_bytes();
-    for (name, bytes) in expanding_files() {
+    for (name, bytes, reason) in expanding_files() {
         let path = format!("/v1/knowledge?file={name}");
         let (refused, reply) = tokio::join!(shop.upload(&path, &bytes), shop.ask_first(HOURS_QUESTION));
         let (refused, _) = (refused?, reply?);
-        ensure!(refused.status == 422 && refused.text().contains("split it"), "{name}: {}", refused.text());
+        ensure!(refused.status == 422 && refused.text().contains(reason), "{name}: {}", refused.text());
     }
     let after = shop.cluster.process(1).context("no node")?.rss_peak_bytes();
     ensure!(after < before + NODE_GROWTH_BYTES_MAX, "the node grew from {before} to {after} bytes");

@@ -1,6 +1,7 @@
 //! Tests of bots, the knowledge base, LLMs and agent assist.
 //! Invariant: every LLM and webhook is a server on loopback that the test or `make llm-test` has started.
 
+mod expanding_files;
 mod mock_llm;
 pub mod shop;
 

@@ -4,7 +4,7 @@
 use super::document::{self, Part, Parts};
 use super::table::{Merged, Row, Table};
 use super::text::{self, regex};
-use super::{Collector, Result, json};
+use super::{Collector, PIECE_BYTES_MAX, Result, check_length, json, too_long};
 use crate::markdown::{is_safe_url, to_plain};
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 use regex::Regex;
@@ -59,6 +59,7 @@ fn join(parts: impl IntoIterator<Item = (usize, Part)>) -> String {
 }
 
 fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts> {
+    check_tags(html)?;
     let mut emitter = DefaultEmitter::<usize>::new_with_span();
     emitter.naively_switch_states(true);
     let mut position = 0;
@@ -79,6 +80,9 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
             Token::String(text) if writer.hidden.is_none() => writer.write(&String::from_utf8_lossy(&text)),
             _ => {}
         }
+        if writer.line.len() > PIECE_BYTES_MAX {
+            return Err(too_long(format_args!("the paragraph in line {}, with its links,", writer.number)));
+        }
         out.count(0, writer.parts.len().saturating_sub(parts), 0)?;
     }
     writer.end_title();
@@ -87,6 +91,16 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
         writer.end_table();
     }
     Ok(writer.parts)
+}
+
+/// Runs before the tokenizer, which keeps an error for each invalid character of a tag until the tag ends.
+fn check_tags(html: &str) -> Result {
+    for piece in html.split('>').filter(|piece| piece.len() > PIECE_BYTES_MAX) {
+        let is_start = |pair: &[u8]| pair[0] == b'<' && (pair[1].is_ascii_alphabetic() || pair[1] == b'/');
+        let start = piece.as_bytes().windows(2).position(is_start);
+        check_length(&piece[start.unwrap_or(piece.len())..], "an HTML tag")?;
+    }
+    Ok(())
 }
 
 #[derive(Default)]

@@ -171,6 +171,7 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
         draft.entry.questions.push(draft.title.clone());
     }
     for cell in questions.iter().chain(&similar) {
+        super::check_length(cell, "a question")?;
         draft.entry.questions.extend(text::phrasings(&html::to_question(cell, out)?).map(String::from));
     }
     out.count(0, draft.entry.questions.len().saturating_sub(questions.len() + similar.len()), 0)?;

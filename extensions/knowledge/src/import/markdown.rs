@@ -3,7 +3,7 @@
 use super::document::{Part, Parts, marked_question};
 use super::table::{Row, Table};
 use super::text::regex;
-use super::{Collector, Result, html};
+use super::{Collector, Result, check_length, html};
 use crate::markdown::{is_fence, is_safe_url};
 use regex::{Captures, Regex};
 use std::sync::LazyLock;
@@ -28,6 +28,9 @@ pub fn is_table_rule(line: &str) -> bool {
 pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
     static SUMMARY: LazyLock<Regex> =
         LazyLock::new(|| regex("(?i)^(?:<details[^>]*>)? *<summary[^>]*>(.*)</summary>(.*)"));
+    for (index, line) in text.lines().enumerate() {
+        check_length(line, format_args!("line {}", index + 1))?;
+    }
     let mut parts = Parts::new();
     let mut lines = (1..).zip(text.lines()).skip(front_matter_lines(text)).peekable();
     while let Some((number, line)) = lines.next() {
@@ -78,6 +81,7 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
                 last = next.trim();
                 text.extend([" ", last]);
             }
+            check_length(&text, format_args!("the paragraph in line {number}"))?;
             parts.push((number, Part::Line(simplify(&text, out)?)));
         }
     }

@@ -4,7 +4,7 @@
 use super::collector::{Collector, Draft};
 use super::columns::{self, Role};
 use super::text::{self, is_question, quote};
-use super::{Result, html};
+use super::{Result, check_length, html};
 use crate::Entry;
 use crate::markdown::to_plain;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -153,6 +153,7 @@ impl Table {
             let mut draft = Draft { place: self.place(row), ..Draft::default() };
             let (mut similar, mut has_extra_fields) = (Vec::new(), false);
             for (column, cell) in &row.cells {
+                check_length(cell, format_args!("a cell in {}", draft.place))?;
                 let mut plain = || if self.is_markdown { Ok(to_plain(cell)) } else { html::to_question(cell, out) };
                 match role_at(layout, header, *column) {
                     Some(Role::Title) => draft.title = plain()?,

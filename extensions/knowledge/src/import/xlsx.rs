@@ -3,7 +3,7 @@
 use super::table::{Merged, Row, Table};
 use super::text::{quote, regex};
 use super::zip::{Archive, damaged};
-use super::{Collector, Result, number_format, too_large, unsupported};
+use super::{Collector, Result, check_length, number_format, too_large, unsupported};
 use crate::markdown::is_safe_url;
 use quick_xml::events::{BytesStart, Event};
 use regex::{Captures, Regex};
@@ -99,8 +99,10 @@ impl Workbook {
                     (kind, style) = (attribute(tag, "t"), attribute(tag, "s").parse().unwrap_or(0));
                 }
                 Node::Close("c") => {
-                    let cell = self.cell(&kind, style, &value.take())?;
-                    out.count(0, usize::from(!cell.is_empty()), 0)?;
+                    let cell = self.cell(&kind, style, &value.take()?)?;
+                    // A number format can turn a few digits into a long text.
+                    let formatted = if matches!(kind.as_str(), "" | "n") { cell.len() } else { 0 };
+                    out.count(0, usize::from(!cell.is_empty()), formatted)?;
                     row.cells.extend((!cell.is_empty()).then(|| (next_column.saturating_sub(1), cell)));
                 }
                 Node::Close("row") if !row.cells.is_empty() => {
@@ -174,12 +176,13 @@ impl Text {
         }
     }
 
-    fn take(&mut self) -> String {
+    fn take(&mut self) -> Result<String> {
         static ESCAPE: LazyLock<Regex> = LazyLock::new(|| regex("_x([0-9A-Fa-f]{4})_"));
         let unescape = |found: &Captures<'_>| {
             u32::from_str_radix(&found[1], 16).ok().and_then(char::from_u32).map(String::from).unwrap_or_default()
         };
-        ESCAPE.replace_all(&std::mem::take(&mut self.text), unescape).trim().to_owned()
+        check_length(&self.text, "a cell")?;
+        Ok(ESCAPE.replace_all(&std::mem::take(&mut self.text), unescape).trim().to_owned())
     }
 }
 
@@ -187,7 +190,7 @@ fn strings(xml: &str) -> Result<Vec<Rc<str>>> {
     let (mut strings, mut text) = (Vec::new(), Text::default());
     walk(xml, |node| {
         match node {
-            Node::Close("si") => strings.push(text.take().into()),
+            Node::Close("si") => strings.push(text.take()?.into()),
             node => text.add(&node),
         }
         check_items(strings.len())

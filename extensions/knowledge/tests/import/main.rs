@@ -55,3 +55,18 @@ fn files_beyond_a_limit_are_refused() {
     check_refused("a.json", format!("[[{}0]]", "0,".repeat(1_000_000)), "1000000 values");
     check_refused("a.json", "[".repeat(10_000), "recursion limit");
 }
+
+#[test]
+fn overlong_cells_lines_and_tags_are_named_in_the_refusal() {
+    let long = "a".repeat((1 << 20) + 1);
+    check_refused("a.csv", format!("Q,A\nWhy?,b\nHow?,{long}"), "a cell in line 3 is longer than 1 MiB");
+    check_refused("a.md", format!("# Why?\n{long}"), "line 2 is longer than 1 MiB");
+    check_refused("a.html", format!("<html><a {long}>"), "an HTML tag is longer than 1 MiB");
+    check_refused("a.html", format!("<html>\n<p>{long}"), "the paragraph in line 2");
+    let image = format!("data:image/png;base64,{long}");
+    for (name, file) in
+        [("a.md", format!("# Why?\nb\n![c]({image})")), ("a.html", format!("<html><h2>Why?</h2>b<img src='{image}'>"))]
+    {
+        assert_eq!(import(name, file.as_bytes()).unwrap().entries.len(), 1, "{name}");
+    }
+}

@@ -17,7 +17,6 @@ pub const CHILD_ARGUMENT: &str = "internal-parse-document";
 
 const MEMORY_BYTES_MAX: u64 = 512 << 20;
 const CPU_TIME_MAX: Duration = Duration::from_secs(8);
-const NICE: i32 = 10;
 /// The child has a low priority, so it needs longer than its CPU time on a busy node.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Leaves room for names and warnings beside the entries.
@@ -89,7 +88,7 @@ pub fn run_child() -> io::Result<()> {
 }
 
 fn restrict_this_process() -> io::Result<()> {
-    rustix::process::nice(NICE)?;
+    rustix::process::nice(storage::BACKGROUND_NICE)?;
     // If the machine runs out of memory, the kernel should end this process and not the node. Some sandboxes forbid it.
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
     close_inherited_files()?;
