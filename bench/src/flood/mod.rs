@@ -3,18 +3,17 @@
 //! The node enforces its default rate limits. The benchmark needs root to set the memory limit.
 
 mod inputs;
-mod memory_limit;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
+use chaos_tests::lab::memory_limit::MemoryLimit;
 use chaos_tests::socket::Socket;
 use chaos_tests::wait;
 use everdesk_client::http;
 use inputs::{Answers, Attacker, INPUTS, Input, PASSWORD};
-use memory_limit::MemoryLimit;
 use serde_json::json;
 
 /// How long each latency is measured, and the pause between two messages.

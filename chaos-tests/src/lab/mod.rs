@@ -18,6 +18,8 @@ mod lazy;
 
 pub mod corrupt;
 
+pub mod memory_limit;
+
 pub mod preload;
 
 pub mod clock;

@@ -168,3 +168,17 @@ async fn deeply_nested_request_is_refused() -> anyhow::Result<()> {
     ensure!(status.as_ref().is_some_and(|status| status.message().contains("recursion limit")), "{status:?}");
     Ok(client.get().await.map(drop)?)
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn call_with_too_many_headers_is_refused() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &NODE_ARGS).await?;
+    let client = Client::connect(&cluster, 1, &cluster.admin_token()?, Scope::Cluster).await?;
+    for (headers, expected) in [(200, Code::ResourceExhausted), (80, Code::Ok)] {
+        let mut request = tonic::Request::new(GetRequest { scope: client.scope });
+        for _ in 0..headers {
+            request.metadata_mut().append("x", "a".parse()?);
+        }
+        ensure!(code(client.service.clone().get(request).await) == expected, "{headers} headers");
+    }
+    Ok(())
+}

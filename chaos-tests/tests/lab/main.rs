@@ -11,6 +11,10 @@ mod clocks;
 
 mod leftovers;
 
+#[path = "../cluster/bots/expanding_files.rs"]
+mod expanding_files;
+mod memory;
+
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());

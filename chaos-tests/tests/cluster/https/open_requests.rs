@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::Connection;
+use chaos_tests::http::{Connection, header};
 use chaos_tests::wait;
 use futures_util::stream::{BoxStream, FuturesUnordered, unfold};
 use futures_util::{Stream, StreamExt};
@@ -21,6 +21,8 @@ use tokio::time::timeout;
 
 use super::client::Server;
 use super::{DOMAIN, start_node};
+use crate::requests::{call, json_of};
+use crate::rest_api::add_account;
 
 const ADDRESS: &str = "203.0.113.7";
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -120,4 +122,33 @@ async fn slow_anonymous_requests_are_refused_while_a_chat_continues() -> anyhow:
         async || anyhow::Ok(Connection::open(&cluster.node(1).client).await?.raw(head.as_bytes()).await?.status);
     expect_refusals((0..170).map(|_| stall()).collect::<FuturesUnordered<_>>(), 20, 503).await?;
     visitor.send_text("after").await
+}
+
+#[tokio::test]
+async fn agents_and_chats_are_served_while_their_address_is_flooded() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--trusted-proxy", "127.0.0.1"]).await?;
+    let (addr, (_, owner)) = (&cluster.node(1).client, add_account(&cluster, SITE, "olga", "owner").await?);
+    let opened = json_of(&call(addr, "", "POST", "/v1/poll", None).await?)?;
+    let chat = format!("/v1/poll/{}", opened["connection"].as_str().context("no connection")?);
+    // Every request is large, so that none fits in the room that the flood leaves.
+    let padding = "a".repeat(100_000);
+    let head = "POST /v1/agents/login HTTP/1.1\r\nHost: x\r\nContent-Length: 8000\r\n";
+    let head = format!("{head}X-Forwarded-For: {ADDRESS}\r\nX: {padding}\r\n\r\n");
+    let stall = async || Connection::open(addr).await?.raw(head.as_bytes()).await;
+    let mut flood: FuturesUnordered<_> = (0..450).map(|_| stall()).collect();
+    let refused = loop {
+        let answer = flood.next().await.context("the budget was never full")?;
+        if let Some(refused) = answer.ok().filter(|answer| answer.text().contains("too many requests")) {
+            break refused;
+        }
+    };
+    ensure!(header(&refused.head, "access-control-allow-origin") == Some("*"), "{}", refused.head);
+
+    let (bearer, padding) = (format!("Bearer {owner}"), "a".repeat(101_000));
+    let headers = [("X-Forwarded-For", ADDRESS), ("X", padding.as_str()), ("Authorization", bearer.as_str())];
+    let agent = Connection::open(addr).await?.request("GET", "/v1/me", &headers, b"").await?;
+    let sent = Connection::open(addr).await?.request("POST", &chat, &headers[..2], b"").await?;
+    // Without a hello, the chat may have ended by now.
+    ensure!(agent.status == 200 && matches!(sent.status, 204 | 404), "{} {}", agent.text(), sent.text());
+    Ok(())
 }

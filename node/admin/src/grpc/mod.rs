@@ -113,7 +113,7 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
 }
 
 /// Charges a call. Returns `None` if it has too many headers or does not fit.
-fn admit(budget: &Arc<RequestBudget>, request: &http::Request<Incoming>, address: SocketAddr) -> Option<OpenRequest> {
+fn admit<B>(budget: &Arc<RequestBudget>, request: &http::Request<B>, address: SocketAddr) -> Option<OpenRequest> {
     if request.headers().len() > HEADERS_MAX {
         return None;
     }
@@ -133,4 +133,21 @@ async fn secure(
     let hello = tokio_rustls::LazyConfigAcceptor::new(Default::default(), client).await?;
     let config = node_listeners::https::tls_config(&hello.client_hello()).ok_or(io::ErrorKind::NotFound)?;
     hello.into_stream(config).await.map(Either::Right)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn open_calls_and_their_headers_are_limited_per_address() {
+        let budget = Arc::new(RequestBudget::new(&[], 0));
+        let request = http::Request::post("/").header("x", "a".repeat(16_000)).body(()).unwrap();
+        let call = |address: &str| admit(&budget, &request, address.parse().unwrap());
+        let open: Vec<OpenRequest> = std::iter::from_fn(|| call("203.0.113.7:1")).collect();
+        assert!((1_100..1_200).contains(&open.len()), "{}", open.len());
+        assert!(call("203.0.113.8:1").is_some());
+        drop(open);
+        assert!(call("203.0.113.7:1").is_some());
+    }
 }

@@ -8,19 +8,22 @@ use crate::https::Https;
 use actix_codec::Framed;
 use actix_http::error::DispatchError;
 use actix_http::h1::Codec;
-use actix_http::{HttpService, Protocol, Request, Response};
+use actix_http::{Extensions, HttpService, Protocol, Request, Response};
 use actix_server::GracefulShutdownSignal;
 use actix_service::{ServiceFactoryExt, map_config};
 use actix_web::body::BoxBody;
-use actix_web::dev::{AppConfig, Server, ServiceFactory, ServiceResponse, fn_factory, fn_service};
+use actix_web::dev::{AppConfig, Server, Service, ServiceFactory, ServiceResponse, fn_factory, fn_service};
 use actix_web::middleware::from_fn;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, Error};
+use futures_util::FutureExt;
+use futures_util::future::Abortable;
 use node_base::http::scheme::Scheme;
 use node_services::app::App;
 use node_services::bots::Bots;
 use node_services::http::body_budget::limit_body;
+use node_services::http::connection_budget::HTTP1_BYTES;
 use node_services::http::listener::{KEEP_ALIVE, security_headers};
 use node_services::http::request_budget::RequestBudget;
 use paced::Throttled;
@@ -78,7 +81,7 @@ pub fn start(
 pub fn http1<C: Connection>(
     listener: Listener,
 ) -> impl ServiceFactory<Accepted<C>, Config = (), Response = (), Error = DispatchError, InitError = ()> {
-    let (stops, for_sockets) = (listener.stops.clone(), listener.clone());
+    let (stops, requests, for_sockets) = (listener.stops.clone(), listener.requests.clone(), listener.clone());
     let sockets = fn_factory(move || {
         let routes = routes(for_sockets.clone()).new_service(());
         async move {
@@ -95,12 +98,25 @@ pub fn http1<C: Connection>(
         })
         .keep_alive(KEEP_ALIVE)
         .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+        .on_connect_ext(|client: &Throttled<C>, data: &mut Extensions| {
+            if let Some(charge) = &client.charge {
+                data.insert(charge.clone());
+            }
+        })
         .upgrade(sockets)
         .finish(routes(listener));
-    let pace = fn_service(|(client, protocol, peer): Accepted<C>| {
-        std::future::ready(Ok::<_, DispatchError>((Throttled::new(client), protocol, peer)))
-    });
-    pace.and_then(http)
+    fn_factory(move || {
+        let (http, requests) = (http.new_service(()), requests.clone());
+        async move {
+            let http = Rc::new(http.await?);
+            Ok::<_, ()>(fn_service(move |(client, protocol, peer): Accepted<C>| {
+                let (charge, closes) = requests.open_connection(peer.map(|peer| peer.ip()), HTTP1_BYTES);
+                let mut client = Throttled::new(client);
+                client.charge = Some(charge);
+                Abortable::new(http.call((client, protocol, peer)), closes).map(|served| served.unwrap_or(Ok(())))
+            }))
+        }
+    })
 }
 
 /// Configures a new connection so that it closes soon after the client vanishes, even if the network does not report

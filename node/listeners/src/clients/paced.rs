@@ -3,6 +3,7 @@
 //! The limit applies below the HTTP layer, because that layer also reads the bodies of refused requests.
 //! Invariant: a small request never waits here, and large ones take turns.
 
+use node_services::http::connection_budget::OpenConnection;
 use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -29,14 +30,20 @@ thread_local! {
 pub struct Throttled<C> {
     connection: Take<C>,
     waiting: Option<AbortOnDropHandle<()>>,
+    /// Counts the bytes that are read, because the HTTP layer buffers them before any route sees a request.
+    pub charge: Option<Rc<OpenConnection>>,
 }
 
 impl<C: AsyncRead> Throttled<C> {
     pub fn new(connection: C) -> Throttled<C> {
-        Throttled { connection: connection.take(PERMIT_BYTES), waiting: None }
+        Throttled { connection: connection.take(PERMIT_BYTES), waiting: None, charge: None }
     }
 
+    /// Returns the connection for a WebSocket, which has its own limits.
     pub fn into_inner(self) -> C {
+        if let Some(charge) = &self.charge {
+            charge.end_charge();
+        }
         self.connection.into_inner()
     }
 }
@@ -48,7 +55,12 @@ impl<C: AsyncRead + Unpin> AsyncRead for Throttled<C> {
             self.waiting = None;
             self.connection.set_limit(PERMIT_BYTES);
         }
-        Pin::new(&mut self.connection).poll_read(task, buffer)
+        let before = buffer.filled().len();
+        let read = Pin::new(&mut self.connection).poll_read(task, buffer);
+        if let Some(charge) = &self.charge {
+            charge.receive(buffer.filled().len() - before);
+        }
+        read
     }
 }
 

@@ -11,13 +11,15 @@ use actix_web::dev::Service;
 use actix_web::error::PayloadError;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
+use futures_util::future::Abortable;
 use http_body_util::BodyExt;
 use hyper::body::{Body, Frame, Incoming};
 use hyper::server::conn::http2::Builder;
 use hyper_util::rt::TokioIo;
-use node_base::http::refusal::{refuse, refuse_with};
+use node_base::http::refusal::refuse;
+use node_services::http::connection_budget::{OpenConnection, TLS_BYTES};
 use node_services::http::listener::KEEP_ALIVE;
-use node_services::http::request_budget::{HEADERS_MAX, OpenRequest, RequestBudget, SHORT_TIMEOUT, too_many_requests};
+use node_services::http::request_budget::{HEADERS_MAX, OpenRequest, RequestBudget, SHORT_TIMEOUT, overloaded};
 use proto::client::ErrorCode;
 use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::cell::Cell;
@@ -53,9 +55,10 @@ pub async fn serve<R>(
 {
     let (streams, was_used) = (Arc::new(Semaphore::new(STREAMS_MAX as usize)), Cell::new(false));
     let stalled = Rc::new(Notify::new());
+    let (charge, closes) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
     let service = hyper::service::service_fn(|request| {
         was_used.set(true);
-        respond(routes.clone(), streams.clone(), stalled.clone(), admit(budget, request, peer))
+        respond(routes.clone(), streams.clone(), stalled.clone(), admit(budget, &charge, request, peer))
     });
     let connection = Builder::new(ThisThread)
         .max_concurrent_streams(STREAMS_MAX)
@@ -74,8 +77,8 @@ pub async fn serve<R>(
         }
     };
     tokio::select! {
-        // An error means that the client has disconnected or violated the protocol.
-        _ = connection.as_mut() => return,
+        // An error means that the client has disconnected or violated the protocol, or that the budget needs the room.
+        _ = Abortable::new(connection.as_mut(), closes) => return,
         () = stalled.notified() => return,
         () = idle => {}
         () = stops.notified() => {}
@@ -99,7 +102,7 @@ impl<F: Future + 'static> hyper::rt::Executor<F> for ThisThread {
 enum Refusal {
     TooManyHeaders,
     Invalid,
-    Overloaded,
+    Overloaded(Box<Response<BoxBody>>),
 }
 
 impl Refusal {
@@ -107,7 +110,7 @@ impl Refusal {
         match self {
             Refusal::TooManyHeaders => Response::new(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE),
             Refusal::Invalid => refuse(ErrorCode::BadRequest, "the request's path or a header is not valid").into(),
-            Refusal::Overloaded => refuse_with(too_many_requests()).into(),
+            Refusal::Overloaded(response) => *response,
         }
     }
 }
@@ -115,14 +118,20 @@ impl Refusal {
 type Admitted = Result<(Request, Rc<OpenRequest>), Refusal>;
 
 /// Charges a request as soon as it is decoded, because its task may wait behind those of many other connections.
-fn admit(budget: &Arc<RequestBudget>, request: http::Request<Incoming>, peer: SocketAddr) -> Admitted {
+fn admit(
+    budget: &Arc<RequestBudget>,
+    connection: &Rc<OpenConnection>,
+    request: http::Request<Incoming>,
+    peer: SocketAddr,
+) -> Admitted {
     // Browsers send each cookie as a header of its own. They count as one, as in HTTP/1.
     let cookies = request.headers().get_all(http::header::COOKIE).iter().count();
     if request.headers().len() - cookies.saturating_sub(1) > HEADERS_MAX {
         return Err(Refusal::TooManyHeaders);
     }
     let request = translate_request(request, peer).ok_or(Refusal::Invalid)?;
-    let open = budget.open_http(request.head()).ok_or(Refusal::Overloaded)?;
+    let open = budget.open_http(request.head(), Some(connection));
+    let open = open.ok_or_else(|| Refusal::Overloaded(Box::new(overloaded(request.head()).into())))?;
     request.extensions_mut().insert(open.clone());
     Ok((request, open))
 }
@@ -166,7 +175,9 @@ where
 fn translate_request(request: http::Request<Incoming>, peer: SocketAddr) -> Option<Request> {
     let (from, body) = request.into_parts();
     let body = body.into_data_stream().map_err(|error| PayloadError::Incomplete(Some(io::Error::other(error))));
-    let payload: BoxedPayloadStream = Box::pin(body);
+    // No route reads the body of a GET. Unless it is dropped, it stays in the connection's buffer during a long poll.
+    let is_get = from.method == http::Method::GET;
+    let payload: BoxedPayloadStream = if is_get { Box::pin(futures_util::stream::empty()) } else { Box::pin(body) };
     let mut request = Request::with_payload(Payload::Stream { payload });
     let head = request.head_mut();
     head.method = Method::from_bytes(from.method.as_str().as_bytes()).ok()?;

@@ -12,12 +12,15 @@ use actix_web::body::BoxBody;
 use actix_web::dev::{Service, ServiceFactory, fn_factory, fn_service};
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
+use futures_util::future::Abortable;
 use node_services::app::App;
+use node_services::http::connection_budget::TLS_BYTES;
 use node_services::http::request_budget::RequestBudget;
 use rustls::server::Acceptor;
 use std::convert::Infallible;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -109,11 +112,23 @@ async fn accept<H, R>(mut client: TcpStream, worker: &Worker<H, R>) -> io::Resul
     if worker.proxy_protocol && worker.app.trusted_proxies.iter().any(|net| net.contains(&peer.ip().to_canonical())) {
         peer = proxy_protocol::read_header(&mut client).await?.unwrap_or(peer);
     }
-    Ok((handshake(client, &worker.app, &worker.handshakes).await?, peer))
+    Ok((handshake(client, peer, worker).await?, peer))
 }
 
-async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::Result<TlsStream> {
-    let hello = LazyConfigAcceptor::new(Acceptor::default(), client).await?;
+/// Charges a step of a handshake that waits for its client. Handshakes that wait for this thread are not charged, so
+/// that a wave of reconnects does not close them.
+async fn charged<T>(
+    budget: &RequestBudget,
+    peer: SocketAddr,
+    step: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
+    let (_charge, closes) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
+    Abortable::new(step, closes).await.map_err(io::Error::other)?
+}
+
+async fn handshake<H, R>(client: TcpStream, peer: SocketAddr, worker: &Worker<H, R>) -> io::Result<TlsStream> {
+    let Worker { app, requests, handshakes, .. } = worker;
+    let hello = charged(requests, peer, pin!(LazyConfigAcceptor::new(Acceptor::default(), client))).await?;
     let is_challenge = hello.client_hello().alpn().is_some_and(|mut names| names.any(|name| name == challenge::ALPN));
     let config = if is_challenge {
         let domain = hello.client_hello().server_name().unwrap_or_default().to_owned();
@@ -128,6 +143,6 @@ async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::
     drop(permit);
     match quick {
         Ok(done) => done.map(Box::new),
-        Err(_) => accept.await.map(Box::new),
+        Err(_) => charged(requests, peer, &mut accept).await.map(Box::new),
     }
 }

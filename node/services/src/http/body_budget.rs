@@ -2,9 +2,10 @@
 //! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the
 //! others.
 
-use super::request_budget::{OpenRequest, Pool, RequestBudget, SHORT_TIMEOUT, set_pool, too_many_requests};
+use super::connection_budget::OpenConnection;
+use super::request_budget::{OpenRequest, Pool, RequestBudget, SHORT_TIMEOUT, overloaded, remember_token, set_pool};
 use crate::app::App;
-use actix_web::body::{BoxBody, MessageBody};
+use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;
 use actix_web::http::header;
@@ -19,7 +20,9 @@ use proto::client::{ErrorCode, ErrorInfo};
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::pin::Pin;
 use std::rc::Rc;
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 /// The maximum pause within a body.
@@ -99,8 +102,10 @@ pub async fn limit_body<B: MessageBody + 'static>(
     }
     // HTTP/2 has charged its requests already.
     let open = request.extensions().get::<Rc<OpenRequest>>().cloned();
-    let Some(open) = open.or_else(|| requests.open_http(request.head())) else {
-        return Ok(request.into_response(refuse_with(too_many_requests())));
+    let Some(open) = open.or_else(|| requests.open_http(request.head(), request.conn_data::<Rc<OpenConnection>>()))
+    else {
+        let refused = overloaded(request.head());
+        return Ok(request.into_response(refused));
     };
     request.extensions_mut().insert(open.clone());
     let charge = Rc::new(BudgetReservation {
@@ -115,7 +120,12 @@ pub async fn limit_body<B: MessageBody + 'static>(
     request.set_payload(Payload::Stream { payload });
     request.extensions_mut().insert(charge.clone());
     let response = next.call(request).await?.map_into_boxed_body();
-    let Some(refusal) = charge.refusal.take() else { return Ok(response) };
+    let Some(refusal) = charge.refusal.take() else {
+        if charge.open.connection_use().is_none() {
+            return Ok(response);
+        }
+        return Ok(response.map_body(|_, body| BoxBody::new(ChargedBody { body, _open: charge.open.clone() })));
+    };
     let mut refused = refuse_with(refusal);
     // A page of another origin must be able to read the refusal.
     for name in [header::ACCESS_CONTROL_ALLOW_ORIGIN, header::ACCESS_CONTROL_EXPOSE_HEADERS, header::VARY] {
@@ -129,8 +139,29 @@ pub async fn limit_body<B: MessageBody + 'static>(
 /// Moves the request to the budget of an authenticated sender. Call it before the body is read.
 pub fn set_sender(request: &HttpRequest, sender: Sender) {
     set_pool(request, Pool::Authenticated);
+    if sender == Sender::Member {
+        remember_token(request);
+    }
     if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>().filter(|charge| charge.bytes.get() == 0) {
         charge.sender.set(sender);
+    }
+}
+
+/// Keeps a request charged, and so its connection open, until a long response has ended.
+struct ChargedBody {
+    body: BoxBody,
+    _open: Rc<OpenRequest>,
+}
+
+impl MessageBody for ChargedBody {
+    type Error = <BoxBody as MessageBody>::Error;
+
+    fn size(&self) -> BodySize {
+        self.body.size()
+    }
+
+    fn poll_next(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<Result<Bytes, Self::Error>>> {
+        MessageBody::poll_next(Pin::new(&mut self.body), task)
     }
 }
 

@@ -168,6 +168,18 @@ async fn respond<B: MessageBody + 'static>(
     Ok(response)
 }
 
+/// Lets every page read a response that has no private content, or pass a preflight.
+pub(super) fn allow_any_origin(headers: &mut HeaderMap) {
+    for (name, value) in [
+        (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
+        (header::ACCESS_CONTROL_ALLOW_METHODS, ALL_METHODS),
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, REQUEST_HEADERS),
+        (header::ACCESS_CONTROL_EXPOSE_HEADERS, RESPONSE_HEADERS),
+    ] {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+}
+
 /// Whether the page came from this listener, in which case CORS does not apply.
 fn is_own(origin: &HeaderValue, headers: &HeaderMap) -> bool {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());

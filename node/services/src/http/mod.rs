@@ -3,6 +3,7 @@
 
 pub mod body;
 pub mod body_budget;
+pub mod connection_budget;
 pub mod cors;
 pub mod extractors;
 pub mod idempotency;

@@ -1,17 +1,23 @@
 //! Limits the memory that a listener's open requests and their headers hold, in total and per address.
-//! Invariant: slow anonymous requests hold at most half of a budget, so the other half stays available to prompt ones.
+//! Invariant: anonymous requests cannot lock out a chat or a credential that this node has recently accepted.
 
+use super::connection_budget::{ConnectionBudget, OpenConnection, Use};
 use actix_web::dev::RequestHead;
-use actix_web::{HttpMessage, HttpRequest};
+use actix_web::http::{Method, header};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use futures_util::future::AbortRegistration;
 use ipnet::IpNet;
+use lru::LruCache;
+use node_base::http::refusal::refuse;
 use node_base::util::client_address;
 use node_sockets::push::SOCKETS_MAX;
 use parking_lot::Mutex;
-use proto::client::{ErrorCode, ErrorInfo};
+use proto::client::ErrorCode;
 use std::cell::Cell;
 use std::collections::HashMap;
-use std::iter::once;
+use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,35 +34,113 @@ const FIELD_BYTES: usize = 128;
 const BYTES_MAX: (usize, usize) = (256 << 20, 32 << 20);
 /// The budget for each socket that the node accepts.
 const SOCKET_BYTES: usize = 32 << 10;
+/// The size of each reserve, for the listener and for one public address.
+const RESERVE_BYTES_MAX: (usize, usize) = (32 << 20, 2 << 20);
+/// The limit for one credential within a reserve.
+const TOKEN_BYTES_MAX: usize = 1 << 20;
+/// The limit for one chat connection within a reserve, and for its polls.
+const CHAT_BYTES_MAX: usize = 128 << 10;
+/// How many accepted credentials a listener remembers, and how many chat connections.
+const KNOWN_MAX: NonZeroUsize = NonZeroUsize::new(SOCKETS_MAX).expect("not zero");
 
 /// The budget that a request counts toward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Pool {
-    /// Every request starts here.
+    /// Every request starts here, if it fits.
     Anonymous,
+    /// Otherwise, a request with a credential starts here.
+    Reserve(Reserve),
     Authenticated,
     /// Long polls and event streams that carry a socket. They stay open, so their budget follows the socket limits.
     Sockets,
 }
 
-/// The open requests of one listener.
+/// Anyone can invent a credential or open a chat, so each kind has a reserve of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Reserve {
+    Members,
+    Chats,
+    Unverified,
+}
+
+/// A keyed hash of a request's `Authorization` header, or of the chat connection in its path.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Credential {
+    Token(u64),
+    Chat(u64),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Holder {
+    Node,
+    Network(IpAddr),
+    Credential(Credential),
+}
+
+/// What one request is charged, and to whom.
+#[derive(Clone, Copy)]
+struct Charge {
+    network: Option<IpAddr>,
+    credential: Option<Credential>,
+    bytes: usize,
+}
+
+impl Charge {
+    fn holders(self) -> impl Iterator<Item = Holder> {
+        [Some(Holder::Node), self.network.map(Holder::Network), self.credential.map(Holder::Credential)]
+            .into_iter()
+            .flatten()
+    }
+}
+
+/// The open requests and the connections of one listener.
 pub struct RequestBudget {
     trusted_proxies: Vec<IpNet>,
     sockets_per_address: usize,
-    /// Bytes by pool and network. The entry without a network is the pool's total.
-    used: Mutex<HashMap<(Pool, Option<IpAddr>), usize>>,
+    used: Mutex<HashMap<(Pool, Holder), usize>>,
+    hasher: RandomState,
+    known_tokens: Mutex<LruCache<u64, ()>>,
+    known_chats: Mutex<LruCache<u64, ()>>,
+    connections: Arc<ConnectionBudget>,
 }
 
 impl RequestBudget {
     pub fn new(trusted_proxies: &[IpNet], sockets_per_address: usize) -> RequestBudget {
-        RequestBudget { trusted_proxies: trusted_proxies.to_vec(), sockets_per_address, used: Mutex::default() }
+        RequestBudget {
+            trusted_proxies: trusted_proxies.to_vec(),
+            sockets_per_address,
+            used: Mutex::default(),
+            hasher: RandomState::new(),
+            known_tokens: Mutex::new(LruCache::sparse(KNOWN_MAX)),
+            known_chats: Mutex::new(LruCache::sparse(KNOWN_MAX)),
+            connections: Arc::default(),
+        }
+    }
+
+    /// Charges a connection. Serve it in an `Abortable` with the returned registration.
+    pub fn open_connection(&self, peer: Option<IpAddr>, bytes: usize) -> (Rc<OpenConnection>, AbortRegistration) {
+        let is_client = |peer: &IpAddr| !self.trusted_proxies.iter().any(|net| net.contains(&peer.to_canonical()));
+        self.connections.open(peer.filter(is_client).and_then(client_address::public_network), bytes)
     }
 
     /// Charges an HTTP request. Returns `None` if it does not fit.
-    pub fn open_http(self: &Arc<Self>, head: &RequestHead) -> Option<Rc<OpenRequest>> {
+    pub fn open_http(
+        self: &Arc<Self>,
+        head: &RequestHead,
+        connection: Option<&Rc<OpenConnection>>,
+    ) -> Option<Rc<OpenRequest>> {
         let path_bytes = head.uri.path_and_query().map_or(0, |path| path.as_str().len());
         let header_bytes = head.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
-        self.open(client_address::of_head(head, &self.trusted_proxies), header_bytes.chain([path_bytes])).map(Rc::new)
+        let chat = ["/v1/sse/", "/v1/poll/"].into_iter().find_map(|prefix| head.uri.path().strip_prefix(prefix));
+        let token = head.headers.get(header::AUTHORIZATION).map(|value| self.hasher.hash_one(value.as_bytes()));
+        let credential = chat.map(|name| Credential::Chat(self.hasher.hash_one(name))).or(token.map(Credential::Token));
+        let address = client_address::of_head(head, &self.trusted_proxies);
+        let mut open = self.open_with(address, credential, header_bytes.chain([path_bytes]))?;
+        open.connection = connection.cloned();
+        if let Some(connection) = connection {
+            connection.begin_request();
+        }
+        Some(Rc::new(open))
     }
 
     /// Charges a request whose headers and path have these sizes. Returns `None` if it does not fit.
@@ -65,40 +149,69 @@ impl RequestBudget {
         address: Option<IpAddr>,
         field_bytes: impl Iterator<Item = usize>,
     ) -> Option<OpenRequest> {
-        let network = address.and_then(client_address::public_network);
+        self.open_with(address, None, field_bytes)
+    }
+
+    fn open_with(
+        self: &Arc<Self>,
+        address: Option<IpAddr>,
+        credential: Option<Credential>,
+        field_bytes: impl Iterator<Item = usize>,
+    ) -> Option<OpenRequest> {
         let bytes = REQUEST_BYTES + field_bytes.map(|bytes| FIELD_BYTES + bytes).sum::<usize>();
-        let Some(is_over_half) = self.add(Pool::Anonymous, network, bytes) else {
+        let charge = Charge { network: address.and_then(client_address::public_network), credential, bytes };
+        let add = |pool| self.add(pool, charge).map(|is_over_half| (pool, is_over_half));
+        let added = add(Pool::Anonymous).or_else(|| add(Pool::Reserve(self.reserve_of(credential?))));
+        let Some((pool, is_over_half)) = added else {
             metrics::counter!("chat_http_bodies_refused_total").increment(1);
             return None;
         };
-        Some(OpenRequest { budget: self.clone(), network, bytes, pool: Cell::new(Pool::Anonymous), is_over_half })
+        Some(OpenRequest { budget: self.clone(), connection: None, charge, pool: Cell::new(pool), is_over_half })
     }
 
-    /// Counts bytes if they fit, and returns whether more than half of a budget is then used.
-    fn add(&self, pool: Pool, network: Option<IpAddr>, bytes: usize) -> Option<bool> {
-        let (total_max, address_max) = match pool {
+    fn reserve_of(&self, credential: Credential) -> Reserve {
+        match credential {
+            Credential::Token(hash) if self.known_tokens.lock().contains(&hash) => Reserve::Members,
+            Credential::Chat(hash) if self.known_chats.lock().contains(&hash) => Reserve::Chats,
+            _ => Reserve::Unverified,
+        }
+    }
+
+    fn bytes_max(&self, pool: Pool, holder: Holder) -> usize {
+        let (node, address) = match pool {
             Pool::Anonymous | Pool::Authenticated => BYTES_MAX,
+            Pool::Reserve(_) => RESERVE_BYTES_MAX,
             Pool::Sockets => (SOCKETS_MAX * SOCKET_BYTES, self.sockets_per_address.saturating_mul(SOCKET_BYTES)),
         };
-        let limits = || once(((pool, None), total_max)).chain(network.map(|_| ((pool, network), address_max)));
+        match (holder, pool) {
+            (Holder::Network(_), _) => address,
+            (Holder::Credential(Credential::Token(_)), Pool::Reserve(_)) => TOKEN_BYTES_MAX,
+            (Holder::Credential(Credential::Chat(_)), Pool::Reserve(_) | Pool::Sockets) => CHAT_BYTES_MAX,
+            (Holder::Node | Holder::Credential(_), _) => node,
+        }
+    }
+
+    /// Counts a charge if it fits, and returns whether more than half of a budget is then used.
+    fn add(&self, pool: Pool, charge: Charge) -> Option<bool> {
+        let limits = || charge.holders().map(|holder| ((pool, holder), self.bytes_max(pool, holder)));
         let mut used = self.used.lock();
-        if limits().any(|(key, max)| used.get(&key).copied().unwrap_or(0) + bytes > max) {
+        if limits().any(|(key, max)| used.get(&key).copied().unwrap_or(0) + charge.bytes > max) {
             return None;
         }
         let mut is_over_half = false;
         for (key, max) in limits() {
             let sum = used.entry(key).or_default();
-            *sum += bytes;
+            *sum += charge.bytes;
             is_over_half |= *sum > max / 2;
         }
         Some(is_over_half)
     }
 
-    fn release(&self, pool: Pool, network: Option<IpAddr>, bytes: usize) {
+    fn release(&self, pool: Pool, charge: Charge) {
         let mut used = self.used.lock();
-        for key in once(None).chain(network.map(Some)).map(|network| (pool, network)) {
+        for key in charge.holders().map(|holder| (pool, holder)) {
             let Some(sum) = used.get_mut(&key) else { continue };
-            *sum -= bytes;
+            *sum -= charge.bytes;
             if *sum == 0 {
                 used.remove(&key);
             }
@@ -109,47 +222,107 @@ impl RequestBudget {
 /// The charge for one request. Dropping this releases it.
 pub struct OpenRequest {
     budget: Arc<RequestBudget>,
-    network: Option<IpAddr>,
-    bytes: usize,
+    connection: Option<Rc<OpenConnection>>,
+    charge: Charge,
     pool: Cell<Pool>,
     is_over_half: bool,
 }
 
 impl OpenRequest {
-    /// Whether the request is in the second half of an anonymous budget, where [`SHORT_TIMEOUT`] applies.
+    /// Whether the request is in a reserve or in the second half of an anonymous budget, where [`SHORT_TIMEOUT`]
+    /// applies.
     pub fn is_short_of_time(&self) -> bool {
-        self.is_over_half && self.pool.get() == Pool::Anonymous
+        matches!(self.pool.get(), Pool::Reserve(_)) || self.is_over_half && self.pool.get() == Pool::Anonymous
+    }
+
+    /// How the request protects its connection from being closed, if it does.
+    pub(super) fn connection_use(&self) -> Option<Use> {
+        match self.pool.get() {
+            Pool::Anonymous | Pool::Reserve(_) => None,
+            Pool::Authenticated => Some(Use::Trusted),
+            Pool::Sockets => Some(Use::Chat),
+        }
     }
 
     fn move_to(&self, pool: Pool) {
-        if self.budget.add(pool, self.network, self.bytes).is_some() {
-            self.budget.release(self.pool.replace(pool), self.network, self.bytes);
+        // Anyone can poll an invented name.
+        let is_invented = matches!(self.charge.credential, Some(chat @ Credential::Chat(_)) if self.budget.reserve_of(chat) != Reserve::Chats);
+        if is_invented || self.budget.add(pool, self.charge).is_none() {
+            return;
         }
+        self.release();
+        self.pool.set(pool);
+        if let Some((connection, kind)) = self.connection.as_ref().zip(self.connection_use()) {
+            connection.begin_use(kind);
+        }
+    }
+
+    fn release(&self) {
+        self.budget.release(self.pool.get(), self.charge);
+        if let Some((connection, kind)) = self.connection.as_ref().zip(self.connection_use()) {
+            connection.end_use(kind);
+        }
+    }
+
+    fn remember_token(&self) {
+        if let Some(Credential::Token(hash)) = self.charge.credential {
+            self.budget.known_tokens.lock().put(hash, ());
+        }
+    }
+
+    fn remember_chat(&self, name: &str) {
+        self.budget.known_chats.lock().put(self.budget.hasher.hash_one(name), ());
     }
 }
 
 impl Drop for OpenRequest {
     fn drop(&mut self) {
-        self.budget.release(self.pool.get(), self.network, self.bytes);
+        self.release();
     }
+}
+
+fn open_request(request: &HttpRequest) -> Option<Rc<OpenRequest>> {
+    request.extensions().get::<Rc<OpenRequest>>().cloned()
 }
 
 /// Moves a request to another pool. If that pool is full, the request stays where it is.
 pub fn set_pool(request: &HttpRequest, pool: Pool) {
-    if let Some(open) = request.extensions().get::<Rc<OpenRequest>>() {
+    if let Some(open) = open_request(request) {
         open.move_to(pool);
     }
 }
 
-/// The error for a request that does not fit.
-pub fn too_many_requests() -> ErrorInfo<'static> {
-    ErrorInfo::new(ErrorCode::Overloaded, "too many requests are in progress: try again in a moment")
+/// Lets later requests with the same credential use the reserve for agents, API keys and operators.
+pub(super) fn remember_token(request: &HttpRequest) {
+    if let Some(open) = open_request(request) {
+        open.remember_token();
+    }
+}
+
+/// Lets later requests for this chat connection use the reserve for chats. Call it only if the connection exists.
+pub fn remember_chat(request: &HttpRequest, name: &str) {
+    if let Some(open) = open_request(request) {
+        open.remember_chat(name);
+    }
+}
+
+/// The response to a request that does not fit. It contains nothing private, so any page may read it.
+/// A preflight succeeds, because the request that follows may fit in a reserve. The route still checks its origin.
+pub fn overloaded(head: &RequestHead) -> HttpResponse {
+    let is_preflight =
+        head.method == Method::OPTIONS && head.headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+    let mut response = match is_preflight {
+        true => HttpResponse::NoContent().insert_header((header::ACCESS_CONTROL_MAX_AGE, "0")).finish(),
+        false => refuse(ErrorCode::Overloaded, "too many requests are in progress: try again in a moment"),
+    };
+    super::cors::allow_any_origin(response.headers_mut());
+    response
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::iter::{from_fn, repeat_n};
+    use std::iter::{from_fn, once, repeat_n};
 
     const ADDRESS: &str = "203.0.113.7";
     const PROXY: &str = "10.0.0.1";
@@ -192,11 +365,43 @@ mod tests {
                 held.push(request);
             }
         }
-        assert!(!budget.used.lock().contains_key(&(Pool::Anonymous, None)));
+        assert!(!budget.used.lock().contains_key(&(Pool::Anonymous, Holder::Node)));
         // Once their own pool is full, they fill the anonymous one and are then refused.
         held.extend(from_fn(|| open(&budget, ADDRESS)).inspect(|request| request.move_to(Pool::Sockets)).take(5_000));
         assert!(open(&budget, ADDRESS).is_none());
         drop(held);
         assert!(budget.used.lock().is_empty());
+    }
+
+    #[test]
+    fn known_credentials_pass_a_flood_with_and_without_invented_ones() {
+        let budget = budget();
+        let open_as = |credential| budget.open_with(None, Some(credential), repeat_n(50, 20));
+        let chat_of = |name: &str| Credential::Chat(budget.hasher.hash_one(name));
+        let first = open_as(Credential::Token(0)).unwrap();
+        first.remember_token();
+        ["chat", "greedy"].into_iter().for_each(|name| first.remember_chat(name));
+        let mut flood: Vec<OpenRequest> = from_fn(|| open(&budget, PROXY)).collect();
+        assert!(open_as(Credential::Token(1)).is_some_and(|request| request.is_short_of_time()));
+        flood.extend((1..).map_while(|number| open_as(Credential::Token(number))));
+        flood
+            .extend(from_fn(|| open_as(chat_of("greedy"))).inspect(|request| request.move_to(Pool::Sockets)).take(100));
+        assert!(open_as(chat_of("invented")).is_none() && open_as(chat_of("greedy")).is_none());
+        assert!(open_as(Credential::Token(0)).is_some() && open_as(chat_of("chat")).is_some());
+        drop((first, flood));
+        let invented = open_as(chat_of("invented")).unwrap();
+        invented.move_to(Pool::Sockets);
+        assert_eq!(invented.pool.get(), Pool::Anonymous);
+    }
+
+    #[test]
+    fn any_page_can_read_the_refusal_and_pass_the_preflight() {
+        let request = actix_web::test::TestRequest::default;
+        let preflight = request().method(Method::OPTIONS).insert_header((header::ACCESS_CONTROL_REQUEST_METHOD, "PUT"));
+        for (request, status) in [(request(), 503), (preflight, 204)] {
+            let response = overloaded(request.to_http_request().head());
+            assert_eq!(response.status().as_u16(), status);
+            assert_eq!(response.headers().get(header::ACCESS_CONTROL_ALLOW_ORIGIN).unwrap(), "*");
+        }
     }
 }

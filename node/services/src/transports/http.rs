@@ -8,7 +8,7 @@ use super::websocket::admit;
 use crate::app::App;
 use crate::http::cors::allow as allow_origins;
 use crate::http::registry::register_public;
-use crate::http::request_budget::{Pool, set_pool};
+use crate::http::request_budget::{Pool, remember_chat, set_pool};
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
@@ -84,6 +84,7 @@ async fn open_stream(app: Data<App>, request: HttpRequest) -> HttpResponse {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
+    remember_chat(&request, &name);
     set_pool(&request, Pool::Sockets);
     let padding = " ".repeat(PADDING_BYTES);
     let first = format!(":{padding}\n\nevent: connection\ndata: {{\"connection\":\"{name}\"}}\n\n");
@@ -147,6 +148,7 @@ async fn open_long_poll(app: Data<App>, request: HttpRequest, body: Body) -> Htt
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
+    remember_chat(&request, &name);
     if !body.is_empty() {
         app.hub.http_connections.take(&name, None, &body);
     }
@@ -173,10 +175,11 @@ async fn continue_poll(
     let (name, after) = (name.into_inner(), query.after);
     let answer = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_TIMEOUT).await,
-        Some(node) => ask(&app, node, &PollRequest { connection: name, after }).await.ok().flatten(),
+        Some(node) => ask(&app, node, &PollRequest { connection: name.clone(), after }).await.ok().flatten(),
         None => None,
     };
     let Some(answer) = answer else { return unknown() };
+    remember_chat(&request, &name);
     HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).content_type("application/json").body(answer)
 }
 
@@ -187,14 +190,20 @@ struct SendQuery {
 }
 
 /// `POST /v1/sse/{connection}` and `POST /v1/poll/{connection}`: receives frames, one per line.
-async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body: Body) -> HttpResponse {
+async fn send(
+    app: Data<App>,
+    request: HttpRequest,
+    name: Path<String>,
+    query: Query<SendQuery>,
+    body: Body,
+) -> HttpResponse {
     let Ok(body) = body else { return too_large() };
     let name = name.into_inner();
     let outcome = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.take(&name, query.n, &body),
         Some(node) => {
             let frames = String::from_utf8_lossy(&body).into_owned();
-            let forwarded = FramesRequest { connection: name, n: query.n, frames };
+            let forwarded = FramesRequest { connection: name.clone(), n: query.n, frames };
             // Without a response, it is unknown whether the frames were handled. The client sends them again over its
             // next connection.
             ask(&app, node, &forwarded).await.unwrap_or(ReceiveOutcome::Unknown)
@@ -202,7 +211,10 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
         None => ReceiveOutcome::Unknown,
     };
     match outcome {
-        ReceiveOutcome::Done => HttpResponse::NoContent().finish(),
+        ReceiveOutcome::Done => {
+            remember_chat(&request, &name);
+            HttpResponse::NoContent().finish()
+        }
         ReceiveOutcome::Gap { expected } => {
             let message = format!("n: expected {expected}; send the missing requests first");
             refuse_with(ErrorInfo { message: message.into(), ..ErrorInfo::cid_gap(expected) })
