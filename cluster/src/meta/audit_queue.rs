@@ -11,7 +11,8 @@ use proto::peer::MetaReply;
 use std::collections::BTreeMap;
 
 /// A chain's queue accepts new actions while it has fewer entries than this. All sites share one such limit and the
-/// operators have their own, so that sites cannot block operators.
+/// operators have their own, so that sites cannot block operators. A site stops when it has as many entries as are
+/// still free, so that it cannot block other sites.
 const QUEUED_MAX: usize = 10_000;
 
 /// Adds entries to the front of a chain's queue in the encoded `rows` of a meta group, unless they lack the site.
@@ -44,13 +45,16 @@ impl MetaState {
         if queued.clone().any(|(_, row)| row.act == act) {
             return MetaReply::Done;
         }
-        let limit = match act.phase {
-            AuditPhase::Refused { .. } => QUEUED_MAX / 10,
-            AuditPhase::Begun | AuditPhase::Single { .. } => QUEUED_MAX,
-            AuditPhase::Done { .. } => QUEUED_MAX * 2,
-        };
+        let own = queued.clone().count();
         let shares_limit = |(other, _): &&(SiteId, u64)| (*other == OPERATORS) == (chain == OPERATORS);
-        if self.audit_queue.keys().filter(shares_limit).count() >= limit {
+        let total = self.audit_queue.keys().filter(shares_limit).count();
+        let kept_free = if chain == OPERATORS { 0 } else { own };
+        let is_accepted = match act.phase {
+            AuditPhase::Refused { .. } => own < QUEUED_MAX / 10 && total < QUEUED_MAX * 3 / 4,
+            AuditPhase::Begun | AuditPhase::Single { .. } => total + kept_free < QUEUED_MAX,
+            AuditPhase::Done { .. } => total < QUEUED_MAX * 2,
+        };
+        if !is_accepted {
             return refused("the audit queue is full");
         }
         let key = (chain, queued.next_back().map_or(0, |((_, last), _)| last.saturating_add(1)));
@@ -124,5 +128,15 @@ pub(crate) mod tests {
         let mut accepts = |chain, phase| state.queue_audit(2, chain, entry(1, phase)) == MetaReply::Done;
         assert!(!accepts(SITE, AuditPhase::Begun) && !accepts(SiteId(2), AuditPhase::Begun));
         assert!(accepts(SITE, DONE) && accepts(OPERATORS, AuditPhase::Begun));
+    }
+
+    #[test]
+    fn a_site_at_its_share_does_not_block_other_sites() {
+        let mut state = MetaState::default();
+        let row = QueuedAuditRow { at_ms: 1, act: entry(0, AuditPhase::Begun) };
+        state.audit_queue.extend((1..QUEUED_MAX as u64 / 2).map(|position| ((SITE, position), row.clone())));
+        let mut accepts = |chain, act, phase| state.queue_audit(2, chain, entry(act, phase)) == MetaReply::Done;
+        assert!(accepts(SITE, 1, AuditPhase::Begun) && !accepts(SITE, 2, AuditPhase::Begun) && accepts(SITE, 1, DONE));
+        assert!(accepts(SiteId(2), 3, AuditPhase::Begun) && accepts(SiteId(2), 4, AuditPhase::Refused { status: 403 }));
     }
 }

@@ -74,7 +74,7 @@ impl Guard for SiteGuard {
             return Ok(request.into_response(Problem::from(shed).error_response()));
         }
         let owner = (caller.site, if let Who::Agent { agent, .. } = caller.who { Some(agent) } else { None });
-        body_budget::set_sender(request.request(), Sender::Member);
+        body_budget::set_sender(request.request(), Sender::Member, Some(caller.site));
         let hash = caller.hash;
         request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
         request.extensions_mut().insert(caller);

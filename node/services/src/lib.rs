@@ -18,6 +18,7 @@ pub mod http;
 pub mod passwords;
 pub mod plugins;
 pub mod resources;
+mod site_share;
 pub mod transcript;
 pub mod transports;
 pub mod webhooks;

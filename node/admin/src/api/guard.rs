@@ -66,7 +66,7 @@ impl Guard for OperatorGuard {
             let denied = Problem::new(StatusCode::FORBIDDEN, detail);
             return Ok(request.into_response(denied.error_response()));
         }
-        body_budget::set_sender(request.request(), Sender::Member);
+        body_budget::set_sender(request.request(), Sender::Member, None);
         request.extensions_mut().insert(Permit::for_operator(bearer.credential, route.access));
         request.extensions_mut().insert(bearer.role);
         Box::pin(audit::run_middleware(&app, route, actor, &bearer.hash, request, next)).await

@@ -57,7 +57,7 @@ pub async fn import(
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
     let base = current_base(&app, &bots, site).await?;
-    let permit = bots.batch_permit().await.ok_or_else(busy)?;
+    let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
     let knowledge::Imported { mut entries, warnings } =
         document_parser::parse(&file.unwrap_or_default(), &bytes).await?;
     let prepare = move || {

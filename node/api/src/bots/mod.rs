@@ -17,7 +17,7 @@ use bots::KnowledgeBase;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::bots::{Bots, Site};
+use node_services::bots::{BatchPermit, Bots, Site};
 use node_services::http::extractors::read_body;
 use node_services::http::json_errors;
 use node_sockets::calls::meta::{catch_up, propose};
@@ -92,13 +92,14 @@ pub(super) async fn read_file(request: &HttpRequest, body: Payload, bytes_max: u
 /// Runs an import or evaluation on a background thread. A node runs one at a time to limit memory use.
 pub(super) async fn batch_work<T: Send + 'static>(
     bots: &Bots,
+    site: SiteId,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
-    work_with_permit(bots.batch_permit().await.ok_or_else(busy)?, work).await
+    work_with_permit(bots.batch_permit(site).await.ok_or_else(busy)?, work).await
 }
 
 async fn work_with_permit<T: Send + 'static>(
-    permit: tokio::sync::OwnedSemaphorePermit,
+    permit: BatchPermit,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
     let done = node_base::util::background::run(move || (work(), permit).0).await;

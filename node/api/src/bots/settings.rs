@@ -130,7 +130,7 @@ pub async fn set_model(
     let file = read_file(&request, body, matcher::MODEL_BYTES_MAX).await?;
     let check = move || matcher::Model::from_bytes(&file).map(|model| (model.threshold(), model_chunks(&file)));
     let (threshold, (hash, chunks)) =
-        batch_work(&bots, check).await?.map_err(|error| Problem::refused(error.to_string()))?;
+        batch_work(&bots, site, check).await?.map_err(|error| Problem::refused(error.to_string()))?;
     // An earlier upload may have failed halfway.
     remove_unused_models(&app, &bots, site).await?;
     write_many(&app, site, ItemKind::BotModel, chunks).await?;
@@ -243,6 +243,6 @@ pub async fn evaluate(
 ) -> Answer<matcher::Report> {
     let (bot, base) = (find(&app, &bots, site, &path.name).await?, current_base(&app, &bots, site).await?);
     let shared = bots.clone();
-    let report = batch_work(&bots, move || shared.evaluate(&shared.site(site), &base, &bot.name)).await?;
+    let report = batch_work(&bots, site, move || shared.evaluate(&shared.site(site), &base, &bot.name)).await?;
     report.map(Json).map_err(|error| Problem::refused(error.to_string()))
 }

@@ -166,7 +166,7 @@ pub async fn set_module(
     let name = known.map_or_else(|_| path.name.clone(), |plugin| plugin.key.name.clone());
     let file = read_file(&request, body, MODULE_BYTES_MAX).await?;
     let check = move || Module::new(&file).map(|_| (Sha256::digest(&file).into(), file));
-    let (module, file): ([u8; 32], _) = batch_work(&bots, check).await?.map_err(Problem::refused)?;
+    let (module, file): ([u8; 32], _) = batch_work(&bots, site, check).await?.map_err(Problem::refused)?;
     for (number, chunk) in (0..).zip(file.chunks(MODULE_CHUNK_BYTES)) {
         change_connector(&app, MetaCommand::PutModuleChunk { module, number, bytes: SecretBytes(chunk.to_vec()) })
             .await?;

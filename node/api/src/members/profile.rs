@@ -126,7 +126,7 @@ async fn store_picture(
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let site = caller.site;
-    let mut permit = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
+    let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;
     let bytes = read_picture(request, body).await?;
     let picture = if bytes.is_empty() { None } else { Some(portrait(&mut permit, site, bytes).await?) };
     let number = picture.as_deref().map(number_of);

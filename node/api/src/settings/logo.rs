@@ -35,7 +35,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, 
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let site = caller.site;
-    let mut permit = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
+    let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;
     let upload = read_picture(&request, body).await?;
     let store = |text| resources::write_many(&app, site, ItemKind::Picture, vec![(LOGO_OWNER.to_string(), text)]);
     let mut url = None;

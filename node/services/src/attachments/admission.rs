@@ -2,6 +2,7 @@
 //! Invariant: an upload holds no processing slot while it waits for a slow connection or in a queue, and visitors
 //! cannot use up the limits of agents.
 
+use crate::site_share::fits_share;
 use node_base::http::problem::Problem;
 use node_base::util::client_address::network_of;
 use parking_lot::Mutex;
@@ -11,7 +12,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The maximum bytes of uploads in memory: for all visitors, and for all agents and API keys.
 const VISITORS_BYTES_MAX: usize = 256 << 20;
@@ -67,16 +68,19 @@ pub struct Uploads {
 }
 
 struct Share {
-    bytes: Arc<Semaphore>,
+    bytes_max: usize,
+    /// The bytes in memory, by site.
+    held: Mutex<HashMap<SiteId, usize>>,
     work: Semaphore,
     /// Only one image is re-encoded at a time, because a large one takes a core and a few hundred MiB.
     encoder: Arc<Semaphore>,
 }
 
 impl Share {
-    fn new(bytes: usize) -> Share {
+    fn new(bytes_max: usize) -> Share {
         Share {
-            bytes: Arc::new(Semaphore::new(bytes)),
+            bytes_max,
+            held: Mutex::default(),
             work: Semaphore::new(CONCURRENT_MAX),
             encoder: Arc::new(Semaphore::new(1)),
         }
@@ -101,13 +105,13 @@ impl Uploads {
     /// Counts an upload until the returned [`UploadPermit`] is dropped.
     /// # Errors
     /// 503: the sender, their address or this node has too many uploads.
-    pub fn begin(&self, sender: Sender) -> Result<UploadPermit<'_>, Problem> {
+    pub fn begin(&self, site: SiteId, sender: Sender) -> Result<UploadPermit<'_>, Problem> {
         let (sender_key, address) = match sender {
             Sender::Visitor { session, address } => (LimitKey::Session(session), address.map(network_of)),
             Sender::Agent { credential } => (LimitKey::Credential(credential), None),
         };
         let limits = [Some((sender_key, PER_SENDER_MAX)), address.map(|at| (LimitKey::Address(at), PER_ADDRESS_MAX))];
-        let mut permit = UploadPermit { uploads: self, sender, counted: Vec::new(), held: None };
+        let mut permit = UploadPermit { uploads: self, site, sender, counted: Vec::new(), bytes: 0 };
         for (key, limit) in limits.into_iter().flatten() {
             if permit.count(key).0 > limit {
                 return Err(busy("too many concurrent uploads: try again when one has finished"));
@@ -121,9 +125,10 @@ impl Uploads {
 /// The resources of one upload. They are released on drop.
 pub struct UploadPermit<'a> {
     uploads: &'a Uploads,
+    site: SiteId,
     sender: Sender,
     counted: Vec<LimitKey>,
-    held: Option<OwnedSemaphorePermit>,
+    bytes: usize,
 }
 
 impl<'a> UploadPermit<'a> {
@@ -163,16 +168,16 @@ impl<'a> UploadPermit<'a> {
 
     /// Reserves memory for bytes that have arrived.
     /// # Errors
-    /// 503: other uploads are using the whole memory budget.
+    /// 503: other uploads are using the whole memory budget, or the site's share of it.
     pub fn reserve_bytes(&mut self, count: u32) -> Result<(), Problem> {
-        let bytes = self.uploads.share(self.sender).bytes.clone();
-        let more = bytes
-            .try_acquire_many_owned(count)
-            .map_err(|_| busy("this node is receiving too many uploads: try again"))?;
-        match &mut self.held {
-            Some(held) => held.merge(more),
-            none => *none = Some(more),
+        let (share, count) = (self.uploads.share(self.sender), count as usize);
+        let mut held = share.held.lock();
+        let (own, total) = (held.get(&self.site).copied().unwrap_or(0) + count, held.values().sum::<usize>() + count);
+        if !fits_share(own, total, share.bytes_max) {
+            return Err(busy("this node is receiving too many uploads: try again"));
         }
+        held.insert(self.site, own);
+        self.bytes += count;
         Ok(())
     }
 
@@ -188,6 +193,11 @@ impl<'a> UploadPermit<'a> {
 
 impl Drop for UploadPermit<'_> {
     fn drop(&mut self) {
+        let mut held = self.uploads.share(self.sender).held.lock();
+        if let Some(own) = held.remove(&self.site).filter(|own| *own > self.bytes) {
+            held.insert(self.site, own - self.bytes);
+        }
+        drop(held);
         let mut in_flight = self.uploads.in_flight.lock();
         for key in &self.counted {
             if let Some(entry) = in_flight.get_mut(key) {
@@ -213,20 +223,23 @@ mod tests {
         Sender::Visitor { session: SessionId(session), address: Some(address.parse().unwrap()) }
     }
 
+    const SITE: SiteId = SiteId(1);
     const AGENT: Sender = Sender::Agent { credential: [7; 32] };
 
     #[test]
     fn concurrent_uploads_are_limited_per_visitor_and_address() {
         let uploads = Uploads::default();
-        let open: Vec<_> = (0..PER_SENDER_MAX).map(|_| uploads.begin(visitor(1, "192.0.2.1")).ok().unwrap()).collect();
-        assert!(uploads.begin(visitor(1, "192.0.2.1")).is_err(), "the visitor is at the limit");
-        let more: Vec<_> =
-            (PER_SENDER_MAX..PER_ADDRESS_MAX).map(|_| uploads.begin(visitor(2, "192.0.2.1")).ok().unwrap()).collect();
-        assert!(uploads.begin(visitor(3, "192.0.2.1")).is_err(), "the address is at the limit");
-        assert!(uploads.begin(visitor(3, "192.0.2.2")).is_ok() && uploads.begin(AGENT).is_ok());
+        let open: Vec<_> =
+            (0..PER_SENDER_MAX).map(|_| uploads.begin(SITE, visitor(1, "192.0.2.1")).ok().unwrap()).collect();
+        assert!(uploads.begin(SITE, visitor(1, "192.0.2.1")).is_err(), "the visitor is at the limit");
+        let more: Vec<_> = (PER_SENDER_MAX..PER_ADDRESS_MAX)
+            .map(|_| uploads.begin(SITE, visitor(2, "192.0.2.1")).ok().unwrap())
+            .collect();
+        assert!(uploads.begin(SITE, visitor(3, "192.0.2.1")).is_err(), "the address is at the limit");
+        assert!(uploads.begin(SITE, visitor(3, "192.0.2.2")).is_ok() && uploads.begin(SITE, AGENT).is_ok());
         drop((open, more));
         assert!(uploads.in_flight.lock().is_empty(), "a refused upload is not counted");
-        assert!(uploads.begin(visitor(1, "192.0.2.1")).is_ok());
+        assert!(uploads.begin(SITE, visitor(1, "192.0.2.1")).is_ok());
     }
 
     #[tokio::test]
@@ -239,7 +252,7 @@ mod tests {
                 wait.iter().for_each(|wait| wait.recv().unwrap());
                 order.lock().push(name);
             };
-            uploads.begin(sender).ok().unwrap().encode(SiteId(1), work).await.unwrap();
+            uploads.begin(SITE, sender).ok().unwrap().encode(SiteId(1), work).await.unwrap();
         };
         let flood = visitor(1, "192.0.2.1");
         let agent = async {
@@ -252,20 +265,22 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn slow_visitor_uploads_block_neither_processing_nor_agents() {
+    async fn slow_visitor_uploads_block_no_processing_agents_or_other_sites() {
         let uploads = Uploads::default();
         let mut open = Vec::new();
         // Each has sent almost its whole file, and waits.
         for number in 0.. {
             let from = format!("10.0.{}.{}", number / 250, number % 250);
-            let Ok(mut permit) = uploads.begin(visitor(number, &from)) else { break };
+            let Ok(mut permit) = uploads.begin(SITE, visitor(number, &from)) else { break };
             if permit.reserve_bytes(10 << 20).is_err() {
                 break;
             }
             open.push(permit);
         }
-        assert!(open.len() > 20, "{}", open.len());
-        let mut agent = uploads.begin(AGENT).ok().unwrap();
+        assert!(open.len() == 19, "{}", open.len());
+        let mut other_site = uploads.begin(SiteId(2), visitor(1_000, "192.0.2.1")).ok().unwrap();
+        assert!(other_site.reserve_bytes(10 << 20).is_ok(), "one site cannot use the whole budget");
+        let mut agent = uploads.begin(SITE, AGENT).ok().unwrap();
         agent.reserve_bytes(10 << 20).ok().unwrap();
         let _turn = agent.turn().await.ok().unwrap();
         assert!(open[0].turn().await.is_ok(), "a slow upload holds no processing slot");

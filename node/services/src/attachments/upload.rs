@@ -137,7 +137,7 @@ pub async fn from_visitor(
         storage_quota::check_room(&app.hub, &app.cluster, site)?;
         count_upload(&app, &request, session, address)?;
     }
-    body_budget::set_sender(&request, body_budget::Sender::Visitor);
+    body_budget::set_sender(&request, body_budget::Sender::Visitor, Some(site));
     let sender = Sender::Visitor { session, address };
     let upload = Upload { app: &app, site, session, by: Party::Visitor, sender, id, name };
     upload.receive(&request, known, body).await
@@ -229,7 +229,7 @@ pub async fn from_channel(
         return Ok(id);
     }
     let sender = Sender::Visitor { session, address: None };
-    let mut permit = app.uploads.begin(sender)?;
+    let mut permit = app.uploads.begin(site, sender)?;
     permit.reserve_bytes(bytes.len() as u32)?;
     let (source, bytes) = source_hash(&permit, bytes).await?;
     let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
@@ -273,7 +273,7 @@ impl Upload<'_> {
         known: Option<AttachmentState>,
         body: web::Payload,
     ) -> Answer<Uploaded> {
-        let mut permit = self.app.uploads.begin(self.sender)?;
+        let mut permit = self.app.uploads.begin(self.site, self.sender)?;
         let (named, bytes) = form::extract_file(request, read(request, body, &mut permit).await?).await?;
         check_size(&bytes)?;
         if self.name.is_none()

@@ -13,6 +13,7 @@ use crate::app::App;
 use crate::http::body::{clean_json, restore_body};
 use crate::http::idempotency;
 use crate::http::route::Route;
+use crate::http::stream_limits::StreamLimiter;
 use actix_web::ResponseError;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -30,7 +31,6 @@ use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::Semaphore;
 
 /// How long a response waits for the action's result to reach the audit log. Retries continue after that.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,18 +38,19 @@ const RESULT_TIMEOUT: Duration = Duration::from_secs(2);
 const RESULT_RETRY_PERIOD: Duration = Duration::from_secs(60);
 /// Time between two attempts.
 const RESULT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// The maximum number of results and refusals waiting to be written on one node. Further ones are not logged.
-const WAITING_MAX: usize = 256;
+/// The maximum number of results and refusals waiting to be written on one node. Each chain has a share of at most
+/// half. Further ones are not logged.
+const WAITING_MAX: usize = 512;
 
 /// The state that a node needs to write the audit log.
 pub struct Audit {
     refusals: Refusals,
-    waiting: Arc<Semaphore>,
+    waiting: Arc<StreamLimiter>,
 }
 
 impl Default for Audit {
     fn default() -> Audit {
-        Audit { refusals: Refusals::new(Instant::now()), waiting: Arc::new(Semaphore::new(WAITING_MAX)) }
+        Audit { refusals: Refusals::new(Instant::now()), waiting: StreamLimiter::new(WAITING_MAX) }
     }
 }
 
@@ -200,7 +201,7 @@ async fn begin<A>(
 /// Writes an entry in the background, retrying for up to [`RESULT_RETRY_PERIOD`]. Returns `None` if too many entries
 /// are waiting.
 fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAction) -> Option<tokio::task::JoinHandle<()>> {
-    let Ok(permit) = app.audit.waiting.clone().try_acquire_owned() else {
+    let Some(permit) = app.audit.waiting.take(chain) else {
         metrics::counter!("chat_audit_untold_total").increment(1);
         return None;
     };

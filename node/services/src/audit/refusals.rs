@@ -4,7 +4,7 @@
 
 use parking_lot::Mutex;
 use proto::ids::SiteId;
-use proto::model::audit::OPERATORS;
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 /// Refusals that may be logged at once.
@@ -12,12 +12,12 @@ const BURST: u32 = 60;
 /// One more refusal may be logged after each interval. At this rate, one node needs more than a year to fill a chain.
 const REFILL_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Has separate token buckets for operators, for sites' agents and keys, and for anonymous callers, so that anonymous
-/// callers cannot use up the tokens of the others.
+/// Has separate token buckets for operators, for each site's agents and keys, and for anonymous callers, so that none
+/// can use up the tokens of the others.
 pub struct Refusals {
-    operators: Mutex<Bucket>,
-    sites: Mutex<Bucket>,
-    anonymous: Mutex<Bucket>,
+    started: Instant,
+    /// By chain. The entry without a chain is for anonymous callers.
+    buckets: Mutex<HashMap<Option<SiteId>, Bucket>>,
 }
 
 struct Bucket {
@@ -40,24 +40,20 @@ impl Bucket {
 
 impl Refusals {
     pub fn new(now: Instant) -> Refusals {
-        let full = || Mutex::new(Bucket { tokens: BURST, since: now });
-        Refusals { operators: full(), sites: full(), anonymous: full() }
+        Refusals { started: now, buckets: Mutex::default() }
     }
 
     /// Whether one more refusal may be logged in the chain. `is_known`: the caller had a credential.
     pub fn admit(&self, chain: SiteId, is_known: bool, now: Instant) -> bool {
-        let bucket = match is_known {
-            false => &self.anonymous,
-            true if chain == OPERATORS => &self.operators,
-            true => &self.sites,
-        };
-        bucket.lock().take(now)
+        let full = Bucket { tokens: BURST, since: self.started };
+        self.buckets.lock().entry(is_known.then_some(chain)).or_insert(full).take(now)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proto::model::audit::OPERATORS;
 
     #[test]
     fn day_of_refusals_logs_a_bounded_number_of_entries_per_bucket() {
@@ -71,6 +67,8 @@ mod tests {
         }
         assert_eq!(logged, BURST + 1_439);
         let later = start + Duration::from_secs(86_400);
+        while refusals.admit(SiteId(3), true, later) {}
+        assert!(refusals.admit(SiteId(4), true, later), "a site used only its own bucket");
         while refusals.admit(OPERATORS, false, later) {}
         assert!(refusals.admit(OPERATORS, true, later), "anonymous callers used only their own bucket");
         // After a long quiet time, no more than one burst is allowed.

@@ -51,10 +51,15 @@ use tokio_util::sync::CancellationToken;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Sites that are checked at the same time.
 const CHECKS_MAX: usize = 8;
+/// How long an import or evaluation waits behind those of its own site, and then behind those of other sites.
 const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
+const BATCH_TURN_WAIT_MAX: Duration = Duration::from_secs(60);
 const CACHED_ANSWERS_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
 /// The maximum concurrent LLM calls on one node.
 const LLM_CALLS_MAX: usize = 64;
+
+/// The turn of a site to run an import or an evaluation.
+pub type BatchPermit = [OwnedSemaphorePermit; 2];
 
 /// The bots of this node.
 pub struct Bots {
@@ -125,8 +130,13 @@ impl Bots {
     }
 
     /// Waits for the turn to run an import or an evaluation. Returns `None` if the wait times out.
-    pub async fn batch_permit(&self) -> Option<OwnedSemaphorePermit> {
-        tokio::time::timeout(BATCH_WAIT_MAX, self.batch_work.clone().acquire_owned()).await.ok()?.ok()
+    /// Only one request of each site is in the node's queue, so sites take turns.
+    pub async fn batch_permit(&self, site: SiteId) -> Option<BatchPermit> {
+        let own = self.site(site).batch_work.clone();
+        let own = tokio::time::timeout(BATCH_WAIT_MAX, own.acquire_owned()).await.ok()?.ok()?;
+        let shared =
+            tokio::time::timeout(BATCH_TURN_WAIT_MAX, self.batch_work.clone().acquire_owned()).await.ok()?.ok()?;
+        Some([own, shared])
     }
 
     /// This node's state of a site. It is kept while the site has bots, and for a while after each use.
@@ -157,5 +167,22 @@ async fn watch_sites(bots: Weak<Bots>) {
             async move { drop(bots.refresh(&site).await) }
         };
         futures_util::stream::iter(sites).for_each_concurrent(CHECKS_MAX, refresh).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn sites_take_turns_at_imports() {
+        let (bots, order) = (Bots::new(None, Arc::default()), Mutex::new(Vec::new()));
+        let import = async |site: u32| {
+            let _permit = bots.batch_permit(SiteId(site)).await.unwrap();
+            order.lock().push(site);
+            tokio::task::yield_now().await;
+        };
+        futures_util::future::join_all([import(1), import(1), import(1), import(2)]).await;
+        assert_eq!(*order.lock(), [1, 2, 1, 1]);
     }
 }

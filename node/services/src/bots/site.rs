@@ -32,6 +32,7 @@ pub struct Site {
     pub(super) models: watch::Sender<Models>,
     /// One permit for each of the two training rounds.
     pub(super) training: [Semaphore; 2],
+    pub(super) batch_work: Arc<Semaphore>,
     pub(super) llm_calls: Semaphore,
     /// The LLM endpoints that refuse a response schema, by URL and model.
     pub(super) llms_without_schema: Mutex<BTreeSet<(String, String)>>,
@@ -48,6 +49,7 @@ impl Site {
             loading: Semaphore::new(1),
             models: watch::Sender::default(),
             training: [Semaphore::new(1), Semaphore::new(1)],
+            batch_work: Arc::new(Semaphore::new(1)),
             llm_calls: Semaphore::new(LLM_CALLS_MAX),
             llms_without_schema: Mutex::default(),
             unused_checks: AtomicU32::new(0),

@@ -5,6 +5,7 @@
 use super::connection_budget::OpenConnection;
 use super::request_budget::{OpenRequest, Pool, RequestBudget, SHORT_TIMEOUT, overloaded, remember_token, set_pool};
 use crate::app::App;
+use crate::site_share::fits_share;
 use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;
@@ -17,6 +18,7 @@ use node_base::http::refusal::refuse_with;
 use node_base::util::client_address;
 use parking_lot::Mutex;
 use proto::client::{ErrorCode, ErrorInfo};
+use proto::ids::SiteId;
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -61,22 +63,36 @@ impl Sender {
     }
 }
 
-/// The bytes that bodies hold now, by sender and network. The entry without a network is the node's total.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Holder {
+    Node,
+    Network(IpAddr),
+    Site(SiteId),
+}
+
+/// The public network and the site of a request, if it has them.
+type Source = (Option<IpAddr>, Option<SiteId>);
+
+/// The bytes that bodies hold now.
 #[derive(Default)]
-pub struct BodyBudget(Mutex<HashMap<(Sender, Option<IpAddr>), usize>>);
+pub struct BodyBudget(Mutex<HashMap<(Sender, Holder), usize>>);
 
 impl BodyBudget {
     /// Counts bytes. Returns false if that exceeds a limit; they are counted in any case.
-    fn add(&self, sender: Sender, network: Option<IpAddr>, bytes: usize) -> bool {
+    fn add(&self, sender: Sender, (network, site): Source, bytes: usize) -> bool {
         let (node_max, address_max) = sender.bytes_max();
         let mut used = self.0.lock();
-        let mut add = |network| *used.entry((sender, network)).and_modify(|sum| *sum += bytes).or_insert(bytes);
-        (add(None) <= node_max) & (network.is_none() || add(network) <= address_max)
+        let mut add = |holder| *used.entry((sender, holder)).and_modify(|sum| *sum += bytes).or_insert(bytes);
+        let total = add(Holder::Node);
+        let of_address = network.map_or(0, |network| add(Holder::Network(network)));
+        let of_site = site.map_or(0, |site| add(Holder::Site(site)));
+        of_address <= address_max && fits_share(of_site, total, node_max)
     }
 
-    fn release(&self, sender: Sender, network: Option<IpAddr>, bytes: usize) {
+    fn release(&self, sender: Sender, (network, site): Source, bytes: usize) {
         let mut used = self.0.lock();
-        for key in std::iter::once(None).chain(network.map(Some)).map(|network| (sender, network)) {
+        let holders = [Some(Holder::Node), network.map(Holder::Network), site.map(Holder::Site)];
+        for key in holders.into_iter().flatten().map(|holder| (sender, holder)) {
             let Some(sum) = used.get_mut(&key) else { continue };
             *sum -= bytes;
             if *sum == 0 {
@@ -113,6 +129,7 @@ pub async fn limit_body<B: MessageBody + 'static>(
         app,
         open,
         sender: Cell::new(Sender::Anonymous),
+        site: Cell::new(None),
         bytes: Cell::new(0),
         refusal: Cell::new(None),
     });
@@ -137,13 +154,14 @@ pub async fn limit_body<B: MessageBody + 'static>(
 }
 
 /// Moves the request to the budget of an authenticated sender. Call it before the body is read.
-pub fn set_sender(request: &HttpRequest, sender: Sender) {
+pub fn set_sender(request: &HttpRequest, sender: Sender, site: Option<SiteId>) {
     set_pool(request, Pool::Authenticated);
     if sender == Sender::Member {
         remember_token(request);
     }
     if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>().filter(|charge| charge.bytes.get() == 0) {
         charge.sender.set(sender);
+        charge.site.set(site);
     }
 }
 
@@ -171,6 +189,7 @@ struct BudgetReservation {
     open: Rc<OpenRequest>,
     network: Option<IpAddr>,
     sender: Cell<Sender>,
+    site: Cell<Option<SiteId>>,
     bytes: Cell<usize>,
     refusal: Cell<Option<ErrorInfo<'static>>>,
 }
@@ -178,7 +197,9 @@ struct BudgetReservation {
 impl BudgetReservation {
     fn add(&self, part: Bytes) -> Result<Bytes, PayloadError> {
         self.bytes.set(self.bytes.get() + part.len());
-        if self.app.bodies.add(self.sender.get(), self.network, part.len()) || self.bytes.get() <= SMALL_BYTES_MAX {
+        if self.app.bodies.add(self.sender.get(), (self.network, self.site.get()), part.len())
+            || self.bytes.get() <= SMALL_BYTES_MAX
+        {
             return Ok(part);
         }
         Err(self.refuse(ErrorCode::Overloaded, "too many request bodies are being uploaded: try again in a moment"))
@@ -194,7 +215,7 @@ impl BudgetReservation {
 impl Drop for BudgetReservation {
     fn drop(&mut self) {
         if self.bytes.get() > 0 {
-            self.app.bodies.release(self.sender.get(), self.network, self.bytes.get());
+            self.app.bodies.release(self.sender.get(), (self.network, self.site.get()), self.bytes.get());
         }
     }
 }
@@ -238,11 +259,18 @@ mod tests {
             (Sender::Member, one, 40 << 20, true),
         ];
         for (sender, network, bytes, fits) in charges {
-            assert_eq!(budget.add(sender, network, bytes), fits, "{sender:?} {network:?} {bytes}");
+            assert_eq!(budget.add(sender, (network, None), bytes), fits, "{sender:?} {network:?} {bytes}");
         }
         for (sender, network, bytes, _) in charges {
-            budget.release(sender, network, bytes);
+            budget.release(sender, (network, None), bytes);
         }
         assert!(budget.0.lock().is_empty());
+    }
+
+    #[test]
+    fn a_site_at_its_share_leaves_room_for_other_sites() {
+        let budget = BodyBudget::default();
+        let add = |site, bytes| budget.add(Sender::Member, (None, Some(SiteId(site))), bytes);
+        assert!(add(1, 192 << 20) && !add(1, 1) && add(2, 40 << 20));
     }
 }

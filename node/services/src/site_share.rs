@@ -1,0 +1,7 @@
+//! Divides a node's memory budget among sites.
+//! Invariant: a site leaves at least a third as much free as it holds, so a site that holds little can get more.
+
+/// Whether a site may hold `own` bytes while all sites together hold `total`. One site gets up to three quarters.
+pub fn fits_share(own: usize, total: usize, max: usize) -> bool {
+    max.checked_sub(total).is_some_and(|free| own <= 3 * free)
+}
