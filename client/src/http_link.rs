@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use proto::client::Encoded;
 use proto::client::limits::{MISSED_PINGS_MAX, PING_INTERVAL};
+use reqwest::redirect::{Action, Attempt, Policy};
 use reqwest::{Client, Response};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -46,6 +47,16 @@ fn checked(response: Response) -> Result<Response, String> {
     if response.status().is_success() { Ok(response) } else { Err(format!("status {}", response.status().as_u16())) }
 }
 
+/// A redirect repeats the frames, which contain the token, so it must stay on the node's origin or upgrade it to HTTPS.
+fn stay_on_origin(attempt: Attempt<'_>) -> Action {
+    let to = attempt.url();
+    let stays = attempt.previous().last().is_some_and(|from| {
+        let is_upgrade = to.scheme() == "https" && from.host() == to.host() && from.port().or(to.port()).is_none();
+        is_upgrade || from.origin() == to.origin()
+    });
+    if stays { Policy::default().redirect(attempt) } else { attempt.stop() }
+}
+
 impl HttpLink {
     /// # Errors
     /// The reason as text for the log.
@@ -53,8 +64,8 @@ impl HttpLink {
         // An error means that another part of the program has already installed a crypto provider.
         let _ = rustls::crypto::ring::default_provider().install_default();
         // A node that sends nothing for this long has failed, even if the connection still seems to be open.
-        let client = Client::builder().no_proxy().read_timeout(PING_INTERVAL * (MISSED_PINGS_MAX + 1)).build();
-        let client = client.map_err(text)?;
+        let client = Client::builder().no_proxy().read_timeout(PING_INTERVAL * (MISSED_PINGS_MAX + 1));
+        let client = client.redirect(Policy::custom(stay_on_origin)).build().map_err(text)?;
         let (frames_in, frames) = mpsc::channel(FRAMES_MAX);
         let mut reader = JoinSet::new();
         let address = if via == Via::Sse {
@@ -183,5 +194,34 @@ mod tests {
         assert_eq!(parse_event(":\n\n"), None);
         assert_eq!(parse_event("data: {\"a\": 1}\n\n"), Some(("message".into(), "{\"a\": 1}".into())));
         assert_eq!(parse_event("event: closed\ndata: {}\n\n"), Some(("closed".into(), "{}".into())));
+    }
+
+    #[tokio::test]
+    async fn frames_and_passwords_do_not_follow_a_redirect_to_another_origin() {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+        let bind = async || tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (first, other) = (bind().await, bind().await);
+        let (address, target) = (first.local_addr().unwrap(), other.local_addr().unwrap());
+        let redirect = async {
+            let response = format!(
+                "HTTP/1.1 307 Moved\r\nlocation: http://{target}/\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
+            );
+            while let Ok((mut client, _)) = first.accept().await {
+                client.read_u8().await.unwrap();
+                client.write_all(response.as_bytes()).await.unwrap();
+                let _ = client.read_to_end(&mut Vec::new()).await;
+            }
+        };
+        let requests = async {
+            for via in [Via::Sse, Via::Poll] {
+                assert_eq!(HttpLink::open(&address.to_string(), via).await.err().as_deref(), Some("status 307"));
+            }
+            assert!(crate::http::login(&address.to_string(), "demo", "ann", "password").await.is_err());
+        };
+        tokio::select! {
+            () = Box::pin(requests) => {}
+            () = redirect => panic!("the server has stopped"),
+            _ = other.accept() => panic!("the redirect was followed"),
+        }
     }
 }

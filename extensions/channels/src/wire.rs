@@ -1,7 +1,7 @@
 //! Builds and reads the HTTP messages that several platforms have in common.
 
 use crate::{Failure, OutboundFile};
-use host::{NoSecret, Request, Response};
+use host::{Request, Response};
 use http::{HeaderMap, Method};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -14,12 +14,6 @@ const CLOCK_SKEW_S: u64 = 300;
 /// A request without a body.
 pub fn get(url: &str, bearer: Option<&str>) -> Result<Request, Failure> {
     request(Method::GET, url, bearer, None)
-}
-
-/// Lets a request that has no credential of the account follow redirects to other origins.
-pub fn without_secret(mut request: Request) -> Request {
-    request.extensions_mut().insert(NoSecret);
-    request
 }
 
 /// Characters outside ASCII stay UTF-8, because WeChat shows `\u` escapes literally.

@@ -30,6 +30,12 @@ pub struct ViaProxy;
 #[derive(Debug, Clone, Copy)]
 pub struct NoSecret;
 
+/// Marks a request with [`NoSecret`].
+pub fn without_secret(mut request: Request) -> Request {
+    request.extensions_mut().insert(NoSecret);
+    request
+}
+
 /// A file that a visitor sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {

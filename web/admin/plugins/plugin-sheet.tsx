@@ -8,7 +8,7 @@ import { EVENT_KINDS } from '../integrations/event-kinds.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useSite } from '../site/use-site.ts'
 import { PairFields } from './pair-fields.tsx'
-import { bodyOf, draftOf, type Plugin, type PluginDraft, parseHosts, pluginPath } from './plugin.ts'
+import { allowsPublicHttp, bodyOf, draftOf, type Plugin, type PluginDraft, parseHosts, pluginPath } from './plugin.ts'
 import { usePluginWords } from './words.ts'
 
 const MODULE_MIB_MAX = 1
@@ -110,10 +110,12 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         label={t('plugin.hosts')}
         hint={t('plugin.hosts_hint')}
         placeholder="api.example.com"
-        receivesSecrets
         value={draft.hosts}
         onText={hosts => change({ hosts })}
       />
+      <p role="status" class="hint http-warning">
+        {allowsPublicHttp(draft.hosts) ? t('plugin.hosts_http') : null}
+      </p>
       <PairFields kind="config" pairs={draft.config} onChange={config => change({ config })} />
       <PairFields
         kind="secrets"

@@ -1,5 +1,6 @@
 // A plug-in's settings, and how they convert to and from the editor's fields.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
+import { isPublicHttp } from '../../ui/http-warning.tsx'
 
 export type Plugin = SiteResponse<'PluginView'>
 export type PluginList = SiteResponse<'PluginList'>
@@ -19,6 +20,10 @@ const HOUR_S = 3600
 export const pluginPath = (name: string) => `plugins/${encodeURIComponent(name)}`
 
 export const parseHosts = (text: string) => text.split(/[\s,，]+/).filter(Boolean)
+
+/** The node saves a host without its scheme, and allows both HTTP and HTTPS for it. */
+export const allowsPublicHttp = (hosts: string) =>
+  parseHosts(hosts).some(host => isPublicHttp(`http://${host.replace(/^\w+:\/\//, '')}`))
 
 export const draftOf = (plugin: Plugin | null) => ({
   name: plugin?.name ?? '',

@@ -28,6 +28,8 @@ export const adminPluginsEn = {
   'plugin.reject': 'Reject the message',
   'plugin.events': 'Run on these events',
   'plugin.hosts': 'Allowed hosts',
+  'plugin.hosts_http':
+    "The plug-in can also call these hosts over http://, which doesn't encrypt its secrets. Check that it uses https://.",
   'plugin.hosts_hint': 'The plug-in can send requests only to these hosts. Separate them with commas.',
   'plugin.config': 'Settings',
   'plugin.config_add': 'Add setting',

@@ -30,6 +30,7 @@ export const adminPluginsZhCN: Record<keyof typeof adminPluginsEn, Word> = {
   'plugin.reject': '拒绝消息',
   'plugin.events': '在以下事件发生时运行',
   'plugin.hosts': '允许访问的主机',
+  'plugin.hosts_http': '插件也可以通过 http:// 访问这些主机，此时密钥不会加密，请确认插件使用的是 https://',
   'plugin.hosts_hint': '插件只能向这些主机发送请求，多个主机用逗号分隔',
   'plugin.config': '配置',
   'plugin.config_add': '添加配置',

@@ -80,7 +80,7 @@ impl Platform for Api {
         Box::pin(async move {
             let refused = |detail: String| Failure::Refused(FailureReason::Other, detail);
             let request = wire::get(&media.id, None).map_err(|_| refused("its URL is invalid".into()))?;
-            let response = client.fetch(wire::without_secret(request)).await?;
+            let response = client.fetch(host::without_secret(request)).await?;
             match response.status().as_u16() {
                 200 => Ok(File { name: media.name.clone(), bytes: response.into_body() }),
                 _ if is_temporary(&response) => Err(wire::unexpected(&response)),
@@ -196,7 +196,7 @@ async fn post(client: &Client<'_>, id: &str, body: Value) -> Result<(), Failure>
     for (name, value) in [("webhook-id", id), ("webhook-timestamp", &timestamp), ("webhook-signature", &signature)] {
         request.headers_mut().insert(name, HeaderValue::from_str(value).expect("our ids and signatures are ASCII"));
     }
-    let response = client.fetch(wire::without_secret(request)).await?;
+    let response = client.fetch(host::without_secret(request)).await?;
     match response.status().as_u16() {
         200..=299 => Ok(()),
         _ if is_temporary(&response) => Err(wire::unexpected(&response)),

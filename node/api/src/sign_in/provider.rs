@@ -44,13 +44,9 @@ pub async fn fetch(app: &App, site: &str, request: Request) -> Result<Response, 
 }
 
 pub async fn discover(app: &App, site: &str, issuer: &str) -> Result<Arc<Provider>, Problem> {
-    let public = |mut request: Request| {
-        request.extensions_mut().insert(host::NoSecret);
-        request
-    };
-    let document = fetch(app, site, oidc::discovery_request(issuer).map(public).map_err(failed)?).await?;
+    let document = fetch(app, site, oidc::discovery_request(issuer).map(host::without_secret).map_err(failed)?).await?;
     let provider = Provider::parse(issuer, &document).map_err(failed)?;
-    let keys = fetch(app, site, provider.keys_request().map(public).map_err(failed)?).await?;
+    let keys = fetch(app, site, provider.keys_request().map(host::without_secret).map_err(failed)?).await?;
     provider.with_keys(&keys).map(Arc::new).map_err(failed)
 }
 

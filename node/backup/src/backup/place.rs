@@ -5,11 +5,13 @@ use super::BackupError;
 use super::directory::Directory;
 use futures_util::{StreamExt, TryStreamExt};
 use node_base::isolation;
+use node_base::util::egress::same_origin_client;
 use opendal::layers::{RetryLayer, TimeoutLayer};
-use opendal::{ErrorKind, Operator, services};
+use opendal::{ErrorKind, HttpTransporter, Operator, services};
+use opendal_http_transport_reqwest::ReqwestTransport;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 /// The maximum length of a location, in bytes.
@@ -212,7 +214,7 @@ fn bucket(rest: &str) -> Result<Operator, BackupError> {
         let text = "an S3 location must be s3://BUCKET/PREFIX; set the endpoint and keys with AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
         return Err(BackupError::Invalid(text.into()));
     }
-    install_http();
+    install_http()?;
     let mut builder = builder(bucket, prefix, &StoreSettings::from_environment()?);
     if ["AWS_REGION", "AWS_DEFAULT_REGION"].iter().all(|name| std::env::var_os(name).is_none()) {
         builder = builder.region(REGION_DEFAULT);
@@ -263,11 +265,13 @@ fn builder(bucket: &str, prefix: &str, settings: &StoreSettings) -> services::S3
     builder
 }
 
-/// Installs the HTTP client and its TLS provider. Only the first call in a process has an effect.
-fn install_http() {
-    // An error means that another part has installed a provider, which works as well.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    opendal_http_transport_reqwest::install_default();
+/// Installs the HTTP client, once for the process. The default one would repeat the session token and the object at
+/// any address that a redirect names.
+fn install_http() -> Result<(), BackupError> {
+    static INSTALLED: LazyLock<Result<(), String>> = LazyLock::new(|| {
+        same_origin_client().map(|client| HttpTransporter::install_default(ReqwestTransport::new(client)))
+    });
+    INSTALLED.clone().map_err(|why| BackupError::Invalid(format!("cannot create the S3 client: {why}")))
 }
 
 #[cfg(test)]
@@ -299,7 +303,7 @@ mod tests {
     }
     /// Returns the address and the header names of the request that writes an object.
     async fn write_request(style: &str, checksum: &str) -> (String, Vec<String>) {
-        install_http();
+        install_http().unwrap();
         let settings = StoreSettings::read(style, checksum).unwrap();
         let builder = builder("desk", "backups", &settings).disable_config_load().region(REGION_DEFAULT);
         let builder = builder.endpoint("https://store.example").access_key_id("key").secret_access_key("secret");
@@ -333,5 +337,36 @@ mod tests {
         assert!(text.starts_with("cannot read everdesk-archive") && text.contains("s3:ListBucket"), "{text}");
         let text = directory.unwrap().failed("read", "everdesk-archive", refused()).to_string();
         assert!(!text.contains("s3:"), "{text}");
+    }
+
+    #[tokio::test]
+    async fn requests_do_not_follow_a_redirect_to_another_origin() {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+        let bind = async || tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (first, other) = (bind().await, bind().await);
+        let (address, target) = (first.local_addr().unwrap(), other.local_addr().unwrap());
+        let redirect = async {
+            let response = format!(
+                "HTTP/1.1 307 Moved\r\nlocation: http://{target}/\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
+            );
+            while let Ok((mut client, _)) = first.accept().await {
+                client.read_u8().await.unwrap();
+                client.write_all(response.as_bytes()).await.unwrap();
+                let _ = client.read_to_end(&mut Vec::new()).await;
+            }
+        };
+        install_http().unwrap();
+        let builder = builder("desk", "", &StoreSettings::read("", "").unwrap()).disable_config_load();
+        let builder = builder.region(REGION_DEFAULT).endpoint(&format!("http://{address}")).session_token("token");
+        let store = Operator::new(builder.access_key_id("key").secret_access_key("secret")).unwrap();
+        let requests = async {
+            let error = store.stat("a").await.unwrap_err();
+            assert!(error.to_string().contains("307"), "{error}");
+        };
+        tokio::select! {
+            () = Box::pin(requests) => {}
+            () = redirect => panic!("the server has stopped"),
+            _ = other.accept() => panic!("the redirect was followed"),
+        }
     }
 }

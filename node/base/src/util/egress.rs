@@ -338,6 +338,20 @@ impl Egress {
     }
 }
 
+/// Creates a client for an address that the operator chose. It uses the system's proxy, and follows redirects only
+/// within an origin.
+/// # Errors
+/// The machine's root certificates cannot be read.
+pub fn same_origin_client() -> Result<Client, String> {
+    // An error means that the crypto provider is already installed.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let policy = Policy::custom(|attempt| {
+        let stays = attempt.previous().last().is_some_and(|from| keeps_origin(from, attempt.url()));
+        if stays && attempt.previous().len() <= REDIRECTS_MAX { attempt.follow() } else { attempt.stop() }
+    });
+    Client::builder().redirect(policy).build().map_err(|error| reason(&error))
+}
+
 fn client_builder() -> reqwest::ClientBuilder {
     // An error means that the crypto provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();

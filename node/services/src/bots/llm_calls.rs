@@ -137,7 +137,7 @@ impl Bots {
             let (mut request, call) = make(&endpoint)?;
             // Text for a private address is not masked, so it must not follow a redirect either.
             if endpoint.key.is_empty() && endpoint.mask {
-                request.extensions_mut().insert(host::NoSecret);
+                request = host::without_secret(request);
             }
             let attempt = self.outbound.admit(&self.site_name(site.id), request)?;
             let result = stream(&attempt, call, &mut charge, &mut on_text).await;

@@ -35,7 +35,7 @@ pub async fn download(client: &Client<'_>, media: &Media) -> Result<File, Failur
     if let Some(body) = parse_json_response(media, &response) {
         let url = text(&api::check(body)?["video_url"]);
         if media.name == "video" && !url.is_empty() {
-            response = client.fetch(wire::without_secret(wire::get(&url, None)?)).await?;
+            response = client.fetch(host::without_secret(wire::get(&url, None)?)).await?;
         }
     }
     let is_page = header(response.headers(), "content-type").starts_with("text/html") && !is_document(media, &response);
