@@ -207,6 +207,7 @@ impl Shard {
     fn run(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<Reply, ApplyError> {
         self.check_target(&command)?;
         self.begin(now_ms);
+        self.record_implied_use(rows, &command)?;
         let reply = self.dispatch(rows, command)?;
         self.roll_up(rows)?;
         self.work.journal_refusal(&reply);
@@ -276,6 +277,9 @@ impl Shard {
             Command::Identify { session, site, visitor, token, proof, until_ms } => {
                 self.identify(rows, session, (site, visitor, token), proof, until_ms)?
             }
+            Command::SetIdentity { session, token, identity } => self.set_identity(rows, session, token, *identity)?,
+            Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
+            Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms)?,
             Command::Logout { session, token } => self.logout(rows, session, token)?,
             Command::Merge { session, token, into } => self.merge(rows, session, token, into)?,
             Command::Prompt { session, site, prompt } => self.prompt(rows, session, site, *prompt)?,

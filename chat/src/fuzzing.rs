@@ -58,5 +58,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuarterHoursRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
         crate::session::encrypted::EncryptedSessionRow,
+        crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,
     )
 }

@@ -41,6 +41,7 @@ pub use reports::departures::WaitingVisitors;
 pub use reports::rollup::label_id;
 pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::customer::Customer;
+pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
 pub use session::session_of;
 pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};

@@ -48,6 +48,10 @@ pub const INBOX_TEXT_CHARS: usize = 160;
 pub const INBOX_SEARCH_BYTES_MAX: usize = 512;
 /// Events erased per command.
 pub const ERASE_EVENTS_MAX: usize = 1_000;
+/// Days without use after which a session that never had an event can be deleted.
+pub const EMPTY_SESSION_DAYS: u32 = 30;
+/// A connection updates a session's last use only if it is older than this, in milliseconds.
+pub const USE_PRECISION_MS: u64 = 3_600_000;
 /// Events per archive object.
 pub const ARCHIVE_EVENTS_MAX: usize = 1_000;
 /// Archived ranges per session. Half of them are reserved for ranges that retention splits.

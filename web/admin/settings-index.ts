@@ -49,6 +49,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   mail: ['mail.enabled', 'mail.base_url', 'mail.sender', 'mail.missed', 'mail.forms_to', 'mail.test', 'mail.queue'],
   retention: [
     'retention.erase_after',
+    'retention.expire_empty_sessions',
     'retention.archive_after',
     'retention.archive_files_after',
     'retention.idle_timeout',

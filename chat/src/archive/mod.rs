@@ -87,6 +87,11 @@ impl ArchivedLog {
         self.row.ranges.get(at).filter(|range| range.first <= seq)
     }
 
+    /// The time of the event at `seq` in milliseconds since 1970, if it is archived.
+    pub(crate) fn time_of(&self, seq: u64) -> Option<u64> {
+        times(self.at(seq)?).find(|(known, _)| *known == seq).map(|(_, ts_ms)| ts_ms)
+    }
+
     /// True if the event at `seq` is a message that can be replied to.
     pub(crate) fn is_message(&self, seq: u64) -> bool {
         let Some(range) = self.at(seq).filter(|range| range.object.is_some()) else { return false };

@@ -128,6 +128,11 @@ impl Attachments {
         Ok(if row.day == day { row } else { DailyUsageRow { day, files: 0, bytes: 0 } })
     }
 
+    /// Whether anybody has ever uploaded a file to the session.
+    pub(crate) fn has_uploaded(&self, rows: &dyn Rows, session: SessionId) -> Result<bool, ApplyError> {
+        Ok(self.days.peek(&session).is_some() || rows.get(&keys::attachment_day(session))?.is_some())
+    }
+
     pub(crate) fn usage(&self, rows: &dyn Rows, site: SiteId) -> Result<UsageRow, ApplyError> {
         let row = match self.usage.peek(&site) {
             Some(known) => Some(*known),

@@ -81,6 +81,13 @@ impl LinkState {
         Some(&mut row.link)
     }
 
+    /// Removes the subject and the references of the last email.
+    pub(crate) fn forget_thread(&mut self) {
+        if let Some(link) = self.change() {
+            link.to.thread = String::new();
+        }
+    }
+
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.mark.begin() {
             out.push((keys::channel(session), self.row.as_deref().map(proto::codec::encode)));
@@ -275,8 +282,8 @@ impl Shard {
         if channel.is_visitor_selectable() || !is_well_formed(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
-        let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(|| Some(Session::new(site, visitor))));
-        let Some(mut guard) = self.sessions.hold(id, self.work.tick, load)? else {
+        let new = Some((site, visitor));
+        let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, self.work.tick, new)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {

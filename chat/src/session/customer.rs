@@ -77,8 +77,8 @@ impl Shard {
             Some(None) => {}
         }
         let work = &mut self.work;
-        let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(new));
-        let Some(mut guard) = self.sessions.hold(id, work.tick, load)? else {
+        let owner = create.map(|visitor| (site, visitor));
+        let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, work.tick, owner)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         let address = guard.detail(EMAIL);
@@ -129,7 +129,7 @@ impl Shard {
 }
 
 impl Session {
-    fn attribute(&self, name: &str) -> Option<&str> {
+    pub(crate) fn attribute(&self, name: &str) -> Option<&str> {
         let row = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
         row.map(|row| row.value.as_str())
     }

@@ -61,6 +61,8 @@ impl Shard {
             session.attributes.clear();
             session.rating = None;
             session.proofs.clear();
+            session.identity.forget();
+            session.last_use.set(None);
             session.merged.clear();
             session.merged_into = None;
             session.outreach.forget();

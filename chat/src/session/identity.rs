@@ -4,13 +4,61 @@
 //! succeeds again.
 
 use crate::apply::{Shard, Work};
-use crate::limits::{PROOF_RETRY_MS, PROOFS_MAX};
+use crate::limits::{ATTRIBUTE_BYTES_MAX, PROOF_RETRY_MS, PROOFS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session::{self, Session};
-use crate::state::rows::{ProofRow, Rows};
+use crate::state::cache::DirtyState;
+use crate::state::keys;
+use crate::state::rows::{self, Changes, ProofRow, Rows};
 use crate::state::state_hash::Note;
+use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::TokenHash;
+use proto::model::identity::SignedIdentity;
+
+/// Added in version 5.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct IdentityRow {
+    pub identity: SignedIdentity,
+}
+
+proto::frozen!(IdentityRow = 184,);
+
+/// The identity of the visitor's latest proof, in a separate row.
+#[derive(Default)]
+pub(crate) struct IdentityState {
+    /// Boxed and optional, because most sessions have none.
+    row: Option<Box<IdentityRow>>,
+    mark: DirtyState,
+}
+
+impl IdentityState {
+    pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<IdentityState, ApplyError> {
+        let row: Option<IdentityRow> = rows::read(rows, "identity", &keys::identity(session))?;
+        Ok(IdentityState { row: row.map(Box::new), mark: DirtyState::Clean })
+    }
+
+    pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
+        if self.mark.begin() {
+            out.push((keys::identity(session), self.row.as_deref().map(proto::codec::encode)));
+        }
+    }
+
+    pub(crate) fn saved(&mut self, written: bool) {
+        self.mark.end(written);
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        let Some(row) = &self.row else { return 0 };
+        size_of::<IdentityRow>() + row.identity.values().map(|(_, value)| value.len()).sum::<usize>()
+    }
+
+    pub(crate) fn forget(&mut self) {
+        if self.row.take().is_some() {
+            self.mark.touch();
+        }
+    }
+}
 
 impl Shard {
     /// Opens the session of a verified visitor.
@@ -48,6 +96,31 @@ impl Shard {
         Ok(reply)
     }
 
+    /// Stores the identity of the proof that opened the session with this token.
+    pub(crate) fn set_identity(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        token: TokenHash,
+        identity: SignedIdentity,
+    ) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        if session.proofs.is_empty() || !session.tokens.contains(&token) {
+            return Ok(Reply::Rejected(Rejection::NotYours));
+        }
+        if identity.values().any(|(_, value)| value.len() > ATTRIBUTE_BYTES_MAX) {
+            return Ok(Reply::Rejected(Rejection::ActInvalid));
+        }
+        work.journal.note_bytes(Note::Identity, u64::from(session.site.0), &proto::codec::encode_bare(&identity));
+        let state = &mut session.change().identity;
+        state.row = Some(Box::new(IdentityRow { identity }));
+        state.mark.touch();
+        Ok(Reply::Done)
+    }
+
     /// Revokes every token of the visitor, and the links and reply addresses in their emails.
     pub(crate) fn end_visitor_logins(&mut self, rows: &dyn Rows, id: SessionId) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
@@ -78,6 +151,16 @@ impl Shard {
 }
 
 impl Session {
+    /// The identity that the site has signed. For a login from before version 5, only the user is certain: the session's
+    /// ID is derived from it, whereas agents can change the name and the address.
+    pub(crate) fn signed_identity(&self) -> Option<SignedIdentity> {
+        if let Some(row) = &self.identity.row {
+            return Some(row.identity.clone());
+        }
+        let user = self.attribute("user").filter(|_| !self.proofs.is_empty())?;
+        Some(SignedIdentity::from_proof(user.to_owned(), None, None))
+    }
+
     /// Revokes all tokens of the session, which logs the visitor out on every open page.
     pub(crate) fn end_logins(&mut self, id: SessionId, work: &mut Work) {
         let gone = std::mem::take(&mut self.tokens);

@@ -11,6 +11,7 @@ pub(crate) mod erase;
 pub(crate) mod event_log;
 pub(crate) mod event_rewrite;
 pub(crate) mod experiments;
+pub(crate) mod expiry;
 pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod merge;
@@ -19,7 +20,10 @@ pub(crate) mod notes;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
 pub(crate) mod snooze;
+mod stored;
 pub(crate) mod visitor_facts;
+
+pub(crate) use stored::{hold, hold_or_create};
 
 use crate::apply::{Shard, Work};
 use crate::inbox::index::Indexed;
@@ -29,15 +33,14 @@ use crate::reports::conversation_stats::ConversationStats;
 use crate::session::bot::BotState;
 use crate::session::channel::LinkState;
 use crate::session::dedup::Devices;
-use crate::session::encrypted::EncryptedSessionRow;
 use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
+use crate::session::expiry::LastUse;
+use crate::session::identity::IdentityState;
 use crate::session::proactive::Outreach;
-use crate::state::cache::{EntryGuard, MemorySize, Table};
-use crate::state::keys;
-use crate::state::rows::{self, Changes, CursorRow, OpenRow, ProofRow, Rows, SessionRow};
+use crate::state::cache::{EntryGuard, MemorySize};
+use crate::state::rows::{CursorRow, OpenRow, ProofRow, Rows, SessionRow};
 use crate::state::state_hash::Note;
-use proto::codec::Frozen;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId, VisitorId};
 use proto::log::command::{EventBody, Mail, Party, TokenHash};
 use proto::model::action::Whose;
@@ -60,6 +63,10 @@ pub(crate) struct Session {
     pub experiments: Experiments,
     /// The link to a messaging platform.
     pub link: LinkState,
+    pub identity: IdentityState,
+    pub last_use: LastUse,
+    /// True from the deletion of an empty session until a checkpoint has deleted its rows.
+    pub is_deleted: bool,
     /// The session's entry in the inbox index.
     pub indexed: Indexed,
     /// Whether the open or last conversation is end-to-end encrypted.
@@ -100,8 +107,13 @@ impl MemorySize for Session {
             + self.bot.bytes()
             + self.experiments.bytes()
             + self.link.bytes()
+            + self.identity.bytes()
             + self.log.bytes()
             + self.devices.bytes()
+    }
+
+    fn is_droppable(&self) -> bool {
+        self.is_deleted
     }
 }
 
@@ -139,103 +151,6 @@ impl OpenRow {
 }
 
 impl Session {
-    fn new(site: SiteId, visitor: VisitorId) -> Session {
-        Session {
-            row: SessionRow { site, visitor, ..SessionRow::default() },
-            log: Log::new(),
-            devices: Devices::default(),
-            stats: ConversationStats::default(),
-            outreach: Outreach::default(),
-            bot: BotState::default(),
-            experiments: Experiments::default(),
-            link: LinkState::default(),
-            indexed: Indexed::default(),
-            is_encrypted: false,
-            #[cfg(feature = "next")]
-            tally: 0,
-        }
-    }
-
-    pub(crate) fn load(rows: &dyn Rows, id: SessionId) -> Result<Option<Session>, ApplyError> {
-        let Some(bytes) = rows.get(&keys::session(id))? else { return Ok(None) };
-        #[cfg(feature = "next")]
-        if bytes.first() == Some(&crate::next_version::TalliedRow::TAG) {
-            let row: crate::next_version::TalliedRow = rows::decode("session", &bytes)?;
-            let session = Session::of_row(rows, id, row.session)?;
-            return Ok(Some(Session { tally: row.tally, ..session }));
-        }
-        let mut session = Session::of_row(rows, id, Session::decode_row(&bytes)?)?;
-        session.is_encrypted = bytes.first() == Some(&EncryptedSessionRow::TAG);
-        Ok(Some(session))
-    }
-
-    /// Decodes a session row written by any version.
-    pub(crate) fn decode_row(bytes: &[u8]) -> Result<SessionRow, ApplyError> {
-        #[cfg(feature = "next")]
-        if bytes.first() == Some(&crate::next_version::TalliedRow::TAG) {
-            return rows::decode::<crate::next_version::TalliedRow>("session", bytes).map(|row| row.session);
-        }
-        if bytes.first() == Some(&EncryptedSessionRow::TAG) {
-            return rows::decode::<EncryptedSessionRow>("session", bytes).map(|row| row.session);
-        }
-        rows::decode("session", bytes)
-    }
-
-    fn of_row(rows: &dyn Rows, id: SessionId, row: SessionRow) -> Result<Session, ApplyError> {
-        rows::check_counters("session", &[row.conversations, row.erased])?;
-        if row.open.is_some_and(|open| !(1..=row.head).contains(&open.first_seq)) {
-            return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
-        }
-        let mut session = Session {
-            log: Log::load(rows, id, row.head, row.block_first)?,
-            devices: Devices::with_total(row.devices),
-            stats: ConversationStats::load(rows, id)?,
-            outreach: Outreach::load(rows, id)?,
-            bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
-            experiments: Experiments::load(rows, id)?,
-            link: LinkState::load(rows, id, row.about.channel)?,
-            indexed: Indexed::default(),
-            is_encrypted: false,
-            #[cfg(feature = "next")]
-            tally: 0,
-            row,
-        };
-        session.index_loaded();
-        Ok(session)
-    }
-
-    pub(crate) fn save(&mut self, id: SessionId, out: &mut Changes) {
-        self.log.save(id, out);
-        self.devices.save(id, out);
-        self.stats.save(id, out);
-        self.outreach.save(id, out);
-        self.bot.save(id, out);
-        self.experiments.save(id, out);
-        self.link.save(id, out);
-        (self.row.head, self.row.block_first) = (self.log.head(), self.log.block_first());
-        self.row.devices = self.devices.total;
-        if self.is_encrypted {
-            return rows::save(out, keys::session(id), &EncryptedSessionRow { session: self.row.clone() });
-        }
-        #[cfg(feature = "next")]
-        if self.tally > 0 {
-            let row = crate::next_version::TalliedRow { session: self.row.clone(), tally: self.tally };
-            return rows::save(out, keys::session(id), &row);
-        }
-        rows::save(out, keys::session(id), &self.row);
-    }
-
-    pub(crate) fn saved(&mut self, written: bool) {
-        self.log.saved(written);
-        self.devices.saved(written);
-        self.stats.saved(written);
-        self.outreach.saved(written);
-        self.bot.saved(written);
-        self.experiments.saved(written);
-        self.link.saved(written);
-        self.index_saved(written);
-    }
-
     /// Builds the conversation's routing request. It includes the visitor's attributes, so that routes can match them.
     pub(crate) fn base_routing_request(&self, last: Option<(AgentId, u64)>) -> RoutingRequest {
         let mut request = RoutingRequest::of(&self.about, last);
@@ -266,15 +181,6 @@ pub fn session_of(site: SiteId, visitor: VisitorId) -> SessionId {
     SessionId(xxhash_rust::xxh3::xxh3_128(&key))
 }
 
-pub(crate) fn hold<'a>(
-    sessions: &'a mut Table<SessionId, Session>,
-    rows: &dyn Rows,
-    id: SessionId,
-    tick: u64,
-) -> Result<Option<SessionGuard<'a>>, ApplyError> {
-    sessions.hold(id, tick, || Session::load(rows, id))
-}
-
 /// Adds a token, and drops the oldest one if there are too many. Returns true if the set changed.
 pub(crate) fn add_token(tokens: &mut Vec<TokenHash>, token: TokenHash) -> bool {
     if tokens.contains(&token) {
@@ -299,9 +205,7 @@ impl Shard {
         token: TokenHash,
     ) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
-        let load =
-            || Ok::<_, ApplyError>(Some(Session::load(rows, id)?.unwrap_or_else(|| Session::new(site, visitor))));
-        let Some(mut session) = self.sessions.hold(id, work.tick, load)? else {
+        let Some(mut session) = hold_or_create(&mut self.sessions, rows, id, work.tick, Some((site, visitor)))? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         if (session.site, session.visitor) != (site, visitor) {

@@ -10,6 +10,7 @@ use crate::state::state_hash::Note;
 use proto::ids::SessionId;
 use proto::log::command::Party;
 use proto::model::desk::About;
+use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE};
 
 pub(crate) fn is_well_formed(about: &About) -> bool {
     let is_text = |text: &String| !text.chars().any(char::is_control);
@@ -26,6 +27,12 @@ pub(crate) fn is_well_formed(about: &About) -> bool {
         && about.facts.iter().all(is_fact)
 }
 
+/// Whether routing rules would take one of the facts for a value of the verified identity.
+fn imitates_identity(about: &About) -> bool {
+    let mut attributes = about.facts.iter().filter_map(|(name, _)| name.strip_prefix("attribute."));
+    attributes.any(|name| IDENTITY_NAMES.contains(&name))
+}
+
 impl Shard {
     /// Replaces the visitor's facts. They apply from the next conversation on, so one that is already queued keeps its
     /// position.
@@ -38,6 +45,9 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
         if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
+        }
+        if work.version >= IDENTITY_SINCE && imitates_identity(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
         if session.about != about {

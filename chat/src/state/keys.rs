@@ -88,6 +88,16 @@ pub(crate) fn experiments(session: SessionId) -> Vec<u8> {
     key(b'x', &[&session.0.to_be_bytes()])
 }
 
+/// When a session was last used: `LastUseRow`. Absent unless the session has data that can expire.
+pub(crate) fn last_use(session: SessionId) -> Vec<u8> {
+    key(b'u', &[&session.0.to_be_bytes()])
+}
+
+/// A visitor's verified identity: `IdentityRow`.
+pub(crate) fn identity(session: SessionId) -> Vec<u8> {
+    key(b'w', &[&session.0.to_be_bytes()])
+}
+
 /// An attachment: `AttachmentRow`.
 pub(crate) fn attachment((session, id): AttachmentKey) -> Vec<u8> {
     key(b'M', &[&session.0.to_be_bytes(), &id.0.to_be_bytes()])

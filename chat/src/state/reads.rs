@@ -16,6 +16,7 @@ use proto::model::action::Whose;
 use proto::model::agent::Login;
 use proto::model::channel::ChannelLink;
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
+use proto::model::identity::SignedIdentity;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 
@@ -42,6 +43,8 @@ pub struct SessionView {
     pub erased: u64,
     /// True if the visitor's identity is verified.
     pub is_identified: bool,
+    /// Set if the site has verified the visitor.
+    pub identity: Option<SignedIdentity>,
     /// Whether the open or last conversation is end-to-end encrypted.
     pub is_encrypted: bool,
     /// Anonymous sessions of the same visitor that were merged into this one, oldest first.
@@ -186,7 +189,7 @@ impl Shard {
         read: impl FnOnce(&Session) -> R,
     ) -> Result<Option<R>, ApplyError> {
         match self.sessions.peek(&id) {
-            Some(session) => Ok(Some(read(session))),
+            Some(session) => Ok((!session.is_deleted).then(|| read(session))),
             None => Ok(Session::load(rows, id)?.as_ref().map(read)),
         }
     }
@@ -212,6 +215,7 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             erased: session.erased,
             is_identified: session.is_identified(),
+            identity: session.signed_identity(),
             is_encrypted: session.is_encrypted,
             merged: session.merged.clone(),
             merged_into: session.merged_into,
@@ -257,7 +261,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn is_open(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<(SiteId, bool)>, ApplyError> {
         if let Some(session) = self.sessions.peek(&id) {
-            return Ok(Some((session.site, session.open.is_some())));
+            return Ok((!session.is_deleted).then_some((session.site, session.open.is_some())));
         }
         let row = rows.get(&keys::session(id))?.map(|bytes| Session::decode_row(&bytes)).transpose()?;
         Ok(row.map(|row| (row.site, row.open.is_some())))

@@ -103,7 +103,9 @@ impl Shard {
         let has_more = has_more || found.len() > scan_max;
         let sessions: Vec<SessionSummary> = found.into_values().take(scan_max).collect();
         let next = sessions.last().map(|summary| summary.session).filter(|_| has_more);
-        Ok(SessionsPage { sessions: sessions.into_iter().filter(|summary| wanted(summary)).collect(), next })
+        let exists = |id: &SessionId| self.sessions.peek(id).is_none_or(|session| !session.is_deleted);
+        let sessions = sessions.into_iter().filter(|summary| exists(&summary.session) && wanted(summary));
+        Ok(SessionsPage { sessions: sessions.collect(), next })
     }
 }
 

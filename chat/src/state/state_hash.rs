@@ -41,6 +41,8 @@ pub(crate) enum Note {
     Sla = 210,
     Departure = 211,
     Channel = 212,
+    Expiry = 183,
+    Identity = 184,
     #[cfg(feature = "next")]
     Tally = 240,
 }

@@ -203,6 +203,8 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::channels::golden_lines())
         .chain(super::experiments::golden_lines())
         .chain([("encrypted session", proto::codec::encode(&EncryptedSessionRow { session: session_row() }))])
+        .chain(super::expiry::golden_lines())
+        .chain(super::identity::golden_lines())
 }
 
 #[test]

@@ -281,6 +281,13 @@ pub struct SiteRulesRow {
     pub keeps_logins: bool,
 }
 
+/// The data besides events that a site lets expire. Added in version 5.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct SiteExpiryRow {
+    /// Each kind with the time when it was turned on, in milliseconds since 1970.
+    pub kinds: Vec<(proto::model::expiry::ExpiryKind, u64)>,
+}
+
 /// How many days an agent's login is valid. 0 means forever.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LoginRules {
@@ -417,6 +424,7 @@ proto::frozen!(
     FounderRow = 160,
     ErasureRow = 161,
     AgentProfileRow = 170,
+    SiteExpiryRow = 185,
     ConnectorRow = 193,
     ConnectorSecretRow = 194,
     AcmeRow = 220,

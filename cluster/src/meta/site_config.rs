@@ -7,6 +7,7 @@ use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
 use proto::log::command::{SecretBytes, SiteChange};
 use proto::model::email::EmailRules;
+use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
 
 /// Maximum retention in days. A retention of 0 means forever.
@@ -42,6 +43,33 @@ impl MetaState {
             Some((since_ms, before)) if now_ms < since_ms.saturating_add(day_ms) => before,
             _ => days,
         }
+    }
+
+    /// When the site turned on the expiry of this kind of data, in milliseconds since 1970. `None` while it is off.
+    pub fn expiry_since_ms(&self, site: SiteId, kind: ExpiryKind) -> Option<u64> {
+        let kinds = &self.site_expiries.get(&site)?.kinds;
+        kinds.iter().find(|(known, _)| *known == kind).map(|(_, since_ms)| *since_ms)
+    }
+
+    /// Days of inactivity after which this kind of data expires, or `None` if it is kept. Like a shorter retention, it
+    /// takes effect one day after it was turned on.
+    pub fn expiry_days(&self, site: SiteId, kind: ExpiryKind, now_ms: u64, day_ms: u64) -> Option<u32> {
+        let is_active = now_ms >= self.expiry_since_ms(site, kind)?.saturating_add(day_ms);
+        let days = match kind {
+            ExpiryKind::EmptySession => chat::limits::EMPTY_SESSION_DAYS,
+            _ => self.retention_days(site, now_ms, day_ms),
+        };
+        (is_active && days > 0).then_some(days)
+    }
+
+    fn set_expiry(&mut self, now_ms: u64, site: SiteId, kind: ExpiryKind, on: bool) -> MetaReply {
+        if self.expiry_since_ms(site, kind).is_some() != on {
+            let kinds = &mut self.site_expiries.entry(site).or_default().kinds;
+            kinds.retain(|(known, _)| *known != kind);
+            kinds.extend(on.then_some((kind, now_ms)));
+            self.changed(b'x', &site.0.to_be_bytes());
+        }
+        MetaReply::Done
     }
 
     fn record_retention_change(&mut self, now_ms: u64, site: SiteId, days: u32) {
@@ -95,6 +123,7 @@ impl MetaState {
                 return refused("the delay before files are archived must be at most 876000 hours");
             }
             SiteChange::ArchiveFiles { hours } => config.archive_files_hours = hours,
+            SiteChange::Expiry { kind, on } => return self.set_expiry(now_ms, site, kind, on),
             SiteChange::Identity { mode } => config.identity = mode,
             SiteChange::IdentityKey { name, secret } => return self.set_identity_key(site, name, secret),
             SiteChange::Email { rules } => return self.set_email_rules(site, rules),
@@ -178,6 +207,28 @@ mod tests {
         assert_eq!(kept(&state, later + 5 + DAY_MS), 30, "the change was undone");
         set(&mut state, later + 10, 90);
         assert_eq!(kept(&state, later + 11), 90, "a longer retention applies immediately");
+    }
+
+    #[test]
+    fn expiry_applies_after_a_day_and_follows_the_retention() {
+        let mut state = cluster();
+        let set = |state: &mut MetaState, at_ms: u64, kind, on| {
+            state.apply(at_ms, MetaCommand::ConfigureSite { site: SITE, change: SiteChange::Expiry { kind, on } })
+        };
+        let days = |state: &MetaState, at_ms| ExpiryKind::ALL.map(|kind| state.expiry_days(SITE, kind, at_ms, DAY_MS));
+        for kind in [ExpiryKind::Customer, ExpiryKind::EmptySession] {
+            set(&mut state, 10, kind, true);
+            set(&mut state, 20, kind, true);
+        }
+        assert_eq!(days(&state, DAY_MS + 9), [None; 4]);
+        assert_eq!(days(&state, DAY_MS + 10), [None, None, None, Some(30)], "the site keeps conversations forever");
+        configure(&mut state, SITE, SiteChange::Retention { days: 90 });
+        set(&mut state, 30, ExpiryKind::EmptySession, false);
+        let mut reloaded = MetaState::default();
+        for (key, row) in state.rows() {
+            reloaded.load(&key, &row.unwrap()).unwrap();
+        }
+        assert_eq!(days(&reloaded, 2 * DAY_MS), [None, None, Some(90), None]);
     }
 
     #[test]

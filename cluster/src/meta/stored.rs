@@ -63,6 +63,7 @@ impl MetaState {
             b'O' => put(self.idempotency_keys.get::<TokenHash>(id.try_into().ok()?)),
             b'F' => put(self.site_configs.get(&SiteId(number(id)?))),
             b'r' => put(self.site_rules.get(&SiteId(number(id)?))),
+            b'x' => put(self.site_expiries.get(&SiteId(number(id)?))),
             b'I' => put(self.identity_keys.get(&SiteId(number(id)?))),
             b'm' => put(self.site_emails.get(&SiteId(number(id)?))),
             b'p' => put(self.profiles.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
@@ -116,6 +117,7 @@ impl MetaState {
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
         let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(b'q', id)));
         let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(b'Q', &audit_queue_id(*id))));
+        let tokens = tokens.chain(self.site_expiries.keys().map(|id| per_site(b'x', id)));
         let admin_keys = tokens.chain(settings).chain(idempotency_keys).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
@@ -174,6 +176,7 @@ impl MetaState {
             }
             b'O' => drop(self.idempotency_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
             b'F' => drop(self.site_configs.insert(SiteId(number(id)?), get(value)?)),
+            b'x' => drop(self.site_expiries.insert(SiteId(number(id)?), get(value)?)),
             b'I' => drop(self.identity_keys.insert(SiteId(number(id)?), get(value)?)),
             b'm' => drop(self.site_emails.insert(SiteId(number(id)?), get(value)?)),
             b'Y' => drop(self.api_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),

@@ -1,12 +1,11 @@
 //! The JSON that a plug-in receives and returns. Invariant: fields are only ever added, because uploaded modules keep running.
 
-use crate::Budget;
 use crate::requests::Request;
+use crate::{Attributes, Budget};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::{AgentId, SessionId, TeamId, VisitorId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Why a plug-in is called.
@@ -34,7 +33,8 @@ pub struct Session {
     pub site: String,
     pub visitor: VisitorId,
     pub labels: Vec<String>,
-    pub attributes: BTreeMap<String, String>,
+    #[serde(flatten)]
+    pub attributes: Attributes,
 }
 
 /// The part of the input that is the same in all calls of a run.

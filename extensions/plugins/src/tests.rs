@@ -91,7 +91,7 @@ fn run_script(script: impl Fn(Value) -> Value + Sync) -> (Result<Vec<Action>, St
         site: "shop".into(),
         visitor: VisitorId(1),
         labels: Vec::new(),
-        attributes: [].into(),
+        attributes: Attributes::default(),
     };
     let (input, script) =
         (Input { id: "1-1".into(), hook: Hook::Event(json!({})), session }, Script(script, Mutex::default()));

@@ -5,8 +5,12 @@ use host::FetchError;
 use node_base::util::egress::Allowed;
 use node_services::extensions::Outbound;
 use parking_lot::Mutex;
-use plugins::{Budget, Hook, Input, MODULE_BYTES_MAX, Module, Runtime, Secrets, Session, Settings, templates};
+use plugins::{
+    Attributes, Budget, Hook, Input, MODULE_BYTES_MAX, Module, Runtime, Secrets, Session, Settings, templates,
+};
 use proto::ids::SessionId;
+use proto::model::action::Whose;
+use proto::model::identity::SignedIdentity;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::io::Read;
@@ -51,9 +55,21 @@ pub struct TryArgs {
     /// A secret. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     secret: Vec<(String, String)>,
-    /// An attribute of the session. Can be repeated.
+    /// An attribute of the visitor. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     attribute: Vec<(String, String)>,
+    /// An attribute of the conversation. Can be repeated.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
+    conversation_attribute: Vec<(String, String)>,
+    /// The user ID of a verified visitor.
+    #[arg(long, value_name = "ID")]
+    user: Option<String>,
+    /// The name of the verified visitor.
+    #[arg(long, value_name = "NAME", requires = "user")]
+    user_name: Option<String>,
+    /// The email address of the verified visitor.
+    #[arg(long, value_name = "ADDRESS", requires = "user")]
+    user_email: Option<String>,
     /// A host that the plug-in can call. Can be repeated.
     #[arg(long)]
     host: Vec<String>,
@@ -110,7 +126,10 @@ fn try_module(args: TryArgs) -> anyhow::Result<()> {
         }
         (_, text, _) => (Hook::Filter { from: "visitor", kind: "message", text: text.unwrap_or_default() }, None, None),
     };
-    let (id, attributes) = (id.unwrap_or(SessionId(0)), args.attribute.into_iter().collect());
+    let identity = args.user.map(|user| SignedIdentity::from_proof(user, args.user_name, args.user_email));
+    let (id, mut attributes) = (id.unwrap_or(SessionId(0)), Attributes::new(identity));
+    args.attribute.iter().for_each(|(name, value)| attributes.set(Whose::Visitor, name, value));
+    args.conversation_attribute.iter().for_each(|(name, value)| attributes.set(Whose::Conversation, name, value));
     let session = Session { id, site: "test".into(), visitor: Default::default(), labels: Vec::new(), attributes };
     let ids = cluster::meta::OutgoingIds::default();
     let input = Input { id: seq.map(|seq| ids.event(id, seq, 0)).unwrap_or_default(), hook, session };

@@ -75,7 +75,8 @@ pub fn start_with_hooks(
         hub.spawn(site::site_lists::watch(weak_hub()));
         hub.spawn(sla::watch(handle()));
         hub.spawn(triggers::watch(weak_hub()));
-        hub.spawn(retention::watch(handle(), day));
+        let subscribers = hooks.subscribers();
+        hub.spawn(retention::watch(handle(), day, move |session| !subscribers.of_session(session).is_empty()));
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
         hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));

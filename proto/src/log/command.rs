@@ -14,6 +14,8 @@ use crate::model::desk::{About, RoutingRequest, SeatRules, SeatState, SiteRules,
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
+use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
+use crate::model::identity::{IDENTITY_SINCE, SignedIdentity};
 use crate::model::notice::{NOTICES_SINCE, Notice};
 use crate::model::resources::ItemKind;
 use crate::model::sla::SlaSchedule;
@@ -245,6 +247,12 @@ pub enum Command {
     QueuedAudit { site: SiteId, act: Box<AuditAction>, at_ms: u64 },
     /// Adds a note of Everdesk with a fixed text, even to an encrypted conversation. Version 5.
     Notice { session: SessionId, site: SiteId, device: Text, cid: Text, notice: Notice },
+    /// Stores the identity of the proof with which `Identify` added this token. Idempotent. Version 5.
+    SetIdentity { session: SessionId, token: TokenHash, identity: Box<SignedIdentity> },
+    /// Records that the session was used at `at_ms`, in milliseconds since 1970. Idempotent. Version 5.
+    RecordUse { session: SessionId, at_ms: u64 },
+    /// Erases one kind of data. Refused if the session was active at `before_ms` or later. Version 5.
+    Expire { session: SessionId, kind: ExpiryKind, before_ms: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -330,6 +338,8 @@ impl Command {
             Command::Tally { .. } => 6,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
+            Command::SetIdentity { .. } => IDENTITY_SINCE,
+            Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
@@ -369,6 +379,9 @@ impl Command {
             | Command::Erase { session, .. }
             | Command::Archive { session, .. }
             | Command::Identify { session, .. }
+            | Command::SetIdentity { session, .. }
+            | Command::RecordUse { session, .. }
+            | Command::Expire { session, .. }
             | Command::Logout { session, .. }
             | Command::EndVisitorLogins { session }
             | Command::Merge { session, .. }

@@ -7,6 +7,7 @@ use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
+use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
 use crate::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
@@ -200,6 +201,12 @@ impl MetaCommand {
             | MetaCommand::RecordErasures { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
+            MetaCommand::ConfigureSite { change: SiteChange::Expiry { .. }, .. } => EXPIRY_SINCE,
+            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
+                if changes.iter().any(|change| matches!(change, SiteChange::Expiry { .. })) =>
+            {
+                EXPIRY_SINCE
+            }
             MetaCommand::PutModuleChunk { .. }
             | MetaCommand::SetPluginModule { .. }
             | MetaCommand::PutConfig { .. } => 4,
@@ -248,6 +255,8 @@ pub enum SiteChange {
     Closed { closed: bool },
     /// Whether visitors stay logged in when the identity key that signed their proof is removed. Version 2.
     KeepLogins { keep: bool },
+    /// Whether this kind of data expires. Version 5.
+    Expiry { kind: ExpiryKind, on: bool },
 }
 
 /// Whether visitors of a site must verify their identity.

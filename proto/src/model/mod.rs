@@ -13,6 +13,8 @@ pub mod desk;
 pub mod email;
 pub mod end_to_end;
 pub mod experiment;
+pub mod expiry;
+pub mod identity;
 pub mod notice;
 pub mod resources;
 pub mod restore_record;

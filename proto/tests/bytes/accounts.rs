@@ -105,5 +105,6 @@ fn site_change() -> impl Strategy<Value = SiteChange> {
         any::<(u32, u32)>().prop_map(|(idle_days, age_days)| SiteChange::Logins { idle_days, age_days }),
         any::<bool>().prop_map(|closed| SiteChange::Closed { closed }),
         any::<bool>().prop_map(|keep| SiteChange::KeepLogins { keep }),
+        super::expiry::site_change(),
     ]
 }

@@ -22,6 +22,7 @@ mod customers;
 mod desk;
 mod emails;
 mod end_to_end;
+mod expiry;
 mod extensions;
 mod handshake;
 mod meta;

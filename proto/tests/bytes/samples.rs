@@ -93,8 +93,10 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::customers::command_samples());
     commands.extend(super::channels::command_samples());
     commands.extend(super::extensions::command_samples());
-    [commands, super::end_to_end::command_samples(), vec![audit::queued_sample(), super::end_to_end::notice_sample()]]
-        .concat()
+    commands.extend(super::end_to_end::command_samples());
+    commands.extend([audit::queued_sample(), super::end_to_end::notice_sample()]);
+    commands.extend(super::expiry::command_samples());
+    commands
 }
 
 fn chat_commands() -> Vec<(&'static str, Command)> {
@@ -275,6 +277,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         super::end_to_end::meta_samples(),
         audit::meta_samples(),
         meta::restore_samples(),
+        super::expiry::meta_samples(),
     ]
     .concat()
 }

@@ -80,6 +80,7 @@ pub fn command() -> impl Strategy<Value = Command> {
             upto,
             forget
         }),
+        super::expiry::command(),
     ]
 }
 

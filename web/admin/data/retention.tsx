@@ -1,21 +1,19 @@
+import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { TextField } from '../components/form.tsx'
+import { Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
+import { activeSwitches, EXPIRY_SWITCHES, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
 import { StorageUse } from './storage-use.tsx'
 
-type Settings = SiteResponse<
-  'SettingsView',
-  'retention_days' | 'archive_after_days' | 'archive_files_after_hours' | 'login_idle_days' | 'login_max_days'
->
+type Settings = Expiry & SiteResponse<'SettingsView', Days | 'archive_files_after_hours'>
 
-type Days = 'retention_days' | 'archive_after_days' | 'login_idle_days' | 'login_max_days'
+type Days = 'archive_after_days' | 'login_idle_days' | 'login_max_days'
 const DAYS_MAX = 36_500
 const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
-  ['retention_days', 'retention.erase_after', 'retention.erase_after_hint'],
   ['archive_after_days', 'retention.archive_after', 'retention.archive_after_hint'],
   ['login_idle_days', 'retention.idle_timeout', 'retention.no_limit_hint'],
   ['login_max_days', 'retention.session_lifetime', 'retention.no_limit_hint'],
@@ -39,19 +37,25 @@ export function Retention() {
 function Form({ settings }: { settings: Settings }) {
   const t = useWords()
   const site = useSite()
+  const [chosen, setChosen] = useState<ReadonlySet<ExpirySwitch>>(new Set())
   const save = async (value: Settings) => {
     const isShorter =
       value.retention_days > 0 && !(settings.retention_days <= value.retention_days && settings.retention_days > 0)
+    const before = activeSwitches(settings)
+    const active = activeSwitches(value)
+    const erased = active.filter(name => isShorter || !before.includes(name)).map(name => t(`retention.${name}`))
+    const alsoErased = erased.length > 0 ? t('retention.expiry_warning', { list: erased.join(' · ') }) : ''
     const question = {
-      title: t('retention.confirm', { n: value.retention_days }),
-      text: t('retention.warning'),
+      title: isShorter ? t('retention.confirm', { n: value.retention_days }) : t('retention.expiry_confirm'),
+      text: [isShorter ? t('retention.warning') : '', alsoErased].join(' ').trim(),
       confirmLabel: t('action.save'),
       cancelLabel: t('cancel'),
     }
-    if (isShorter && !(await site.confirm(question))) return false
+    if ((isShorter || alsoErased) && !(await site.confirm(question))) return false
     const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value
     return site.write('PUT', 'settings', {
       retention_days,
+      ...Object.fromEntries(EXPIRY_SWITCHES.map(name => [name, value[name]])),
       archive_after_days,
       archive_files_after_hours,
       login_idle_days,
@@ -62,6 +66,28 @@ function Form({ settings }: { settings: Settings }) {
   const { value, change } = draft
   return (
     <SaveForm draft={draft}>
+      <TextField
+        label={t('retention.erase_after')}
+        hint={t('retention.erase_after_hint')}
+        type="number"
+        required
+        min={0}
+        max={DAYS_MAX}
+        value={String(value.retention_days)}
+        onText={days => change(withRetention(settings, Number(days), chosen))}
+      />
+      {EXPIRY_SWITCHES.filter(name => value.retention_days > 0 || name === 'expire_empty_sessions').map(name => (
+        <Switch
+          key={name}
+          label={t(`retention.${name}`)}
+          hint={t(`retention.${name}_hint`)}
+          isOn={value[name]}
+          onSwitch={isOn => {
+            setChosen(new Set([...chosen, name]))
+            change({ [name]: isOn })
+          }}
+        />
+      ))}
       {FIELDS.map(([name, label, hint]) => (
         <TextField
           key={name}

@@ -254,6 +254,10 @@ export const initialData = () => ({
   storage: { used_bytes: 107_000_000, quota_bytes: 100 << 20 },
   settings: {
     retention_days: 365,
+    expire_conversation_attributes: false,
+    expire_empty_sessions: false,
+    expire_form_answers: false,
+    expire_inactive_customers: false,
     archive_after_days: 0,
     archive_files_after_hours: null,
     login_idle_days: 30,

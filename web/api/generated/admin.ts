@@ -133,6 +133,7 @@ export interface components {
             facts: components["schemas"]["FactView"][];
             head: number;
             identified: boolean;
+            identity?: components["schemas"]["SignedIdentity"] | null;
             invitation?: components["schemas"]["InvitationView"] | null;
             labels: string[];
             last_agent?: string | null;
@@ -638,6 +639,11 @@ export interface components {
             serving: boolean;
             shard: string;
             state_hash?: string | null;
+        };
+        SignedIdentity: {
+            email?: string | null;
+            name?: string | null;
+            user: string;
         };
         SiteErased: {
             erased: number;

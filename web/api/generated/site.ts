@@ -407,6 +407,7 @@ export interface components {
             readonly facts: readonly components["schemas"]["FactView"][];
             readonly head: number;
             readonly identified: boolean;
+            readonly identity?: components["schemas"]["SignedIdentity"] | null;
             readonly invitation?: components["schemas"]["InvitationView"] | null;
             readonly labels: readonly string[];
             readonly last_agent?: string | null;
@@ -1469,6 +1470,10 @@ export interface components {
         readonly SettingsBody: {
             readonly archive_after_days?: number | null;
             readonly archive_files_after_hours?: number | null;
+            readonly expire_conversation_attributes?: boolean | null;
+            readonly expire_empty_sessions?: boolean | null;
+            readonly expire_form_answers?: boolean | null;
+            readonly expire_inactive_customers?: boolean | null;
             readonly identity?: components["schemas"]["Identity"] | null;
             readonly keep_logins_of_removed_keys?: boolean | null;
             readonly login_idle_days?: number | null;
@@ -1478,6 +1483,10 @@ export interface components {
         readonly SettingsView: {
             readonly archive_after_days: number;
             readonly archive_files_after_hours?: number | null;
+            readonly expire_conversation_attributes: boolean;
+            readonly expire_empty_sessions: boolean;
+            readonly expire_form_answers: boolean;
+            readonly expire_inactive_customers: boolean;
             readonly identity: components["schemas"]["Identity"];
             readonly identity_keys: readonly string[];
             readonly keep_logins_of_removed_keys: boolean;
@@ -1490,6 +1499,11 @@ export interface components {
             readonly name: string;
             readonly password: string;
             readonly site: string;
+        };
+        readonly SignedIdentity: {
+            readonly email?: string | null;
+            readonly name?: string | null;
+            readonly user: string;
         };
         readonly SignInMethods: {
             readonly has_password: boolean;

@@ -95,6 +95,20 @@ export const adminSystemsEn = {
 
   'retention.erase_after': 'Erase conversations after (days)',
   'retention.erase_after_hint': 'Counted from the end of the conversation. Enter 0 to keep conversations forever.',
+  'retention.expire_conversation_attributes': 'Erase conversation attributes',
+  'retention.expire_conversation_attributes_hint':
+    'Email subjects, and details such as order numbers, are erased with their conversation.',
+  'retention.expire_form_answers': 'Erase form answers',
+  'retention.expire_form_answers_hint':
+    'Form answers and page data are erased once the visitor has been inactive for this many days.',
+  'retention.expire_inactive_customers': 'Erase inactive customers',
+  'retention.expire_inactive_customers_hint':
+    'Contact details and attributes are erased once the customer has been inactive for this many days. This includes imported customers.',
+  'retention.expire_empty_sessions': 'Delete visitors without messages',
+  'retention.expire_empty_sessions_hint':
+    'Anonymous visitors without any messages are deleted 30 days after their last visit.',
+  'retention.expiry_confirm': 'Erase more data automatically?',
+  'retention.expiry_warning': 'These settings erase data permanently, starting in 24 hours: {list}',
   'retention.archive_after': 'Archive conversations after (days)',
   'retention.archive_after_hint':
     'Requires archive storage. You can still read archived conversations. Enter 0 to turn this off.',

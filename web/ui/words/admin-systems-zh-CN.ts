@@ -89,6 +89,17 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
 
   'retention.erase_after': '对话保留时长（天）',
   'retention.erase_after_hint': '从对话结束时算起，到期自动删除。0 表示永久保留',
+  'retention.expire_conversation_attributes': '删除对话属性',
+  'retention.expire_conversation_attributes_hint': '邮件主题、订单号等信息随对话一并删除',
+  'retention.expire_form_answers': '删除表单内容',
+  'retention.expire_form_answers_hint': '访客不活跃的时间超过保留时长后，删除其填写的表单内容和页面数据',
+  'retention.expire_inactive_customers': '删除不活跃的客户',
+  'retention.expire_inactive_customers_hint':
+    '客户不活跃的时间超过保留时长后，删除其联系方式和属性，导入的客户也不例外',
+  'retention.expire_empty_sessions': '删除没有消息的访客',
+  'retention.expire_empty_sessions_hint': '没有任何消息的匿名访客，在最后一次访问 30 天后删除',
+  'retention.expiry_confirm': '确定自动删除更多数据吗？',
+  'retention.expiry_warning': '以下设置将在 24 小时后开始永久删除数据：{list}',
   'retention.archive_after': '对话结束多久后归档（天）',
   'retention.archive_after_hint': '需先配置归档存储，归档后仍可正常查看。0 表示不归档',
   'retention.archive_files_after': '文件发送多久后归档（小时）',

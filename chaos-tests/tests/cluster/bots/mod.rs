@@ -13,6 +13,8 @@ mod experiments;
 mod faults;
 /// When a bot takes a conversation, and when it hands it off.
 mod handoffs;
+/// The verified identity that plug-ins and custom bots receive.
+mod identity;
 /// Files that need too much memory to parse.
 mod import_limits;
 /// Imports, transcripts, reports and the review queue.

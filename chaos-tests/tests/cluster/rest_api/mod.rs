@@ -24,6 +24,8 @@ mod desk;
 mod encryption;
 /// End-to-end encrypted conversations.
 mod end_to_end;
+/// Expiry of contact details, attributes and form answers.
+mod expiry;
 /// Search filters.
 mod filters;
 /// The examples in the guides.

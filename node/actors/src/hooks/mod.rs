@@ -103,6 +103,11 @@ pub struct LocalNode {
 }
 
 impl NodeHooks {
+    /// The nodes that follow the sessions and agents that this node leads.
+    pub fn subscribers(&self) -> Arc<Subscribers> {
+        self.subscribers.clone()
+    }
+
     fn local(&self) -> LocalNode {
         LocalNode {
             node: self.node.clone(),

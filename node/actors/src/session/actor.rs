@@ -238,6 +238,17 @@ async fn attach(
     after: Option<u64>,
 ) -> ShardReply {
     let session = context.session;
+    // Log the visit first, so that the session cannot expire once the visitor is let in. The read below reports errors.
+    let at_ms = cluster::shard::now_ms();
+    if let Some(token) = &token
+        && context.shard.peek(|state, rows| state.is_use_outdated(rows, session, token, at_ms)).unwrap_or(false)
+    {
+        let recorded = context.shard.propose_and_wait(&Command::RecordUse { session, at_ms });
+        match recorded.await {
+            ShardReply::Done => {}
+            failure => return failure,
+        }
+    }
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
         let Some(view) = state.session(rows, session)? else {
             return Ok(ShardReply::Refused(Refused::UnknownSession));

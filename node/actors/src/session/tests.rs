@@ -5,6 +5,7 @@ use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
+use proto::model::expiry::ExpiryKind;
 use proto::peer::{Page, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Duration;
@@ -90,6 +91,26 @@ impl Node {
     fn state_of(&self, session: SessionId) -> chat::SessionView {
         self.cluster.router.local(ONE).unwrap().peek(|state, rows| state.session(rows, session)).unwrap().unwrap()
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn visitor_who_connects_keeps_a_session_that_was_about_to_expire() {
+    let node = Node::start().await;
+    let [returning, absent] = [3, 4].map(SessionId);
+    let propose = async |command| node.call(ShardCall::Propose(command)).await;
+    let attach = async |session, token| node.call(ShardCall::Attach { session, token: Some(token), after: None }).await;
+    for session in [returning, absent] {
+        let (site, visitor) = (SiteId(1), VisitorId(session.0));
+        assert_eq!(propose(Command::OpenSession { session, site, visitor, token: [9; 32] }).await, ShardReply::Done);
+        assert_eq!(propose(Command::RecordUse { session, at_ms: 1 }).await, ShardReply::Done);
+    }
+    assert!(matches!(attach(returning, [9; 32]).await, ShardReply::Attached(_)));
+    assert!(matches!(attach(absent, [8; 32]).await, ShardReply::Refused(_)), "a wrong token is no use");
+
+    let expire = |session| Command::Expire { session, kind: ExpiryKind::EmptySession, before_ms: 2 };
+    assert!(matches!(propose(expire(returning)).await, ShardReply::Refused(_)));
+    assert_eq!(propose(expire(absent)).await, ShardReply::Done);
+    node.cluster.stop().await;
 }
 
 /// Waits until the counter of panics has this value.

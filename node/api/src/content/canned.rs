@@ -245,11 +245,7 @@ pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Resul
     let value = |name: &str| match name {
         "site" => site.clone(),
         "agent.name" => display_name.clone(),
-        _ => {
-            let fact = name.strip_prefix("visitor.")?;
-            let known = view.facts.iter().find(|known| known.name == fact).map(|known| known.value.clone());
-            view.attributes.visitor.get(fact).cloned().or(known)
-        }
+        _ => view.visitor_value(name.strip_prefix("visitor.")?),
     };
     Ok(variables::fill_or(text, value, |name| username.clone().filter(|_| name == "agent.name")))
 }

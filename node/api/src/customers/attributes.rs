@@ -18,6 +18,7 @@ use node_sockets::reads::customers::DETAILS;
 use proto::client::limits::ATTRIBUTE_BYTES_MAX;
 use proto::ids::SiteId;
 use proto::model::action::{Act, Whose};
+use proto::model::identity::IDENTITY_NAMES;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -30,8 +31,6 @@ const OPTIONS_MAX: usize = 64;
 const TITLE_BYTES_MAX: usize = 128;
 /// Maximum number of attributes in one request.
 const SET_MAX: usize = 16;
-/// Reserved attribute names. Identity verification sets them, and agents can correct `name` and `email`.
-pub const VERIFIED_NAMES: [&str; 3] = ["user", "name", "email"];
 
 /// Type of an attribute's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -91,7 +90,7 @@ impl AttributePath {
             _ => return Err(Problem::not_found("an attribute must belong to `visitor` or `conversation`")),
         };
         let name = resources::checked_name(&self.name)?;
-        if whose == Whose::Visitor && VERIFIED_NAMES.contains(&name) {
+        if whose == Whose::Visitor && IDENTITY_NAMES.contains(&name) {
             return Err(Problem::refused("user, name and email are reserved for identity verification"));
         }
         Ok((whose, name.to_owned()))

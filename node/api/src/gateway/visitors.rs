@@ -26,6 +26,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
+use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE, SignedIdentity};
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
@@ -164,11 +165,21 @@ async fn verified_visitor(
         }
         refused => return Err(error_of(&refused)),
     }
-    // Agents and routing rules see these as attributes. If storing them fails, the next verification stores them.
     let view = of(app, session).await.ok();
+    let identity = SignedIdentity::from_proof(user, name, email);
+    let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
+    if !is_stored && app.cluster.version() >= IDENTITY_SINCE {
+        let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };
+        match call_shard(app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Done => {}
+            refused => return Err(error_of(&refused)),
+        }
+    }
     let has_room = view.as_ref().is_some_and(|view| view.merged.len() < MERGED_MAX);
     let known = view.map(|view| view.shown.attributes.visitor).unwrap_or_default();
-    for (name, value) in [("user", Some(user)), ("name", name), ("email", email)] {
+    // Agents and routing rules see these as attributes. If storing them fails, the next verification stores them.
+    for name in IDENTITY_NAMES {
+        let value = identity.get(name).map(str::to_owned);
         if value.is_none() || known.get(name) == value.as_ref() {
             continue;
         }

@@ -6,6 +6,7 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::MetaState;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Scope, Who};
@@ -14,6 +15,7 @@ use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use node_sockets::identity::tokens;
 use proto::ids::SiteId;
 use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
+use proto::model::expiry::{EXPIRY_SINCE, ExpiryKind};
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
@@ -56,6 +58,18 @@ pub struct SettingsBody {
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub retention_days: Option<u32>,
+    /// Whether a conversation's attributes and email subject are erased with its events.
+    #[serde(default)]
+    pub expire_conversation_attributes: Option<bool>,
+    /// Whether form answers and page data are erased after `retention_days` of inactivity.
+    #[serde(default)]
+    pub expire_form_answers: Option<bool>,
+    /// Whether a customer's contact details, attributes and logins are erased after `retention_days` of inactivity.
+    #[serde(default)]
+    pub expire_inactive_customers: Option<bool>,
+    /// Whether sessions without any event are deleted after 30 days without use.
+    #[serde(default)]
+    pub expire_empty_sessions: Option<bool>,
     #[serde(default)]
     pub identity: Option<Identity>,
     /// Days before the events of closed conversations are archived. 0 disables archiving.
@@ -87,6 +101,10 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<u
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SettingsView {
     pub retention_days: u32,
+    pub expire_conversation_attributes: bool,
+    pub expire_form_answers: bool,
+    pub expire_inactive_customers: bool,
+    pub expire_empty_sessions: bool,
     pub archive_after_days: u32,
     /// Hours after which files are moved to the archive, or null if they stay on the nodes.
     pub archive_files_after_hours: Option<u32>,
@@ -105,8 +123,13 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> 
 pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     let config = state.site_configs.get(&site).copied().unwrap_or_default();
     let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
+    let expires = |kind| state.expiry_since_ms(site, kind).is_some();
     SettingsView {
         retention_days: config.retention_days,
+        expire_conversation_attributes: expires(ExpiryKind::ConversationAttributes),
+        expire_form_answers: expires(ExpiryKind::FormAnswers),
+        expire_inactive_customers: expires(ExpiryKind::Customer),
+        expire_empty_sessions: expires(ExpiryKind::EmptySession),
         archive_after_days: config.archive_days,
         archive_files_after_hours: config.archive_files_hours,
         login_idle_days: state.login_rules(site).idle_days,
@@ -117,14 +140,13 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     }
 }
 
-/// A shorter retention erases events, so an API key needs the erase scope to set it.
-fn check_can_shorten_retention(caller: &Caller) -> Result<(), Problem> {
+/// An API key needs the erase scope for a change of the settings that erases data.
+fn check_can_erase(caller: &Caller, change: &str) -> Result<(), Problem> {
     let erase = Scope::ErasePeople.name().unwrap_or_default();
     match &caller.who {
-        Who::Key { scopes, .. } if !scopes.iter().any(|scope| scope == erase) => Err(Problem::new(
-            StatusCode::FORBIDDEN,
-            format!("shortening retention_days erases data, so it also requires {erase}"),
-        )),
+        Who::Key { scopes, .. } if !scopes.iter().any(|scope| scope == erase) => {
+            Err(Problem::new(StatusCode::FORBIDDEN, format!("{change} erases data, so it also requires {erase}")))
+        }
         _ => Ok(()),
     }
 }
@@ -147,6 +169,10 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let site = caller.site;
     let SettingsBody {
         retention_days,
+        expire_conversation_attributes,
+        expire_form_answers,
+        expire_inactive_customers,
+        expire_empty_sessions,
         identity,
         archive_after_days,
         archive_files_after_hours,
@@ -158,7 +184,7 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         (state.site_configs.get(&site).map_or(0, |config| config.retention_days), state.login_rules(site))
     })?;
     if retention_days.is_some_and(|days| days > 0 && (current_days == 0 || days < current_days)) {
-        check_can_shorten_retention(caller)?;
+        check_can_erase(caller, "shortening retention_days")?;
     }
     let logins = (login_idle_days.is_some() || login_max_days.is_some()).then(|| SiteChange::Logins {
         idle_days: login_idle_days.unwrap_or(logins.idle_days),
@@ -169,7 +195,34 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let archive = archive_after_days.map(|days| SiteChange::Archive { days });
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
-    Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().collect())
+    let expiry = [
+        (ExpiryKind::ConversationAttributes, expire_conversation_attributes),
+        (ExpiryKind::FormAnswers, expire_form_answers),
+        (ExpiryKind::Customer, expire_inactive_customers),
+        (ExpiryKind::EmptySession, expire_empty_sessions),
+    ];
+    let expiry = expiry_changes(app, caller, &expiry)?;
+    Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().chain(expiry).collect())
+}
+
+fn expiry_changes(
+    app: &App,
+    caller: &Caller,
+    wanted: &[(ExpiryKind, Option<bool>)],
+) -> Result<Vec<SiteChange>, Problem> {
+    let (is_available, mut changes) = (app.cluster.version() >= EXPIRY_SINCE, Vec::new());
+    for (kind, on) in wanted.iter().filter_map(|(kind, on)| Some((*kind, (*on)?))) {
+        if on && read_meta(app, |state| state.expiry_since_ms(caller.site, kind))?.is_none() {
+            check_can_erase(caller, "turning on expiry")?;
+        }
+        match (is_available, on) {
+            (true, _) => changes.push(SiteChange::Expiry { kind, on }),
+            (false, true) => return Err(Problem::conflict(UPGRADE_PENDING_TEXT)),
+            // It is off already.
+            (false, false) => {}
+        }
+    }
+    Ok(changes)
 }
 
 /// The path parameter that identifies a key.

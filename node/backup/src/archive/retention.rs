@@ -1,13 +1,16 @@
-//! Erases events that are older than their site's retention period, in the shards that this node leads.
+//! Erases events that are older than their site's retention period, and the other data that the site lets expire, in
+//! the shards that this node leads.
 //! Invariant: a shard is scanned in slices of limited size, and a shard without a quorum delays no other.
 
 use crate::archive::Archive;
-use cluster::node::ClusterNode;
+use chat::ExpiryCheck;
+use cluster::meta::MetaState;
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
 use node_base::node_handle::NodeHandle;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Command;
+use proto::model::expiry::ExpiryKind;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -46,22 +49,31 @@ struct Round {
     paused_until: Option<Instant>,
 }
 
-/// Erases expired events in the shards that this node leads, until the node stops. `day` is the length of a day.
-pub async fn watch(handle: Weak<NodeHandle>, day: Duration) {
+/// The times before which a site's data has expired, in milliseconds since 1970.
+struct Cutoffs {
+    /// `None` if the site keeps its events forever.
+    events: Option<u64>,
+    others: Vec<(ExpiryKind, u64)>,
+}
+
+/// Erases expired data in the shards that this node leads, until the node stops. `day` is the length of a day.
+/// `is_connected` returns whether any socket follows a session.
+pub async fn watch(handle: Weak<NodeHandle>, day: Duration, is_connected: impl Fn(SessionId) -> bool + Send) {
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
+    let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(handle) = handle.upgrade() else { return };
         let Some(node) = handle.node() else { continue };
-        let retention_periods = retention_periods(&node, day);
-        let led: Vec<_> = node.router.led().filter(|_| !retention_periods.is_empty()).collect();
+        let sites = node.with_meta(|state| cutoffs(state, now_ms(), day_ms)).unwrap_or_default();
+        let led: Vec<_> = node.router.led().filter(|_| !sites.is_empty()).collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         for shard in led {
             let round = rounds.entry(shard.id).or_default();
             if round.paused_until.is_some_and(|until| Instant::now() < until) {
                 continue;
             }
-            match scan_slice(&shard, &retention_periods, round.after, now_ms()) {
+            match scan_slice(&shard, &sites, round.after, day_ms, &is_connected) {
                 Ok(next) => {
                     let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
                     *round = Round { after: next, paused_until: resume_at };
@@ -74,35 +86,49 @@ pub async fn watch(handle: Weak<NodeHandle>, day: Duration) {
     }
 }
 
-/// The retention period of each site. A site without an entry keeps its events forever.
-fn retention_periods(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Duration> {
-    let read = |state: &cluster::meta::MetaState| {
-        let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
-        let days = state.site_configs.keys().map(|site| (*site, state.retention_days(*site, now_ms(), day_ms)));
-        days.filter(|(_, days)| *days > 0).map(|(site, days)| (site, day * days)).collect()
+/// A site without an entry keeps everything forever.
+fn cutoffs(state: &MetaState, now_ms: u64, day_ms: u64) -> BTreeMap<SiteId, Cutoffs> {
+    let before = |days: u32| now_ms.saturating_sub(day_ms.saturating_mul(u64::from(days)));
+    let of_site = |site: SiteId| {
+        let days = state.retention_days(site, now_ms, day_ms);
+        let of_kind = |kind| Some((kind, before(state.expiry_days(site, kind, now_ms, day_ms)?)));
+        let others: Vec<_> = ExpiryKind::ALL.into_iter().filter_map(of_kind).collect();
+        let events = (days > 0).then(|| before(days));
+        (events.is_some() || !others.is_empty()).then_some((site, Cutoffs { events, others }))
     };
-    node.with_meta(read).unwrap_or_default()
+    state.sites.keys().copied().filter_map(of_site).collect()
 }
 
 /// Scans one slice. Returns where the next one begins.
 fn scan_slice(
     shard: &Arc<Shard>,
-    retention_periods: &BTreeMap<SiteId, Duration>,
+    sites: &BTreeMap<SiteId, Cutoffs>,
     after: Option<SessionId>,
-    now_ms: u64,
+    day_ms: u64,
+    is_connected: &dyn Fn(SessionId) -> bool,
 ) -> Result<Option<SessionId>, chat::ApplyError> {
-    let wanted = |summary: &chat::SessionSummary| {
-        !summary.is_open() && summary.head > 0 && retention_periods.contains_key(&summary.site)
-    };
+    let wanted = |summary: &chat::SessionSummary| !summary.is_open() && sites.contains_key(&summary.site);
     let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
+    // The lock is released between two reads, because each takes a block or two from the disk. No command needs a
+    // reply, because the next scan retries if it failed.
     for summary in page.sessions {
-        let before_ms =
-            now_ms.saturating_sub(u64::try_from(retention_periods[&summary.site].as_millis()).unwrap_or(u64::MAX));
-        // The lock is released between two sessions, because each reads a block or two from the disk.
-        if let Some(upto) = shard.peek(|state, rows| state.erasable(rows, summary.session, before_ms))? {
+        let (session, cutoffs) = (summary.session, &sites[&summary.site]);
+        if let Some(before_ms) = cutoffs.events.filter(|_| summary.head > 0)
+            && let Some(upto) = shard.peek(|state, rows| state.erasable(rows, session, before_ms))?
+        {
             metrics::counter!("chat_retention_erased_total").increment(1);
-            // No reply is needed, because the next scan retries if the erasure failed.
-            shard.propose(&Command::Erase { session: summary.session, upto, forget: false }, ReplyTo::Nobody);
+            shard.propose(&Command::Erase { session, upto, forget: false }, ReplyTo::Nobody);
+        }
+        if cutoffs.others.is_empty() {
+            continue;
+        }
+        let is_connected = is_connected(session);
+        let check = ExpiryCheck { cutoffs: &cutoffs.others, is_connected, now_ms: now_ms(), day_ms };
+        for command in shard.peek(|state, rows| state.expiry_commands(rows, session, check))? {
+            if matches!(command, Command::Expire { .. }) {
+                metrics::counter!("chat_retention_erased_total").increment(1);
+            }
+            shard.propose(&command, ReplyTo::Nobody);
         }
     }
     Ok(page.next)

@@ -31,8 +31,8 @@ impl Bots {
             let mut session = plugin.session(id, conversation.map(|(_, view)| view));
             // The entities of this question are not stored yet.
             for act in &answer.acts {
-                if let Act::Attribute { name, value: Some(value), .. } = act {
-                    session.attributes.insert(name.clone(), value.clone());
+                if let Act::Attribute { whose, name, value: Some(value) } = act {
+                    session.attributes.set(*whose, name, value);
                 }
             }
             let hook = Hook::Question { seq, text: text.to_owned(), bot: bot.name.clone() };

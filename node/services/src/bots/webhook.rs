@@ -34,7 +34,8 @@ impl Bots {
             "deadline": bot.due_ms,
         });
         let body = json!({
-            "id": id, "type": QUESTION_KIND, "timestamp": at_ms, "site": site, "visitor": view.visitor, "question": question,
+            "id": id, "type": QUESTION_KIND, "timestamp": at_ms, "site": site, "visitor": view.visitor,
+            "identity": view.identity, "question": question,
         });
         let (body, site) = (body.to_string(), &site);
         let sends = receivers.into_iter().flatten().map(|(url, secrets)| {

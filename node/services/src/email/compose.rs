@@ -63,6 +63,17 @@ impl EmailContext {
         self.facts.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
+    /// All attributes and facts, one per line. A typed value that contradicts the visitor's attribute names its source.
+    fn details(&self) -> String {
+        let attributes = self.attributes.iter().map(|(_, name, value)| ("conversation.", name, value));
+        let facts = self.facts.iter().map(|(name, value)| ("form.", name, value));
+        let lines = attributes.chain(facts).map(|(source, name, value)| {
+            let source = if self.attribute(name).is_some_and(|known| known != value.as_str()) { source } else { "" };
+            format!("{source}{}: {}", one_line(name), one_line(value))
+        });
+        lines.collect::<Vec<_>>().join("\n")
+    }
+
     /// Whether agents or the site have set the visitor's address. An address that only the page reported is unverified.
     fn is_verified(&self) -> bool {
         self.attribute("email").and_then(address).is_some()
@@ -392,10 +403,7 @@ fn form(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailPar
         return None;
     }
     let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);
-    let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
-    let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
-    let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
-    let known = known.join("\n");
+    let known = facts.details();
     let text = format!("{about}\n\n{messages_text}{details}\n{known}\n\n{}\n", email.session);
     let session = paragraph(&email.session.to_string());
     let body = [paragraph(about), messages_html, paragraph(details), paragraph(&known), session].concat();

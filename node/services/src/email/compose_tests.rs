@@ -195,6 +195,19 @@ fn form_email_has_visitor_details_and_replies_go_to_the_visitor() {
 }
 
 #[test]
+fn form_email_marks_typed_values_that_contradict_the_visitors() {
+    let mut context = facts(vec![message_event(1, Party::Visitor, "are you there?")]);
+    context.attributes.push((Whose::Conversation, "email".into(), "bob@example.com".into()));
+    context.facts.push(("name".into(), "Bob".into()));
+    let bytes = composed(EmailKind::Form, "shop", &rules(), &context);
+    let parsed = MessageParser::default().parse(&bytes).unwrap();
+    let text = parsed.body_text(0).unwrap();
+    for line in ["email: ada@example.com", "conversation.email: bob@example.com", "form.name: Bob"] {
+        assert!(text.lines().any(|found| found == line), "{line}: {text}");
+    }
+}
+
+#[test]
 fn visitor_transcript_omits_notes_and_shows_agents_as_the_site() {
     let act = proto::model::action::Act::Note { text: "difficult".into(), mentions: Vec::new() };
     let (device, cid) = ("".into(), "".into());

@@ -9,7 +9,7 @@ use host::FetchError;
 use node_base::telemetry::cpu_time;
 use node_base::util::background;
 use node_base::util::circuit_breaker::State;
-use plugins::{Action, Budget, Hook, Input, Module, Runtime, Secrets, Session, Settings};
+use plugins::{Action, Attributes, Budget, Hook, Input, Module, Runtime, Secrets, Session, Settings};
 use proto::ids::SessionId;
 use proto::model::connector::ConnectorKey;
 use std::collections::BTreeMap;
@@ -81,16 +81,18 @@ impl Plugin {
             && state.connector_secrets.get(&self.key) == self.stored.1.as_ref()
     }
 
-    /// The session data that the plug-in receives. A conversation's attribute hides a visitor's attribute with the same
-    /// name.
+    /// The session data that the plug-in receives.
     pub fn session(&self, id: SessionId, view: Option<&SessionView>) -> Session {
-        let attributes = view.iter().flat_map(|view| &view.attributes);
+        let mut attributes = Attributes::new(view.and_then(|view| view.identity.clone()));
+        for (whose, name, value) in view.iter().flat_map(|view| &view.attributes) {
+            attributes.set(*whose, name, value);
+        }
         Session {
             id,
             site: self.site_name.clone(),
             visitor: view.map(|view| view.visitor).unwrap_or_default(),
             labels: view.map(|view| view.labels.clone()).unwrap_or_default(),
-            attributes: attributes.map(|(_, name, value)| (name.clone(), value.clone())).collect(),
+            attributes,
         }
     }
 

@@ -12,6 +12,7 @@ use node_base::peer_request::PeerRequest;
 use proto::ids::{AgentId, BotId, NodeId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::Target;
 use proto::model::action::Whose;
+use proto::model::identity::SignedIdentity;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -163,6 +164,9 @@ pub struct Conversation {
     pub blocked_until_ms: Option<u64>,
     /// Whether the visitor's identity is verified.
     pub identified: bool,
+    /// The values that your site signed when it last verified the visitor. Omitted for other visitors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<SignedIdentity>,
     /// Whether the open or last conversation is end-to-end encrypted. Omitted if it is not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub encrypted: bool,
@@ -289,6 +293,14 @@ pub async fn inspect(
 }
 
 impl Conversation {
+    /// The value of the variable `visitor.NAME`: from the verified identity, else an attribute, else the page's data.
+    pub fn visitor_value(&self, name: &str) -> Option<String> {
+        let signed = self.identity.as_ref().and_then(|identity| identity.get(name));
+        let attribute = self.attributes.visitor.get(name).map(String::as_str);
+        let fact = self.facts.iter().find(|fact| fact.name == name).map(|fact| fact.value.as_str());
+        signed.or(attribute).or(fact).map(str::to_owned)
+    }
+
     fn of(session: SessionId, view: chat::SessionView) -> Conversation {
         let cursor = |view: chat::CursorView| CursorView { received: view.received, read: view.read };
         let prompt = |(trigger, at_ms, visit)| PromptView { trigger, at_ms, visit };
@@ -308,6 +320,7 @@ impl Conversation {
             rating: view.rating.map(|(conversation, score)| RatingView { conversation, score }),
             blocked_until_ms: view.blocked_ms,
             identified: view.is_identified,
+            identity: view.identity,
             encrypted: view.is_encrypted,
             merged: view.merged,
             merged_into: view.merged_into,

@@ -182,11 +182,7 @@ fn render_text(node: &ClusterNode, site: SiteId, rule: &Rule, view: &SessionView
     let value = |name: &str| match name {
         "site" => node.with_meta(|state| state.sites.get(&site).map(|row| row.name.clone())).flatten(),
         "agent.name" => rule.speaks_as.clone(),
-        _ => {
-            let fact = name.strip_prefix("visitor.")?;
-            let known = view.facts.iter().find(|known| known.name == fact).map(|known| known.value.clone());
-            view.attributes.visitor.get(fact).cloned().or(known)
-        }
+        _ => view.visitor_value(name.strip_prefix("visitor.")?),
     };
     variables::fill(&rule.text, value)
 }

@@ -1,4 +1,4 @@
 // The AssemblyScript SDK for Everdesk plug-ins.
-export { Input, Response, Session } from './input'
+export { Identity, Input, Response, Session } from './input'
 export { Json } from './json'
 export { Output, Request } from './output'

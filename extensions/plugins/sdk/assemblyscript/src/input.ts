@@ -48,12 +48,18 @@ export class Input {
   }
 }
 
-/** A filter gets no labels or attributes. */
+/** A filter gets no labels, identity or attributes. */
 export class Session {
   readonly id: string
   readonly site: string
   readonly visitor: string
   readonly labels: string[]
+  /** Set if your site has verified the visitor. Use only this to look up private data. */
+  readonly identity: Identity | null
+  readonly visitorAttributes: Json
+  /** These include what a bot found in the visitor's messages. */
+  readonly conversationAttributes: Json
+  /** The identity and both kinds of attributes in one object. */
   readonly attributes: Json
 
   constructor(json: Json) {
@@ -61,7 +67,24 @@ export class Session {
     this.site = json.get('site').asString()
     this.visitor = json.get('visitor').asString()
     this.labels = json.get('labels').items.map<string>((label: Json) => label.asString())
+    const identity = json.get('identity')
+    this.identity = identity.get('user').asString() === '' ? null : new Identity(identity)
+    this.visitorAttributes = json.get('visitor_attributes')
+    this.conversationAttributes = json.get('conversation_attributes')
     this.attributes = json.get('attributes')
+  }
+}
+
+/** The values that your site signed. `name` and `email` are empty if it did not sign them. */
+export class Identity {
+  readonly user: string
+  readonly name: string
+  readonly email: string
+
+  constructor(json: Json) {
+    this.user = json.get('user').asString()
+    this.name = json.get('name').asString()
+    this.email = json.get('email').asString()
   }
 }
 

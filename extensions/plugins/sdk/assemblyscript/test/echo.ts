@@ -8,6 +8,10 @@ export function run(input: Input, output: Output): void {
   output.snooze(u32(input.state.at(0).asNumber()))
   output.transfer('', 't2')
   output.note(input.session.attributes.get('plan').asString())
+  const identity = input.session.identity
+  if (identity) output.note(`${identity.user}|${identity.name}|${identity.email}`)
+  output.note(input.session.visitorAttributes.get('plan').asString())
+  output.note(input.session.conversationAttributes.get('email').asString())
   output.label(input.config('missing', 'fallback'))
   output.unlabel(input.session.labels[0])
   output.close(input.id)

@@ -61,7 +61,7 @@ pub struct Message {
     pub text: String,
 }
 
-/// A filter gets no labels or attributes.
+/// A filter gets no labels, identity or attributes.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Session {
@@ -69,7 +69,21 @@ pub struct Session {
     pub site: String,
     pub visitor: String,
     pub labels: Vec<String>,
+    /// Set if your site has verified the visitor. Use only this to look up private data.
+    pub identity: Option<Identity>,
+    pub visitor_attributes: BTreeMap<String, String>,
+    /// These include what a bot found in the visitor's messages.
+    pub conversation_attributes: BTreeMap<String, String>,
+    /// The identity and both kinds of attributes in one map.
     pub attributes: BTreeMap<String, String>,
+}
+
+/// The values that your site signed.
+#[derive(Debug, Deserialize)]
+pub struct Identity {
+    pub user: String,
+    pub name: Option<String>,
+    pub email: Option<String>,
 }
 
 #[derive(Debug, Deserialize)]

@@ -5,7 +5,7 @@
 mod input;
 mod output;
 
-pub use input::{Input, Message, Question, Response, Session};
+pub use input::{Identity, Input, Message, Question, Response, Session};
 pub use output::{Action, Output, Request};
 pub use serde_json::{self, Value, json};
 

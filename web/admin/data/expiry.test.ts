@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { activeSwitches, EXPIRY_SWITCHES, type Expiry, withRetention } from './expiry.ts'
+
+const off: Expiry = {
+  retention_days: 0,
+  expire_conversation_attributes: false,
+  expire_form_answers: false,
+  expire_inactive_customers: false,
+  expire_empty_sessions: false,
+}
+
+test('turning retention on preselects every switch that the user has not set', () => {
+  expect(activeSwitches({ ...off, ...withRetention(off, 90, new Set()) })).toEqual(EXPIRY_SWITCHES)
+  expect(withRetention(off, 90, new Set(['expire_form_answers'] as const))).not.toHaveProperty('expire_form_answers')
+  expect(withRetention(off, 0, new Set())).toEqual(off)
+})
+
+test('changing an existing retention period turns nothing on', () => {
+  expect(withRetention({ ...off, retention_days: 365 }, 90, new Set())).toEqual({ ...off, retention_days: 90 })
+})
+
+test('only empty sessions expire without a retention period', () => {
+  const on = { ...off, expire_inactive_customers: true, expire_empty_sessions: true }
+  expect(activeSwitches(on)).toEqual(['expire_empty_sessions'])
+})

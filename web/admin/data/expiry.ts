@@ -1,0 +1,29 @@
+// The rules of the retention form for the data that expires besides conversations.
+import type { SiteResponse } from '../../api/schemas.ts'
+
+export const EXPIRY_SWITCHES = [
+  'expire_conversation_attributes',
+  'expire_form_answers',
+  'expire_inactive_customers',
+  'expire_empty_sessions',
+] as const
+
+export type ExpirySwitch = (typeof EXPIRY_SWITCHES)[number]
+export type Expiry = SiteResponse<'SettingsView', 'retention_days' | ExpirySwitch>
+
+/**
+ * The edits for a new retention period. Turning retention on preselects every switch, except those that the user has
+ * set in this form. Turning it off again before saving takes that back.
+ */
+export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
+  const isTurnedOn = saved.retention_days === 0 && days > 0
+  const others = EXPIRY_SWITCHES.filter(name => !chosen.has(name))
+  return { retention_days: days, ...Object.fromEntries(others.map(name => [name, isTurnedOn || saved[name]])) }
+}
+
+/** The switches that take effect with these settings. */
+export function activeSwitches(settings: Expiry): ExpirySwitch[] {
+  return EXPIRY_SWITCHES.filter(
+    name => settings[name] && (settings.retention_days > 0 || name === 'expire_empty_sessions'),
+  )
+}
