@@ -235,9 +235,11 @@ impl Shard {
             | Command::Notice { .. }
             | Command::SendEncrypted { .. } => self.dispatch_send(rows, command)?,
             Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read)?,
-            Command::OpenSession { session, site, visitor, token } => {
-                self.open_session(rows, session, site, visitor, token)?
-            }
+            Command::OpenSession { .. }
+            | Command::Identify { .. }
+            | Command::SetIdentity { .. }
+            | Command::Logout { .. }
+            | Command::EndVisitorLogins { .. } => self.dispatch_login(rows, command)?,
             Command::Close { session, by } => self.close(rows, session, by, String::new())?,
             Command::Reassign { session, agent } => self.reassign(rows, session, agent)?,
             Command::CloseIfUnchanged { .. } | Command::ReassignIfUnchanged { .. } | Command::Release { .. } => {
@@ -274,13 +276,8 @@ impl Shard {
             }
             Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
             Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
-            Command::Identify { session, site, visitor, token, proof, until_ms } => {
-                self.identify(rows, session, (site, visitor, token), proof, until_ms)?
-            }
-            Command::SetIdentity { session, token, identity } => self.set_identity(rows, session, token, *identity)?,
             Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
             Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms)?,
-            Command::Logout { session, token } => self.logout(rows, session, token)?,
             Command::Merge { session, token, into } => self.merge(rows, session, token, into)?,
             Command::Prompt { session, site, prompt } => self.prompt(rows, session, site, *prompt)?,
             Command::Block { session, until_ms } => self.block(rows, session, until_ms)?,
@@ -288,7 +285,6 @@ impl Shard {
             Command::Archive { session, change } => self.archive(rows, session, *change)?,
             Command::Email { change } => self.email_change(rows, change)?,
             Command::PutSiteIfUnchanged { site, rules, before } => self.desk_change_site(rows, site, *rules, before)?,
-            Command::EndVisitorLogins { session } => self.end_visitor_logins(rows, session)?,
             Command::Agent { agent, change } => self.agent_change(rows, agent, *change)?,
             #[cfg(feature = "next")]
             Command::Tally { session } => self.tally(rows, session)?,

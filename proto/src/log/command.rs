@@ -10,7 +10,7 @@ use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
-use crate::model::desk::{About, RoutingRequest, SeatRules, SeatState, SiteRules, TeamRules};
+use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
@@ -25,6 +25,7 @@ use crate::version::VERSION_FIRST;
 use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
+pub use crate::log::mail::{Mail, MergedData};
 pub use crate::log::meta::{
     AccountChange, AgentRole, ChangedBy, ConfigChange, IdempotencyState, IdempotentResponse, IdentityMode, MetaBatch,
     MetaCommand, NodeAddress, NodeState, Role, SiteChange,
@@ -258,76 +259,6 @@ pub enum Command {
     Tally { session: SessionId },
 }
 
-/// A durable message from an actor of one shard to an actor of another.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum Mail {
-    /// Session to desk: find an agent for this conversation.
-    RequestAssignment { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
-    /// Session to desk: the conversation was closed. `agent`: whose seat becomes free.
-    ConversationClosed { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
-    /// Agent to desk: the agent's state has changed.
-    AgentState { site: SiteId, agent: AgentId, state: SeatState },
-    /// Desk to session: assign this agent, if the conversation's `part` is unchanged. `part` increases each time that
-    /// the conversation goes to another agent or back to the desk.
-    /// `turn` counts the desk's assignments. `team`: the team whose queue the conversation was in.
-    Assign { session: SessionId, conversation: u64, part: u64, agent: AgentId, turn: u64, team: TeamId },
-    /// Session to agent: the conversation is now yours.
-    Assigned { agent: AgentId, session: SessionId, conversation: u64 },
-    /// Session to agent: the conversation is over.
-    Unassigned { agent: AgentId, session: SessionId, conversation: u64 },
-    /// Session to desk: the conversation now belongs to this agent, wherever it was before.
-    Reassigned { site: SiteId, session: SessionId, conversation: u64, part: u64, agent: AgentId },
-    /// Desk to agent: an offer that the agent may accept until `until_ms`, in milliseconds since 1970.
-    Offered { agent: AgentId, session: SessionId, offer: u64, until_ms: u64 },
-    /// Desk to agent: the offer is withdrawn. `missed`: the agent did not answer in time, and is now away.
-    OfferWithdrawn { agent: AgentId, session: SessionId, offer: u64, missed: bool },
-    /// Desk to itself: continue matching after this lane, where the last command reached its work limit.
-    ContinueMatching { site: SiteId, urgency: u8, lane: u32 },
-    /// Session to desk: the assignment with this `turn` came too late, so the seat is free again.
-    AssignmentRejected { site: SiteId, session: SessionId, turn: u64 },
-    /// Session to desk: the conversation waits in the queue again, wherever it was before.
-    Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, request: Box<RoutingRequest> },
-    /// Desk to session: the conversation moves from agent `from` to `agent`, if its `part` is unchanged.
-    Transferred { session: SessionId, conversation: u64, part: u64, from: AgentId, agent: AgentId, turn: u64 },
-    /// Desk to agent: the agent has been offline for so long that the site's rules return their conversations to the
-    /// queue.
-    OfflineTimeout { agent: AgentId },
-    /// Agent to session: the agent is absent; the conversation returns to the queue.
-    Release { session: SessionId, conversation: u64, agent: AgentId },
-    /// Session to agent: the note at `seq` mentions the agent, who ignores it if they are not of that site.
-    Mentioned { agent: AgentId, site: SiteId, session: SessionId, seq: u64 },
-    /// Session to desk: a trigger has written to the visitor, or the visitor has answered it.
-    Prompted { site: SiteId, trigger: String, answered: bool },
-    /// Anonymous session to the visitor's own session, after their identity was verified.
-    /// `from` holds events up to `upto`.
-    Merged { session: SessionId, from: SessionId, site: SiteId, upto: u64, carried: Box<MergedData> },
-    /// Agent to session: the agent may no longer have conversations.
-    /// The conversation returns to the queue, with a note that says why.
-    AgentBarred { session: SessionId, conversation: u64, agent: AgentId },
-    /// Session to desk: a bot could not answer this question, and an agent replied before `closed_seq`. Version 4.
-    Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
-    /// Desk to session: the routing rules chose this team for the new conversation. Version 4.
-    Routed { session: SessionId, conversation: u64, team: TeamId },
-    /// Follows `Merged` if the conversation that continues is end-to-end encrypted. Version 4.
-    Encrypted { session: SessionId, from: SessionId },
-}
-
-/// The data that a session passes to the one that it is merged into.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct MergedData {
-    /// Names and values of the visitor's attributes.
-    pub attributes: Vec<(String, String)>,
-    pub about: About,
-    /// The last agent who had a conversation there.
-    pub agent: Option<AgentId>,
-    /// A conversation was open.
-    pub is_open: bool,
-    /// Everything that the visitor sends is refused until this time, in milliseconds since 1970.
-    pub blocked_ms: Option<u64>,
-    /// The visitor has unsubscribed from e-mails.
-    pub unsubscribed: bool,
-}
-
 crate::frozen!(Batch = 1, Event = 2, Mail = 4,);
 
 impl Command {
@@ -426,36 +357,6 @@ impl Command {
             Command::Email { change } => change.session().map(Target::Session),
             #[cfg(feature = "next")]
             Command::Tally { session } => Some(Target::Session(*session)),
-        }
-    }
-}
-
-impl Mail {
-    /// The actor that must get this mail.
-    pub fn target(&self) -> Target {
-        match self {
-            Mail::RequestAssignment { site, .. }
-            | Mail::ConversationClosed { site, .. }
-            | Mail::AgentState { site, .. }
-            | Mail::Reassigned { site, .. }
-            | Mail::ContinueMatching { site, .. }
-            | Mail::AssignmentRejected { site, .. }
-            | Mail::Prompted { site, .. }
-            | Mail::Review { site, .. }
-            | Mail::Requeued { site, .. } => Target::Desk(*site),
-            Mail::Assign { session, .. }
-            | Mail::Transferred { session, .. }
-            | Mail::Release { session, .. }
-            | Mail::AgentBarred { session, .. }
-            | Mail::Routed { session, .. }
-            | Mail::Encrypted { session, .. }
-            | Mail::Merged { session, .. } => Target::Session(*session),
-            Mail::Assigned { agent, .. }
-            | Mail::Unassigned { agent, .. }
-            | Mail::Offered { agent, .. }
-            | Mail::OfferWithdrawn { agent, .. }
-            | Mail::OfflineTimeout { agent }
-            | Mail::Mentioned { agent, .. } => Target::Agent(*agent),
         }
     }
 }

@@ -2,4 +2,5 @@
 
 pub mod command;
 mod event;
+mod mail;
 pub mod meta;
