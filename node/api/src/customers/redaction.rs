@@ -41,6 +41,7 @@ pub fn conversation_for(caller: &Caller, conversation: Conversation) -> Conversa
     Conversation {
         labels: Vec::new(),
         attributes: AttributesView::default(),
+        identity: None,
         rating: None,
         facts: Vec::new(),
         link: None,
