@@ -40,6 +40,7 @@ mod listeners;
 
 mod deployment;
 
+mod oidc_provider;
 mod passkeys;
 mod requests;
 

@@ -6,7 +6,6 @@ use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
-use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -178,7 +177,7 @@ impl MetaState {
                 account.link = None;
                 account.generation += 1;
                 row.password = String::new();
-                self.remove_sign_in(SignInOwner::Agent(agent));
+                self.retire_sign_in(agent);
                 self.remove_devices_of(agent);
             }
             AccountChange::EndLogins => account.generation += 1,

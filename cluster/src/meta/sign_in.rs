@@ -3,7 +3,7 @@
 
 use super::state::{MetaState, refused};
 use super::stored::sign_in_id;
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::{SecretBytes, TokenHash};
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
@@ -11,12 +11,26 @@ use proto::peer::MetaReply;
 /// The reason for a refusal after which the writer should read the record again.
 pub const SIGN_IN_CONFLICT: &str = "another request has changed the sign-in record";
 const RECORD_BYTES_MAX: usize = 48 << 10;
+const EMPTY_RECORD: &str = "{}";
+/// From this version on, a removed agent's record keeps their identity at the provider. If they had none, a node can
+/// store another hash by which to recognize them, once.
+const REMOVED_IDENTITIES_SINCE: u16 = 5;
 
 impl MetaState {
     /// The agent who is linked to an identity at a provider.
     pub fn agent_with_identity(&self, identity: &TokenHash) -> Option<AgentId> {
-        self.sign_ins.iter().find_map(|(owner, row)| match owner {
-            SignInOwner::Agent(agent) if row.identity.as_ref() == Some(identity) => Some(*agent),
+        self.agents_with_identity(*identity).find(|agent| !self.is_removed(*agent))
+    }
+
+    /// Whether any agent, even a removed one, has one of these identities, or has this name in the site.
+    pub fn is_known_person(&self, site: SiteId, identities: &[TokenHash], name: &str) -> bool {
+        let is_known = |identity: &TokenHash| self.agents_with_identity(*identity).next().is_some();
+        identities.iter().any(is_known) || self.agents_named(site, name).next().is_some()
+    }
+
+    fn agents_with_identity(&self, identity: TokenHash) -> impl Iterator<Item = AgentId> {
+        self.sign_ins.iter().filter_map(move |(owner, row)| match owner {
+            SignInOwner::Agent(agent) if row.identity == Some(identity) => Some(*agent),
             _ => None,
         })
     }
@@ -28,6 +42,14 @@ impl MetaState {
         }
         if row.revision.checked_sub(1) != Some(stored.map_or(0, |stored| stored.revision)) {
             return refused(SIGN_IN_CONFLICT);
+        }
+        if let SignInOwner::Agent(agent) = owner
+            && self.is_removed(agent)
+            && self.version() >= REMOVED_IDENTITIES_SINCE
+            && stored.is_none()
+        {
+            self.keep_identity(owner, row);
+            return MetaReply::Done;
         }
         let exists = match owner {
             SignInOwner::Cluster | SignInOwner::Operator => true,
@@ -53,7 +75,25 @@ impl MetaState {
         MetaReply::Done
     }
 
-    pub(super) fn remove_sign_in(&mut self, owner: SignInOwner) {
+    /// Deletes the record of a removed agent, except for the hash of their identity. That prevents single sign-on from
+    /// creating a new account for them.
+    pub(super) fn retire_sign_in(&mut self, agent: AgentId) {
+        let (owner, keeps_identity) = (SignInOwner::Agent(agent), self.version() >= REMOVED_IDENTITIES_SINCE);
+        let kept = self.sign_ins.get(&owner).filter(|_| keeps_identity).cloned();
+        self.remove_sign_in(owner);
+        if let Some(row) = kept {
+            self.keep_identity(owner, row);
+        }
+    }
+
+    fn keep_identity(&mut self, owner: SignInOwner, row: SignInRow) {
+        if row.identity.is_some() {
+            self.sign_ins.insert(owner, SignInRow { record: EMPTY_RECORD.into(), ..row });
+            self.sign_in_changed(owner);
+        }
+    }
+
+    fn remove_sign_in(&mut self, owner: SignInOwner) {
         if self.sign_ins.remove(&owner).is_some() {
             self.sign_in_secrets.remove(&owner);
             self.sign_in_changed(owner);
@@ -71,7 +111,6 @@ mod tests {
     use super::super::state::SECRET_KINDS;
     use super::super::state::tests::cluster;
     use super::*;
-    use proto::ids::SiteId;
     use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
 
     const ANN: SignInOwner = SignInOwner::Agent(AgentId(1));
@@ -106,6 +145,24 @@ mod tests {
         let (agent, by) = (AgentId(1), ChangedBy::Operator);
         state.apply(1, MetaCommand::ChangeAccount { agent, by, change: AccountChange::Removed });
         assert!(state.sign_in_secrets.is_empty() && put(&mut state, BOB, 1, 1, identity));
+    }
+
+    #[test]
+    fn a_removed_agent_stays_known_and_can_be_invited_again() {
+        for (version, is_kept) in [(4, false), (5, true)] {
+            let (mut state, identity) = (with_agents(), [9; 32]);
+            state.cluster.as_mut().unwrap().version = version;
+            assert!(put(&mut state, ANN, 1, 1, Some(identity)));
+            let (agent, by) = (AgentId(1), ChangedBy::Operator);
+            state.apply(1, MetaCommand::ChangeAccount { agent, by, change: AccountChange::Removed });
+            assert!(state.sign_in_secrets.is_empty() && state.agent_with_identity(&identity).is_none());
+            assert_eq!(state.is_known_person(SiteId(1), &[identity], "other"), is_kept);
+            assert!(state.is_known_person(SiteId(1), &[], "Ann"));
+            assert!(!state.is_known_person(SiteId(1), &[[8; 32]], "other"));
+            assert!(put(&mut state, BOB, 1, 1, Some(identity)));
+            assert_eq!(state.agent_with_identity(&identity), Some(AgentId(2)));
+            assert!(!put(&mut state, ANN, 2, 1, Some([8; 32])), "the kept identity cannot be replaced");
+        }
     }
 
     #[test]

@@ -79,6 +79,9 @@ pub struct Identity {
     aud: Value,
     #[serde(default)]
     iat: Value,
+    /// How the provider authenticated the user (RFC 8176).
+    #[serde(default)]
+    amr: Value,
     #[serde(skip)]
     access_token: String,
 }
@@ -87,6 +90,11 @@ impl Identity {
     /// The email address, if the provider has verified it.
     pub fn email(&self) -> Option<&str> {
         self.email.as_deref().filter(|_| self.is_verified() == Some(true))
+    }
+
+    /// Whether the provider reports that it checked more than one factor.
+    pub fn has_second_factor(&self) -> bool {
+        self.amr.as_array().is_some_and(|methods| methods.iter().any(|method| method.as_str() == Some("mfa")))
     }
 
     /// `None` if the claims do not state it.

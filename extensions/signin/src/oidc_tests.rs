@@ -66,6 +66,13 @@ fn a_token_for_another_client_is_refused() {
 }
 
 #[test]
+fn only_the_method_mfa_counts_as_a_second_factor() {
+    let case = Case::new();
+    let claims = [json!({ "amr": ["pwd", "mfa"] }), json!({ "amr": ["pwd"] }), json!({ "amr": "mfa" }), json!({})];
+    assert_eq!(claims.map(|claims| case.check(&claims).unwrap().has_second_factor()), [true, false, false, false]);
+}
+
+#[test]
 fn token_with_wrong_issuer_nonce_time_or_header_is_refused() {
     let (case, now) = (Case::new(), jsonwebtoken::get_current_timestamp());
     assert!(case.check(&json!({ "exp": now - 10 })).is_ok(), "clocks may differ");

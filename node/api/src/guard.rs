@@ -17,12 +17,24 @@ use node_base::util::secrets;
 use node_services::app::App;
 use node_services::audit::{self, Actor};
 use node_services::auth::access::{Access, Caller, Who, role_name};
-use node_services::auth::caller::{KEY_PREFIX, caller_of, invalid_token};
+use node_services::auth::caller::{KEY_PREFIX, caller_of, enrolling_caller_of, invalid_token};
 use node_services::auth::credentials::Permit;
 use node_services::http::body_budget::{self, Sender};
 use node_services::http::registry::Guard;
 use node_services::http::route::Route;
 use node_sockets::rate_limits::Key;
+
+/// The routes for an agent who does not yet have the second factor that their site requires.
+const ENROLLMENT_PATHS: [&str; 8] = [
+    "/v1/me/sign-in",
+    "/v1/me/sign-in/confirm",
+    "/v1/me/totp",
+    "/v1/me/passkeys",
+    "/v1/me/password",
+    "/v1/me/sso",
+    "/v1/me/logins",
+    "/v1/me/logins/{login}",
+];
 
 /// Guards the routes of a site's API.
 pub struct SiteGuard;
@@ -106,6 +118,9 @@ async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &Servic
         return caller_of(app, &key).await;
     }
     let token = secrets::credential(request.headers(), "Bearer").ok_or_else(invalid_token)?;
+    if route.is_some_and(|route| ENROLLMENT_PATHS.contains(&route.path)) {
+        return enrolling_caller_of(app, token).await;
+    }
     caller_of(app, token).await
 }
 

@@ -34,8 +34,8 @@ pub(crate) use members::accounts::{
 };
 pub(crate) use members::password_links::emails as link_emails;
 pub use members::password_links::{
-    CreatedPasswordLink, LINK_PATH, LinkBody, check as agent_of_link, new_link, revoke as revoke_link,
-    revoke_before as revoke_link_before, use_link,
+    CreatedPasswordLink, LINK_PATH, LinkBody, check as agent_of_link, new_link, revoke_before as revoke_link_before,
+    use_link,
 };
 pub(crate) use members::people::AgentPath;
 pub use members::profile::number_of as picture_number;

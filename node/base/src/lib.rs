@@ -12,5 +12,6 @@ pub mod roles;
 pub mod settings;
 pub mod setup_link;
 pub mod shedding;
+pub mod sign_in;
 pub mod telemetry;
 pub mod util;

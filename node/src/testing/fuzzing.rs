@@ -68,8 +68,11 @@ pub fn token(text: &str) {
         let written = match bearer {
             Bearer::Visitor { session, proven_by: None } => format!("v1.{session}.{secret}"),
             Bearer::Visitor { session, proven_by: Some(key) } => format!("v2.{session}.{key}.{secret}"),
-            Bearer::Agent { agent, generation: 0 } => format!("a1.{agent}.{secret}"),
-            Bearer::Agent { agent, generation } => format!("a2.{agent}.{generation}.{secret}"),
+            Bearer::Agent { agent, generation: 0, proof: None } => format!("a1.{agent}.{secret}"),
+            Bearer::Agent { agent, generation, proof: None } => format!("a2.{agent}.{generation}.{secret}"),
+            Bearer::Agent { agent, generation, proof: Some(proof) } => {
+                format!("a3.{agent}.{generation}.{}.{secret}", proof.name())
+            }
         };
         assert_eq!(written, text);
         assert_eq!(secrets::hash_token(text), hash);

@@ -8,14 +8,15 @@ use cluster::transport::{Listener, Socket as Stream};
 use futures_util::future::poll_fn;
 use futures_util::{SinkExt, StreamExt};
 use node_admin::api::verdict::{Health, assess};
-use node_api::gateway::{NewLogin, new_token, new_visitor};
+use node_api::gateway::new_visitor;
 use node_base::util::secrets;
 use node_search::Indexes;
-use node_sockets::connection::{Socket, take};
+use node_sockets::connection::{Socket, error_of, take};
 use node_sockets::push::Hub;
 use proto::client::ErrorInfo;
 use proto::ids::{AgentId, NodeId, SessionId, SiteId, TeamId};
 use proto::log::command::{Command, MetaCommand, NodeState, Party, Target};
+use proto::model::agent::AgentChange;
 use proto::model::desk::{SeatRules, TeamRules};
 use proto::peer::{MetaReply, Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -207,6 +208,7 @@ impl SimNode {
         }
     }
 
+    #[allow(clippy::disallowed_methods, reason = "the simulation has no HTTP routes, and its agents enter no password")]
     async fn log_in(&self, site: &str, name: String) -> anyhow::Result<Value> {
         self.cluster.meta_catch_up(META_TIMEOUT).await;
         let found = self.cluster.with_meta(|state| {
@@ -214,8 +216,18 @@ impl SimNode {
             state.agent_by_name(site, &name).map(|(agent, _)| (agent, site, state.generation(agent)))
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
-        let login = NewLogin { agent, site, name, generation, device: String::new() };
-        Ok(to_response(new_token(&self.cluster, login).await.map(|login| json!(login))))
+        let token = secrets::mint_agent_token(agent, generation, None)?;
+        let command = if self.cluster.version() >= 2 {
+            let change = AgentChange::LogIn { site, name, token: token.hash(), device: String::new() };
+            Command::Agent { agent, change: Box::new(change) }
+        } else {
+            Command::AgentLogin { agent, site, name, token: token.hash() }
+        };
+        let router = &self.cluster.router;
+        Ok(to_response(match router.call(router.shard_of(Target::Agent(agent)), ShardCall::Propose(command)).await {
+            ShardReply::Done => Ok(json!({ "agent": agent.to_string(), "token": token.expose() })),
+            reply => Err(error_of(&reply)),
+        }))
     }
 
     async fn propose_at_desk(&self, site: &str, command: impl FnOnce(SiteId) -> Command) -> anyhow::Result<Value> {

@@ -29,7 +29,8 @@ const PERSONAL_OR_SHARED: [&str; 4] = ["canned set", "canned remove", "views set
 /// The route that ends every login of its caller.
 const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
 /// Routes that end the logins of the agent in the path. No other route could be tested as that agent afterward.
-const ENDS_AGENT: [&str; 4] = ["agents suspend", "agents remove", "agents log-out", "agents reset-factors"];
+const ENDS_AGENT: [&str; 5] =
+    ["agents suspend", "agents remove", "agents log-out", "agents reset-factors", "agents reset-sign-in"];
 
 /// IDs and names that exist in the first site.
 struct Resources {
@@ -142,7 +143,8 @@ fn experiment(control: &str) -> Value {
 pub fn sign_in_body(words: &str) -> Option<Value> {
     let passkey = json!({ "id": "x", "client_data": "x", "authenticator_data": "x", "public_key": "x" });
     Some(match words {
-        "me confirm" => json!({ "password": "not the right one" }),
+        "me confirm" => json!({ "password": "not the right one", "code": "123456", "passkey": { "id": "x",
+            "client_data": "x", "authenticator_data": "x", "signature": "x", "user_handle": "x" } }),
         "me remove-sign-in" => json!({ "confirmation": "x", "method": "totp" }),
         "me set-totp" => json!({ "confirmation": "x", "code": "123456" }),
         "me add-passkey" => json!({ "confirmation": "x", "name": "x", "passkey": passkey }),

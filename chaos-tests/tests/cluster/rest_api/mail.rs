@@ -1,6 +1,8 @@
 //! Tests of emails on real nodes while leaders are killed. The mail server refuses temporarily and permanently, stalls,
 //! and drops connections.
 
+/// Single sign-on, resets of an account, and notices of changes.
+mod account_access;
 /// Emails that start a conversation.
 mod mailbox;
 /// Invitations and password resets.

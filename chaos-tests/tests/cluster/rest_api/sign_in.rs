@@ -1,6 +1,7 @@
-//! Tests second factors on real nodes. The browser tests cover passkeys and single sign-on.
+//! Tests second factors on real nodes. `mail::account_access` covers single sign-on, and the browser tests
+//! cover passkeys.
 
-use super::password_links::create_link;
+use super::password_links::{NEW_PASSWORD, create_link};
 use super::restores::{backup_dir, restore};
 use super::*;
 use crate::passkeys;
@@ -11,7 +12,7 @@ use totp_rs::{Builder, Secret};
 const CODE_PATH: &str = "/v1/agents/login/code";
 
 /// An authenticator app.
-struct Authenticator {
+pub(super) struct Authenticator {
     /// The code for the time step after that of `first_code`. It stays valid for at least a minute.
     next_code: String,
     first_code: String,
@@ -38,18 +39,40 @@ async fn ticket(cluster: &Cluster) -> anyhow::Result<Value> {
     Ok(refusal["ticket"].clone())
 }
 
-async fn confirm(cluster: &Cluster, token: &str) -> anyhow::Result<Value> {
+pub(super) async fn confirm(cluster: &Cluster, token: &str) -> anyhow::Result<Value> {
     call_ok(cluster, token, "POST", "/v1/me/sign-in/confirm", Some(json!({ "password": PASSWORD }))).await
 }
 
 /// Creates ann with an authenticator app. Returns her ID and token, the app, and her recovery codes.
 async fn ann_with_totp(cluster: &Cluster) -> anyhow::Result<(AgentId, String, Authenticator, Value)> {
     let (ann, token) = add_account(cluster, SITE, "ann", "agent").await?;
-    let confirmed = confirm(cluster, &token).await?;
+    let (app, recovery_codes) = add_totp(cluster, &token).await?;
+    Ok((ann, token, app, recovery_codes))
+}
+
+/// Adds an account's first factor. Returns the app and the recovery codes.
+pub(super) async fn add_totp(cluster: &Cluster, token: &str) -> anyhow::Result<(Authenticator, Value)> {
+    let confirmed = confirm(cluster, token).await?;
     let app = Authenticator::scan(&confirmed["totp"])?;
     let body = json!({ "confirmation": confirmed["confirmation"], "code": app.first_code });
-    let enabled = call_ok(cluster, &token, "PUT", "/v1/me/totp", Some(body)).await?;
-    Ok((ann, token, app, enabled["recovery_codes"].clone()))
+    let enabled = call_ok(cluster, token, "PUT", "/v1/me/totp", Some(body)).await?;
+    Ok((app, enabled["recovery_codes"].clone()))
+}
+
+pub(super) async fn confirm_with_code(cluster: &Cluster, token: &str, code: &Value) -> anyhow::Result<Value> {
+    let body = json!({ "password": PASSWORD, "code": code });
+    call_ok(cluster, token, "POST", "/v1/me/sign-in/confirm", Some(body)).await
+}
+
+pub(super) async fn status_of(cluster: &Cluster, token: &str) -> anyhow::Result<u16> {
+    Ok(call_any(cluster, token, "GET", "/v1/me", None).await?.status)
+}
+
+/// Returns who caused the site's audit entries for a target, with each phase and status.
+async fn audited(cluster: &Cluster, target: &str) -> anyhow::Result<Vec<Value>> {
+    let log = admin_call(cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit"), &Value::Null).await?;
+    let entries = log["entries"].as_array().context("no entries")?.iter().filter(|entry| entry["target"] == target);
+    Ok(entries.map(|entry| json!([entry["who"], entry["phase"], entry["status"]])).collect())
 }
 
 #[tokio::test]
@@ -89,26 +112,90 @@ async fn wrong_codes_are_audited_until_the_account_is_blocked() -> anyhow::Resul
     for status in [422, 422, 422, 422, 422, 429] {
         ensure!(post(&cluster, 1, CODE_PATH, guess.clone()).await?.0 == status);
     }
-    let log = admin_call(&cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit"), &Value::Null).await?;
-    let entries = log["entries"].as_array().context("no entries")?.iter().filter(|entry| entry["route"] == CODE_PATH);
-    let found: Vec<Value> = entries.map(|entry| json!([entry["who"], entry["phase"], entry["status"]])).collect();
-    ensure!(found == vec![json!([format!("agent:{ann}"), "refused", 422]); 5], "{log}");
+    let found = audited(&cluster, CODE_PATH).await?;
+    ensure!(found == vec![json!([format!("agent:{ann}"), "refused", 422]); 5], "{found:?}");
     Ok(())
 }
 
 #[tokio::test]
-async fn password_link_does_not_bypass_the_second_factor() -> anyhow::Result<()> {
+async fn password_link_changes_nothing_before_the_second_factor() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    let (ann, _, app, _) = ann_with_totp(&cluster).await?;
-    let earlier = ticket(&cluster).await?;
-    let body = json!({ "link": create_link(&cluster, &owner, ann).await?, "password": "another long passphrase" });
-    let (status, refusal) = post(&cluster, 1, "/v1/agents/password", body).await?;
-    ensure!(status == 401 && refusal["token"].is_null(), "{refusal}");
-    for (ticket, expected) in [(&earlier, 422), (&refusal["ticket"], 200)] {
-        let response = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": app.next_code })).await?;
-        ensure!(response.0 == expected, "a new password must invalidate earlier tickets: {response:?}");
+    let (ann, token, app, recovery_codes) = ann_with_totp(&cluster).await?;
+    let start = async || {
+        let body = json!({ "link": create_link(&cluster, &owner, ann).await?, "password": NEW_PASSWORD });
+        let (status, refusal) = post(&cluster, 1, "/v1/agents/password", body).await?;
+        ensure!(status == 401 && refusal["token"].is_null(), "{refusal}");
+        anyhow::Ok(refusal["ticket"].clone())
+    };
+    let (replaced, pending) = (start().await?, start().await?);
+    ensure!(status_of(&cluster, &token).await? == 200, "the link has ended a login");
+    let earlier = ticket(&cluster).await.context("the link has replaced the password")?;
+    let (next, recovery) = (&json!(app.next_code), &recovery_codes[0]);
+    for (ticket, code, expected) in [(&replaced, next, 422), (&pending, next, 200), (&earlier, recovery, 422)] {
+        let response = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": code })).await?;
+        ensure!(response.0 == expected, "{response:?}");
     }
+    ensure!(status_of(&cluster, &token).await? == 401);
+    let login = json!({ "site": SITE, "name": "ann", "password": NEW_PASSWORD });
+    ensure!(post(&cluster, 1, "/v1/agents/login", login).await?.1["ticket"].is_string());
+    let found = audited(&cluster, "/v1/agents/password").await?;
+    ensure!(found.len() == 2 && found.contains(&json!([format!("agent:{ann}"), "done", 200])), "{found:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_first_factor_ends_other_logins_and_guards_later_changes() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, token) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let older = http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
+    let (_, recovery_codes) = add_totp(&cluster, &token).await?;
+    ensure!([status_of(&cluster, &older).await?, status_of(&cluster, &token).await?] == [401, 200]);
+    ensure!(older.contains(".pwd.") && status_of(&cluster, &older.replace(".pwd.", ".mfa.")).await? == 401);
+    let mut email = json!({ "email": "ann@shop.example", "password": PASSWORD });
+    for (method, path, body, kind) in [
+        ("POST", "/v1/me/sign-in/confirm", json!({ "password": PASSWORD }), "problem:code-required"),
+        ("POST", "/v1/me/sign-in/confirm", json!({ "password": PASSWORD, "code": "12345" }), "problem:wrong-code"),
+        ("PUT", "/v1/me/email", email.clone(), "problem:code-required"),
+    ] {
+        let refusal = call_any(&cluster, &token, method, path, Some(body)).await?;
+        ensure!(refusal.status == 422 && refusal.text().contains(kind), "{path}: {}", refusal.text());
+    }
+    email["confirmation"] = confirm_with_code(&cluster, &token, &recovery_codes[0]).await?["confirmation"].take();
+    call_ok(&cluster, &token, "PUT", "/v1/me/email", Some(email)).await?;
+
+    // A login that has passed the factor keeps that proof when it changes the password.
+    let change = json!({ "old": PASSWORD, "new": NEW_PASSWORD });
+    let renewed = call_ok(&cluster, &token, "PUT", "/v1/me/password", Some(change)).await?;
+    ensure!(status_of(&cluster, renewed["token"].as_str().context("no token")?).await? == 200);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn older_logins_must_enroll_when_the_site_requires_a_factor() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (ann, token) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/sign-in", Some(json!({ "require_second_factor": true }))).await?;
+    let closed = wait::until("the socket is closed", DEFAULT_TIMEOUT, async || console.received.lock().broken.clone());
+    ensure!(closed.await? == "unauthorized");
+    let key = Some(json!({ "name": "crm", "scopes": ["desk:read"] }));
+    let refusal = call_any(&cluster, &owner, "POST", "/v1/keys", key.clone()).await?;
+    ensure!(refusal.status == 401 && refusal.text().contains("second-factor-required"), "{}", refusal.text());
+    add_totp(&cluster, &owner).await?;
+    call_ok(&cluster, &owner, "POST", "/v1/keys", key).await?;
+
+    let change = json!({ "old": PASSWORD, "new": PASSWORD });
+    let refusal = json_of(&call_any(&cluster, &token, "PUT", "/v1/me/password", Some(change)).await?)?;
+    let ticket = &refusal["ticket"];
+    ensure!(ticket.is_string() && refusal["token"].is_null(), "{refusal}");
+    let (_, options) = post(&cluster, 1, "/v1/agents/login/options", json!({ "ticket": ticket })).await?;
+    let code = Authenticator::scan(&options["setup"])?.first_code;
+    let (_, signed_in) = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": code })).await?;
+    ensure!(status_of(&cluster, signed_in["token"].as_str().context("no token")?).await? == 200);
+    let found = audited(&cluster, "/v1/agents/login/code?setup=totp").await?;
+    ensure!(found.contains(&json!([format!("agent:{ann}"), "done", 200])), "{found:?}");
     Ok(())
 }
 
@@ -131,22 +218,29 @@ async fn restore_does_not_disable_second_factors() -> anyhow::Result<()> {
 async fn factor_reset_ends_logins_and_a_site_can_require_a_new_one() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    let (ann, token, ..) = ann_with_totp(&cluster).await?;
+    let (ann, token, _, recovery_codes) = ann_with_totp(&cluster).await?;
     let status = async |token: &str, method, path: &str, body| call_any(&cluster, token, method, path, body).await;
     let required = json!({ "require_second_factor": true });
     let settings = call_ok(&cluster, &owner, "PUT", "/v1/sign-in", Some(required)).await?;
     ensure!(settings["with_second_factor"] == json!([ann.to_string()]), "{settings}");
-    for (confirmer, cause) in [(&owner, "confirmation"), (&token, "requires a second factor")] {
-        let body = json!({ "confirmation": confirm(&cluster, confirmer).await?["confirmation"], "method": "totp" });
+    let confirmed = confirm_with_code(&cluster, &token, &recovery_codes[0]).await?;
+    for (confirmed, cause) in [(&confirm(&cluster, &owner).await?, "confirmation"), (&confirmed, "requires a second")] {
+        let body = json!({ "confirmation": confirmed["confirmation"], "method": "totp" });
         let refusal = status(&token, "POST", "/v1/me/sign-in/remove", Some(body)).await?;
         ensure!(refusal.status == 422 && refusal.text().contains(cause), "{}", refusal.text());
     }
-    let confirmed = confirm(&cluster, &token).await?;
+    add_totp(&cluster, &owner).await?;
     let register = async |host: &str| passkeys::register(&cluster.node(1).client, host, &token, &confirmed).await;
     let foreign = register("chat.other.example").await?;
     ensure!(foreign.status == 422 && foreign.text().contains("another address"), "{}", foreign.text());
     let added = register(passkeys::DOMAIN).await?;
     ensure!(added.status == 200, "{}", added.text());
+    for (base_url, host, expected) in
+        [("https://chat.other.example", passkeys::DOMAIN, 422), ("https://chat.shop.example/desk", "other", 200)]
+    {
+        call_ok(&cluster, &owner, "PUT", "/v1/mail", Some(json!({ "base_url": base_url }))).await?;
+        ensure!(register(host).await?.status == expected, "the configured address must decide: {base_url}");
+    }
     let own_reset = status(&owner, "DELETE", &format!("/v1/agents/{olga}/second-factors"), None).await?;
     ensure!(own_reset.status == 403, "a stolen token must not remove its own second factor");
     cluster.command(&["admin", "agents", "reset-factors", &ann.to_string()], "").await?;
@@ -166,8 +260,12 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
     admin_call(&cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
     let prepared = admin_call(&cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;
     let app = Authenticator::scan(&prepared["totp"])?;
-    admin_call(&cluster, "PUT", "/admin/v1/totp", &json!({ "setup": prepared["setup"], "code": app.first_code }))
-        .await?;
+    let created =
+        admin_call(&cluster, "POST", "/admin/v1/api-tokens", &json!({ "name": "ci", "role": "admin" })).await?;
+    let api_token = created["token"].as_str().context("no token")?;
+    let enable = json!({ "setup": prepared["setup"], "code": app.first_code });
+    let enabled = json_of(&call(address, api_token, "PUT", "/admin/v1/totp", Some(&enable)).await?)?;
+    let derived = enabled["token"].as_str().context("no token")?;
     let basic = format!("Basic {}", Base64::encode_string(format!("admin:{PASSWORD}").as_bytes()));
     let sign_in = async |header: (&str, &str)| {
         let mut connection = chaos_tests::http::Connection::open(address).await?;
@@ -178,6 +276,12 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
     ensure!(sign_in(("Everdesk-Code", &app.next_code)).await?["type"] == "urn:everdesk:problem:used-code");
     let token = session["token"].as_str().context("no token")?;
     ensure!(call(address, token, "GET", "/admin/v1/cluster", None).await?.status == 200);
+    for token in [token, api_token, derived] {
+        let renewed = call(address, token, "POST", "/admin/v1/totp/sign-in", None).await?;
+        ensure!(renewed.status == 403, "a token was exchanged for another: {}", renewed.text());
+    }
+    cluster.command(&["admin", "api-tokens", "revoke", "ci"], "").await?;
+    ensure!(call(address, derived, "GET", "/admin/v1/cluster", None).await?.status == 401, "it outlived its parent");
     cluster.command(&["admin", "totp", "disable"], "").await?;
     ensure!(call(address, token, "GET", "/admin/v1/cluster", None).await?.status == 401);
     ensure!(chaos_tests::http::get(address, "/admin/v1/cluster", &[("Authorization", &basic)]).await?.status == 200);

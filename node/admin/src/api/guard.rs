@@ -8,7 +8,7 @@ use actix_web::middleware::Next;
 use actix_web::web::Data;
 use actix_web::{HttpMessage, HttpRequest, ResponseError};
 use base64ct::{Base64, Encoding};
-use node_api::sign_in::operator;
+use node_api::sign_in::operator::{self, Parent};
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_services::app::App;
@@ -74,7 +74,9 @@ impl Guard for OperatorGuard {
 }
 
 async fn caller(app: &Data<App>, request: &HttpRequest) -> Result<Bearer, Problem> {
-    if let Some(bearer) = bearer(app, request).or_else(|| with_session(app, request)) {
+    if let Some(token) = secrets::credential(request.headers(), "Bearer")
+        && let Some(bearer) = bearer(app, secrets::hash_token(token)).or_else(|| with_session(app, token))
+    {
         return Ok(bearer);
     }
     let denied = || Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required");
@@ -83,9 +85,11 @@ async fn caller(app: &Data<App>, request: &HttpRequest) -> Result<Bearer, Proble
     Ok(bearer)
 }
 
-/// Checks a session token, which was issued in exchange for the admin password and a code.
-fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
-    let token = secrets::credential(request.headers(), "Bearer").filter(|token| operator::is_session(app, token))?;
+/// Checks a session token, which was issued in exchange for another credential and acts as that credential.
+fn with_session(app: &App, token: &str) -> Option<Bearer> {
+    if let Parent::Token(parent) = operator::session_parent(app, token)? {
+        return bearer(app, parent);
+    }
     let stored =
         app.cluster.with_meta(|state| Some(secrets::hash_token(&state.cluster.as_ref()?.admin_password)))??;
     let (hash, credential) = (secrets::hash_token(token), Credential::Password(stored));
@@ -93,8 +97,7 @@ fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
 }
 
 /// Authenticates a bearer token: this node's own, the founder token, or one that an admin created.
-fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
-    let hash = secrets::hash_token(secrets::credential(request.headers(), "Bearer")?);
+fn bearer(app: &App, hash: TokenHash) -> Option<Bearer> {
     let found = app.cluster.with_meta(|state| {
         let founder = state.cluster.as_ref().map(|row| row.admin_token);
         let api_token = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));

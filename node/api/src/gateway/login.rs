@@ -1,29 +1,19 @@
 //! Logs agents in with site, name and password. Invariant: an unknown name takes as much time as a wrong password.
 
-use crate::LoggedIn;
-use crate::sign_in::{Denied, Proof, admit};
+use crate::sign_in::{Denied, admit_with_password};
 use actix_web::web::{Data, Json};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
-use cluster::node::ClusterNode;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_base::telemetry::excerpt;
-use node_base::util::secrets::{self, Bearer};
+use node_base::util::secrets;
 use node_services::app::App;
 use node_services::audit;
 use node_services::auth::login_limit::Account;
-use node_sockets::connection::error_of;
 use proto::client::{ErrorCode, ErrorInfo};
-use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AgentRole, Command, Target};
-use proto::model::agent::AgentChange;
-use proto::model::audit::{AuditAction, AuditPhase};
-use proto::peer::{ShardCall, ShardReply};
 use std::time::{Duration, Instant};
 
 /// The path of the login.
 pub const PATH: &str = "/v1/agents/login";
-/// The retry delay if the audit log cannot record the login.
-const AUDIT_RETRY: Duration = Duration::from_millis(500);
 
 #[derive(serde::Deserialize)]
 pub struct Login {
@@ -80,7 +70,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
     });
     let done = match checked.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")))
     {
-        Ok(account) => admit(&app, &request, account, Proof::Password, PATH).await.map_err(with_error_code),
+        Ok(account) => admit_with_password(&app, &request, account, PATH).await.map_err(with_error_code),
         Err(error) => Err(Denied::Error(error)),
     };
     let outcome = match &done {
@@ -111,71 +101,4 @@ fn with_error_code(denied: Denied) -> Denied {
         _ => ErrorCode::Unauthorized,
     };
     Denied::Error(ErrorInfo::new(code, problem.detail))
-}
-
-/// Records a sign-in or its refusal in the site's audit log.
-/// # Errors
-/// The audit log cannot be written now.
-pub async fn audit_login(
-    cluster: &ClusterNode,
-    (agent, site, role): (AgentId, SiteId, AgentRole),
-    address: String,
-    path: &'static str,
-    phase: AuditPhase,
-) -> Result<(), ErrorInfo<'static>> {
-    let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
-    let entry = AuditAction {
-        act,
-        phase,
-        who: format!("agent:{agent}"),
-        role: node_services::auth::access::role_name(role).to_owned(),
-        address,
-        node: cluster.me.to_string(),
-        method: "POST".into(),
-        route: path.into(),
-        target: path.into(),
-        body: None,
-    };
-    let unavailable =
-        |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log is temporarily unavailable", AUDIT_RETRY);
-    cluster.write_audit(site, entry).await.map(drop).map_err(unavailable)
-}
-
-/// Returns the client's `User-Agent`, for the list of logins.
-pub fn device_of(request: &HttpRequest) -> String {
-    let user_agent = request.headers().get("user-agent").and_then(|value| value.to_str().ok());
-    user_agent.unwrap_or_default().chars().filter(|c| !c.is_control()).collect()
-}
-
-/// The login of an authenticated agent.
-pub struct NewLogin {
-    pub agent: AgentId,
-    pub site: SiteId,
-    pub name: String,
-    /// The account's generation when the password was checked. If the password was changed since, the token is not
-    /// valid.
-    pub generation: u32,
-    pub device: String,
-}
-
-/// Creates and stores a token. For an agent who is not signed in yet, call `sign_in::admit`, which checks the second
-/// factor.
-/// # Errors
-/// The cluster is unavailable.
-pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<LoggedIn, ErrorInfo<'static>> {
-    let NewLogin { agent, site, name, generation, device } = login;
-    let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
-    let token = secrets::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
-    let hash = token.hash();
-    let command = if cluster.version() >= 2 {
-        Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token: hash, device }) }
-    } else {
-        Command::AgentLogin { agent, site, name, token: hash }
-    };
-    let shard = cluster.router.shard_of(Target::Agent(agent));
-    match cluster.router.call(shard, ShardCall::Propose(command)).await {
-        ShardReply::Done => Ok(LoggedIn { agent: agent.to_string(), token: token.expose().to_owned() }),
-        ShardReply::Refused(_) => Err(fault()),
-        no_answer => Err(error_of(&no_answer)),
-    }
 }

@@ -15,7 +15,6 @@ mod public_questions;
 mod widget;
 
 pub use chat::session_of;
-pub use login::{NewLogin, audit_login, device_of, new_token};
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
 pub use pictures::kept as stored_picture;

@@ -155,7 +155,7 @@ async fn verified_visitor(
     // Nodes of version 1 cannot read a token that names its key.
     let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);
     let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
-    let token = secrets::mint_token(Bearer::Visitor { session, proven_by }).map_err(|_| internal_error())?;
+    let token = secrets::mint_visitor_token(session, proven_by).map_err(|_| internal_error())?;
     let command = Command::Identify { session, site, visitor, token: token.hash(), proof, until_ms };
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(app, shard, ShardCall::Propose(command)).await {
@@ -290,7 +290,7 @@ fn new_visitor_id(cluster: &ClusterNode, site: SiteId) -> Result<VisitorId, Erro
 async fn open(cluster: &ClusterNode, site: SiteId) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let (router, visitor) = (&cluster.router, new_visitor_id(cluster, site)?);
     let session = session_of(site, visitor);
-    let token = secrets::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| internal_error())?;
+    let token = secrets::mint_visitor_token(session, None).map_err(|_| internal_error())?;
     let command = Command::OpenSession { session, site, visitor, token: token.hash() };
     let shard = router.shard_of(Target::Session(session));
     match router.call(shard, ShardCall::Propose(command)).await {

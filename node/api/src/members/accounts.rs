@@ -3,21 +3,24 @@
 //! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
 
 use super::agents::CreatedAgent;
+use super::change_notice::ChangeNotice;
 use super::password_links;
 use super::people::{AgentPath, higher_role_error};
-use crate::gateway::{NewLogin, device_of, new_token};
 use crate::names::agent_of;
 use crate::routing::seat::call_agent;
-use crate::sign_in::{Denied, Proof, admit, check_passwords_allowed};
+use crate::sign_in::{Denied, admit_after_password_change, admit_with_password, check_passwords_allowed};
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
+use node_base::sign_in::Login;
 use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
+use node_services::auth::credentials::Credential;
 use node_services::auth::login_limit::{Account, Queue};
+use node_services::email::Changed;
 use node_services::http::extractors::Answer;
 use node_services::passwords::{self, busy};
 use node_services::resources;
@@ -41,9 +44,13 @@ pub fn changed_by(caller: &Caller) -> ChangedBy {
 }
 
 pub fn me(caller: &Caller) -> Result<AgentId, Problem> {
-    match caller.who {
-        Who::Agent { agent, .. } => Ok(agent),
-        Who::Key { .. } => {
+    login_of(caller).map(|login| login.agent)
+}
+
+pub fn login_of(caller: &Caller) -> Result<Login, Problem> {
+    match caller.credential {
+        Credential::Login(login) => Ok(login),
+        Credential::Key(_) | Credential::Operator(_) | Credential::Password(_) => {
             Err(Problem::new(StatusCode::FORBIDDEN, "API keys have no password or logins: sign in as an agent"))
         }
     }
@@ -107,23 +114,26 @@ pub struct LoggedIn {
 }
 
 /// Sets the caller's own password. This revokes all earlier logins, including the current one, so the response contains
-/// a new token.
+/// a new token, or a ticket if the current login has not passed a second factor that a sign-in would need.
 pub async fn set_password(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
     body: Json<PasswordBody>,
-) -> Answer<LoggedIn> {
-    let agent = me(&caller)?;
+) -> Result<Json<LoggedIn>, Denied> {
+    let login = login_of(&caller)?;
+    let agent = login.agent;
     check_passwords_allowed(&app, agent)?;
     let PasswordBody { old, new } = body.into_inner();
     if !check_password(&app, agent, &request, old).await? {
-        return Err(Problem::refused("old: the current password is incorrect"));
+        return Err(Problem::refused("old: the current password is incorrect").into());
     }
     let name = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.name.clone()))?.unwrap_or_default();
     let new = passwords::hash_new(&app, Queue::Site(caller.site), &name, new).await?;
+    let notice = ChangeNotice::prepare(&app, agent).await;
     change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
-    log_in(&app, agent, &request).await
+    notice.send(&app, Changed::Password);
+    admit_after_password_change(&app, &request, login).await.map(Json).map_err(explain_password_was_set)
 }
 
 /// Whether this is the current password of an agent who is signed in.
@@ -160,7 +170,7 @@ pub fn too_many(detail: &str, wait: Duration) -> Problem {
     Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
 }
 
-/// Signs in an agent who has just set a password with a link.
+/// Signs in an agent whose account was just created with a password.
 /// # Errors
 /// A second factor is required, or the cluster is unavailable. The password stays set.
 pub async fn log_in_after_password(
@@ -170,26 +180,14 @@ pub async fn log_in_after_password(
     path: &'static str,
 ) -> Result<Json<LoggedIn>, Denied> {
     let generation = read_meta(app, |state| state.generation(agent))?;
-    match admit(app, request, (agent, generation), Proof::Password, path).await {
-        Err(Denied::Error(_)) => Err(sign_in_later_error().into()),
-        admitted => admitted.map(Json),
+    admit_with_password(app, request, (agent, generation), path).await.map(Json).map_err(explain_password_was_set)
+}
+
+fn explain_password_was_set(denied: Denied) -> Denied {
+    match denied {
+        Denied::Error(_) => Problem::unavailable("the password was set: wait a moment, then sign in with it").into(),
+        other => other,
     }
-}
-
-/// Creates a token for an agent whose account was just changed.
-async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answer<LoggedIn> {
-    let known = read_meta(app, |state| {
-        state.active_agent(agent).map(|row| (row.site, row.name.clone(), state.generation(agent)))
-    })?;
-    let (site, name, generation) = known.ok_or_else(|| Problem::not_found("no such agent"))?;
-    let login = NewLogin { agent, site, name, generation, device: device_of(request) };
-    let cluster = app.cluster.clone();
-    let created = app.on_cluster_runtime(async move { new_token(&cluster, login).await }).await;
-    created.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
-}
-
-fn sign_in_later_error() -> Problem {
-    Problem::unavailable("the password was set: wait a moment, then sign in with it")
 }
 
 pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
@@ -198,11 +196,27 @@ pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
 
 pub async fn logins_of(app: &Data<App>, caller: &Caller) -> Result<Logins, Problem> {
     let agent = me(caller)?;
-    let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
-    let mut found: Logins = ask(app, leader, &LoginsRequest { agent }).await?;
+    let mut found = list_logins(app, agent).await?;
     let current = name_of(&caller.hash);
     found.logins.iter_mut().for_each(|login| login.current = login.login == current);
     Ok(found)
+}
+
+async fn list_logins(app: &App, agent: AgentId) -> Result<Logins, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
+    ask(app, leader, &LoginsRequest { agent }).await
+}
+
+/// Ends an agent's logins, except for the one with the name `kept`.
+/// # Errors
+/// The agent's shard has no leader.
+pub async fn end_other_logins(app: &App, agent: AgentId, kept: Option<u64>) -> Result<(), Problem> {
+    let logins = list_logins(app, agent).await?.logins;
+    let names = logins.iter().filter_map(|view| u64::from_str_radix(&view.login, 16).ok());
+    for login in names.filter(|login| Some(*login) != kept) {
+        call_agent(app, agent, Command::Agent { agent, change: Box::new(AgentChange::LogOut { login }) }).await?;
+    }
+    Ok(())
 }
 
 #[derive(Debug, Deserialize)]

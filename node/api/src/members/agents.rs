@@ -1,5 +1,6 @@
 //! Lists and creates agents' accounts, for both the site API and the admin API.
 
+use super::change_notice::ChangeNotice;
 use actix_web::web::Json;
 use cluster::meta::MetaState;
 use node_base::http::paging::{id_of, limit, truncate_page};
@@ -7,6 +8,7 @@ use node_base::roles::Role;
 use node_services::app::App;
 use node_services::appearance::widget_view::ProfileView;
 use node_services::auth::login_limit::Queue;
+use node_services::email::Changed;
 use node_services::http::extractors::Answer;
 use node_services::passwords;
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
@@ -96,6 +98,10 @@ pub async fn create_agent(
         let (id, row) = state.site_by_name(&site)?;
         Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))
     })?;
+    let notice = match &known {
+        Some((_, Some((agent, _)))) => Some(ChangeNotice::prepare(app, *agent).await),
+        _ => None,
+    };
     let command = match known.unwrap_or((site, None)) {
         // Unlike `AddAgent`, this also revokes the agent's password link.
         (_, Some((agent, _))) if app.cluster.version() >= 2 => {
@@ -103,10 +109,11 @@ pub async fn create_agent(
         }
         (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },
     };
-    match propose(app, command).await? {
-        MetaReply::Agent { agent } => Ok(Json(CreatedAgent { agent })),
-        _ => Err(unexpected()),
+    let MetaReply::Agent { agent } = propose(app, command).await? else { return Err(unexpected()) };
+    if let Some(notice) = notice {
+        notice.send(app, Changed::Password);
     }
+    Ok(Json(CreatedAgent { agent }))
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

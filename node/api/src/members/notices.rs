@@ -70,7 +70,7 @@ fn login_of(app: &App, caller: &Caller) -> Result<(AgentId, u32, String), Proble
         return Err(Problem::unavailable(UPGRADE_PENDING_TEXT));
     }
     match caller.credential {
-        Credential::Login { agent, generation, token } => Ok((agent, generation, notices::login_text(&token))),
+        Credential::Login(login) => Ok((login.agent, login.generation, notices::login_text(&login.token))),
         _ => Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot receive push notifications")),
     }
 }

@@ -1,44 +1,40 @@
-//! Decides whether an agent who has passed one step of a sign-in gets a token, or a ticket for the second step.
-//! Invariant: an account with a second factor gets no token without it, whatever the first step was.
+//! Issues agents' tokens, or a ticket if the sign-in needs a second step.
+//! Invariant: an account with a second factor gets no token without it, and a link changes nothing before it passes.
 
+use super::audit::{SIGNED_IN, Step};
 use super::expired;
 use crate::LoggedIn;
-use crate::gateway::{NewLogin, audit_login, device_of, new_token};
-use actix_web::http::StatusCode;
+use crate::members::password_links::{LinkUse, NewMethod, check as check_link};
+use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use cluster::meta::AgentRow;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse_with, refuse_with_ticket};
+use node_base::sign_in::{Login, PROOF_SINCE};
+use node_base::util::client_address;
+use node_base::util::secrets::{self, Proof};
 use node_services::app::App;
-use node_services::audit;
+use node_services::audit::address_text;
 use node_services::auth::sign_in_store;
 use node_sockets::calls::meta::read_meta;
+use node_sockets::connection::error_of;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::AgentRole;
-use proto::model::audit::AuditPhase;
+use proto::log::command::{AgentRole, Command, Target};
+use proto::model::agent::AgentChange;
+use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use signin::signer::Signed;
 
-pub(super) const SIGNED_IN: AuditPhase = AuditPhase::Single { status: 200 };
-
-/// What the agent has proved so far.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Proof {
-    /// A password, or a link with which one was set.
-    Password,
-    /// An identity at the site's provider.
-    Provider,
-    /// Both steps, or a passkey that verified its user.
-    Complete,
-}
-
 /// Proves that the first step succeeded. Revoking the account's logins invalidates it.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Ticket {
+#[derive(Serialize, Deserialize)]
+pub(super) struct Ticket {
     pub agent: u64,
     pub generation: u32,
+    /// The link that takes effect when the second step passes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link: Option<LinkUse>,
 }
 
 impl Signed for Ticket {
@@ -80,57 +76,128 @@ pub(super) fn account_row(app: &App, agent: AgentId, generation: u32) -> Result<
     read_meta(app, |state| state.logged_in(agent, generation).cloned())?.ok_or_else(expired)
 }
 
-/// Signs an agent in. `generation` is the account's generation when the proof was checked. `path` is the route, for the
-/// audit log.
+/// Signs in an agent who has entered their password. `account` has the generation at which it was checked.
 /// # Errors
 /// See [`Denied`].
-pub async fn admit(
+pub async fn admit_with_password(
+    app: &App,
+    request: &HttpRequest,
+    account: (AgentId, u32),
+    path: &'static str,
+) -> Result<LoggedIn, Denied> {
+    admit(app, request, account, Proof::Password, Some(path)).await
+}
+
+/// Replaces a login that has ended because it changed the password.
+/// # Errors
+/// See [`Denied`].
+pub async fn admit_after_password_change(app: &App, request: &HttpRequest, login: Login) -> Result<LoggedIn, Denied> {
+    let generation = read_meta(app, |state| state.generation(login.agent))?;
+    let proof = renewed_proof(app, login, Proof::Password)?;
+    admit(app, request, (login.agent, generation), proof, None).await
+}
+
+/// The proof for a token that replaces `login`, whose holder has just repeated a first step.
+pub(super) fn renewed_proof(app: &App, login: Login, first_step: Proof) -> Result<Proof, Problem> {
+    let account = sign_in_store::account(app, login.agent)?;
+    let has_passed = login.has_passed_factor(&account) || app.cluster.version() < PROOF_SINCE;
+    Ok(if account.factors.any() && has_passed { Proof::Factor } else { first_step })
+}
+
+/// Uses a password link, and signs its agent in.
+/// # Errors
+/// See [`Denied`].
+pub async fn admit_with_link(
+    app: &App,
+    request: &HttpRequest,
+    link: LinkUse,
+    path: &'static str,
+) -> Result<LoggedIn, Denied> {
+    let (agent, site, _) = check_link(app, &link.link).await?;
+    let proof = match link.method {
+        NewMethod::Password(_) => Proof::Password,
+        NewMethod::Identity { has_second_factor, .. } => provider_proof(has_second_factor),
+    };
+    // An older node would ignore the link in a ticket.
+    if app.cluster.version() >= PROOF_SINCE && needs_second_step(app, site, agent, proof)? {
+        let generation = read_meta(app, |state| state.generation(agent))?;
+        return Err(second_step(app, Ticket { agent: agent.0, generation, link: Some(link) }).await?);
+    }
+    let generation = redeem(app, request, agent, &link).await?;
+    match admit(app, request, (agent, generation), proof, Some(path)).await {
+        Err(Denied::Error(_)) => Err(Problem::unavailable("the link was used: wait a moment, then sign in").into()),
+        admitted => admitted,
+    }
+}
+
+pub(super) fn provider_proof(has_second_factor: bool) -> Proof {
+    if has_second_factor { Proof::ProviderFactor } else { Proof::Provider }
+}
+
+/// Applies a link, and returns the account's new generation.
+pub(super) async fn redeem(app: &App, request: &HttpRequest, agent: AgentId, link: &LinkUse) -> Result<u32, Denied> {
+    Step::new(app, request, agent, link.method.audit_target())?.run(app, Box::pin(link.apply(app))).await?;
+    Ok(read_meta(app, |state| state.generation(agent))?)
+}
+
+/// Issues a token that records `proof`. `generation` is the account's generation when the proof was checked. `path` is
+/// the route for the audit log, or `None` if the route's guard audits it.
+pub(super) async fn admit(
     app: &App,
     request: &HttpRequest,
     (agent, generation): (AgentId, u32),
     proof: Proof,
-    path: &'static str,
+    path: Option<&'static str>,
 ) -> Result<LoggedIn, Denied> {
-    let row = account_row(app, agent, generation)?;
+    let AgentRow { site, name, role, .. } = account_row(app, agent, generation)?;
     if proof == Proof::Password {
         check_passwords_allowed(app, agent)?;
     }
-    if proof != Proof::Complete
-        && (sign_in_store::account(app, agent)?.factors.any()
-            || sign_in_store::policy(app, row.site)?.require_second_factor)
-    {
-        let ticket = sign_in_store::signer(app).await?.sign(&Ticket { agent: agent.0, generation }, now_ms());
-        return Err(Denied::SecondFactor { ticket });
+    if needs_second_step(app, site, agent, proof)? {
+        return Err(second_step(app, Ticket { agent: agent.0, generation, link: None }).await?);
     }
-    let address = audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies));
-    let (site, role, cluster) = (row.site, row.role, app.cluster.clone());
-    let login = NewLogin { agent, site, name: row.name, generation, device: device_of(request) };
-    let created = app.on_cluster_runtime(async move {
-        tracing::info!(%site, %agent, %address, "logged in");
-        if role >= AgentRole::Admin {
-            audit_login(&cluster, (agent, site, role), address, path, SIGNED_IN).await?;
-        }
-        new_token(&cluster, login).await
-    });
-    created.await.unwrap_or_else(|| Err(internal_error())).map_err(Denied::Error)
+    if let Some(path) = path.filter(|_| role >= AgentRole::Admin) {
+        Step::new(app, request, agent, path)?.record(app, SIGNED_IN).await?;
+    }
+    let address = address_text(client_address::of(request, &app.trusted_proxies));
+    tracing::info!(%site, %agent, %address, proof = proof.name(), "logged in");
+    let version = app.cluster.version();
+    #[allow(clippy::disallowed_methods, reason = "this is the function that issues agents' tokens")]
+    let minted = secrets::mint_agent_token(agent, generation, (version >= PROOF_SINCE).then_some(proof));
+    let secret = minted.map_err(|_| internal_error())?;
+    let token = secret.hash();
+    let command = if version >= 2 {
+        Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token, device: device_of(request) }) }
+    } else {
+        Command::AgentLogin { agent, site, name, token }
+    };
+    let (cluster, shard) = (app.cluster.clone(), app.cluster.router.shard_of(Target::Agent(agent)));
+    match app.on_cluster_runtime(async move { cluster.router.call(shard, ShardCall::Propose(command)).await }).await {
+        Some(ShardReply::Done) => Ok(LoggedIn { agent: agent.to_string(), token: secret.expose().to_owned() }),
+        Some(ShardReply::Refused(_)) | None => Err(internal_error()),
+        Some(no_answer) => Err(Denied::Error(error_of(&no_answer))),
+    }
 }
 
-/// Records a step of a sign-in in the site's audit log, whatever the agent's role.
-pub(super) async fn audit_step(
-    app: &App,
-    request: &HttpRequest,
-    account: (AgentId, SiteId, AgentRole),
-    path: &'static str,
-    phase: AuditPhase,
-) -> Result<(), Denied> {
-    let address = audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies));
-    let cluster = app.cluster.clone();
-    let written = app.on_cluster_runtime(async move { audit_login(&cluster, account, address, path, phase).await });
-    written.await.unwrap_or_else(|| Err(internal_error())).map_err(Denied::Error)
+fn needs_second_step(app: &App, site: SiteId, agent: AgentId, proof: Proof) -> Result<bool, Problem> {
+    if proof == Proof::Factor {
+        return Ok(false);
+    }
+    Ok(sign_in_store::account(app, agent)?.factors.any() || !sign_in_store::policy(app, site)?.accepts(Some(proof)))
 }
 
-fn internal_error() -> ErrorInfo<'static> {
-    ErrorInfo::new(ErrorCode::Internal, "internal server error")
+async fn second_step(app: &App, ticket: Ticket) -> Result<Denied, Problem> {
+    Ok(Denied::SecondFactor { ticket: sign_in_store::signer(app).await?.sign(&ticket, now_ms()) })
+}
+
+/// Returns the client's `User-Agent`, for the list of logins.
+fn device_of(request: &HttpRequest) -> String {
+    let user_agent = request.headers().get(header::USER_AGENT).and_then(|value| value.to_str().ok());
+    user_agent.unwrap_or_default().chars().filter(|c| !c.is_control()).collect()
+}
+
+pub(super) fn internal_error() -> Denied {
+    Denied::Error(ErrorInfo::new(ErrorCode::Internal, "internal server error"))
 }
 
 /// # Errors

@@ -1,20 +1,21 @@
 //! TOTP for the admin password. A code works once, so a browser exchanges the password and a code for a temporary
 //! token.
-//! Invariant: API tokens never need a code, so they work when the meta group cannot record one.
+//! Invariant: API tokens never need a code, so they work when the meta group cannot record one. No
+//! token that they obtain here outlives them.
 
 use super::expired;
-use crate::names::known_agent;
 use actix_web::http::StatusCode;
-use actix_web::web::{Data, Json, Path};
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::web::{Data, Json, ReqData};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
 use node_services::app::App;
+use node_services::auth::credentials::{Credential, Permit};
 use node_services::auth::sign_in_store::{self, Account};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
-use proto::log::command::ChangedBy;
+use proto::log::command::TokenHash;
 use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::TotpSetup;
@@ -40,6 +41,21 @@ impl Session {
     }
 }
 
+/// A session that an API token obtained by turning TOTP on. It acts as that token.
+#[derive(Debug, Serialize, Deserialize)]
+struct TokenSession {
+    session: Session,
+    parent: TokenHash,
+}
+
+impl Signed for TokenSession {
+    const PURPOSE: &'static str = "operator-token";
+    const VALID_MINUTES: u64 = Session::VALID_MINUTES;
+}
+
+/// Marks a request that has passed both the admin password and a code.
+struct CodePassed;
+
 #[derive(Debug, Serialize, Deserialize)]
 struct Setup;
 
@@ -48,11 +64,21 @@ impl Signed for Setup {
     const VALID_MINUTES: u64 = 10;
 }
 
-/// Whether this is a valid token from `POST /admin/v1/totp/sign-in`.
-pub fn is_session(app: &App, token: &str) -> bool {
-    let key = sign_in_store::read::<()>(app, SignInOwner::Cluster).ok().filter(|stored| !stored.secret.is_empty());
-    let session = key.and_then(|stored| Signer::new(&stored.secret).verify::<Session>(token, now_ms()));
-    session.is_some() && session == Session::current(app).ok()
+/// The credential with which a session token was obtained.
+pub enum Parent {
+    Password,
+    Token(TokenHash),
+}
+
+/// Returns `None` unless this is a valid token from `POST /admin/v1/totp/sign-in` or `PUT /admin/v1/totp`.
+pub fn session_parent(app: &App, token: &str) -> Option<Parent> {
+    let key = sign_in_store::read::<()>(app, SignInOwner::Cluster).ok().filter(|stored| !stored.secret.is_empty())?;
+    let signer = Signer::new(&key.secret);
+    let (session, parent) = match signer.verify::<TokenSession>(token, now_ms()) {
+        Some(TokenSession { session, parent }) => (session, Parent::Token(parent)),
+        None => (signer.verify::<Session>(token, now_ms())?, Parent::Password),
+    };
+    (session == Session::current(app).ok()?).then_some(parent)
 }
 
 /// Checks the code of a request that has the right admin password.
@@ -74,7 +100,9 @@ pub async fn check_code(app: &App, request: &HttpRequest) -> Result<(), Problem>
         kind,
         retry_after_ms,
         ..unauthorized(detail)
-    })
+    })?;
+    request.extensions_mut().insert(CodePassed);
+    Ok(())
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -113,13 +141,13 @@ pub struct EnableTotp {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct OperatorLogin {
-    /// A bearer token that replaces the admin password for 12 hours.
+    /// A bearer token that replaces the credential of this request for up to 12 hours.
     token: String,
     /// Empty unless TOTP was just turned on. They are returned only once.
     recovery_codes: Vec<String>,
 }
 
-pub(super) async fn enable(app: Data<App>, body: Json<EnableTotp>) -> Answer<OperatorLogin> {
+pub(super) async fn enable(app: Data<App>, permit: ReqData<Permit>, body: Json<EnableTotp>) -> Answer<OperatorLogin> {
     let signer = sign_in_store::signer(&app).await?;
     signer.verify::<Setup>(&body.setup, now_ms()).ok_or_else(expired)?;
     let enabled = sign_in_store::update::<Account, _>(&app, SignInOwner::Operator, |stored| {
@@ -128,7 +156,13 @@ pub(super) async fn enable(app: Data<App>, body: Json<EnableTotp>) -> Answer<Ope
         Ok(factors.renew_recovery_codes())
     });
     let recovery_codes = enabled.await?;
-    Ok(Json(OperatorLogin { token: signer.sign(&Session::current(&app)?, now_ms()), recovery_codes }))
+    let session = Session::current(&app)?;
+    let token = match permit.credential() {
+        Credential::Password(_) => signer.sign(&session, now_ms()),
+        Credential::Operator(parent) => signer.sign(&TokenSession { session, parent }, now_ms()),
+        Credential::Login(_) | Credential::Key(_) => return Err(Problem::fault("the caller is not an operator")),
+    };
+    Ok(Json(OperatorLogin { token, recovery_codes }))
 }
 
 pub(super) async fn disable(app: Data<App>) -> Result<HttpResponse, Problem> {
@@ -140,14 +174,13 @@ pub(super) async fn disable(app: Data<App>) -> Result<HttpResponse, Problem> {
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub(super) async fn sign_in(app: Data<App>) -> Answer<OperatorLogin> {
+pub(super) async fn sign_in(app: Data<App>, request: HttpRequest) -> Answer<OperatorLogin> {
     if !sign_in_store::read::<Account>(&app, SignInOwner::Operator)?.record.factors.any() {
         return Err(Problem::refused("TOTP is off: use the admin password"));
     }
+    if !request.extensions().contains::<CodePassed>() {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "send the admin password and a code instead of a token"));
+    }
     let token = sign_in_store::signer(&app).await?.sign(&Session::current(&app)?, now_ms());
     Ok(Json(OperatorLogin { token, recovery_codes: Vec::new() }))
-}
-
-pub(super) async fn reset_agent(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
-    super::site::reset_factors(&app, known_agent(&app, &agent)?, ChangedBy::Operator).await
 }

@@ -1,6 +1,7 @@
 //! The routes with which agents manage their own second factors.
-//! Invariant: a stolen token is not enough to change them. Each change needs a confirmation.
+//! Invariant: a stolen token and the password are not enough to change them. A confirmation also needs a factor.
 
+use super::factors;
 use super::gate::account_row;
 use super::second_step::totp_setup;
 use crate::{check_password, logins_of, signed_in_agent};
@@ -12,15 +13,15 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::auth::sign_in_store::{self, Account, Stored};
+use node_services::email::site_email_settings;
 use node_services::http::cors::is_own_page;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, read_meta};
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SiteId};
 use proto::model::agent::login_name;
-use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::TotpSetup;
-use signin::passkey::{Invalid, PasskeyRegistration};
+use signin::passkey::{Invalid, PasskeyAssertion, PasskeyRegistration};
 use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
@@ -104,6 +105,12 @@ pub struct ConfirmBody {
     #[serde(default)]
     #[schema(max_length = 1024, format = "password", write_only)]
     password: String,
+    /// A code from your authenticator app, or a recovery code. If you have a second factor, send this or `passkey`.
+    #[serde(default)]
+    code: Option<String>,
+    /// The response to a challenge from `POST /v1/agents/login/challenge`.
+    #[serde(default)]
+    passkey: Option<PasskeyAssertion>,
 }
 
 /// Allows changes to how you sign in, for 10 minutes.
@@ -124,14 +131,23 @@ pub async fn confirm(
     request: HttpRequest,
     body: Json<ConfirmBody>,
 ) -> Answer<Confirmation> {
+    let ConfirmBody { password, code, passkey } = body.into_inner();
+    catch_up(&app).await;
     let (agent, row) = own_account_row(&app, &caller)?;
     if row.password.is_empty() {
         let current = logins_of(&app, &caller).await?.logins.into_iter().find(|login| login.current);
         if current.and_then(|login| login.created_ms).is_none_or(|at_ms| at_ms + FRESH_LOGIN_MS < now_ms()) {
             return Err(Problem::refused("sign out and sign in again to make this change").of_kind("stale-login"));
         }
-    } else if !check_password(&app, agent, &request, body.into_inner().password).await? {
+    } else if !check_password(&app, agent, &request, password).await? {
         return Err(Problem::refused("password: the password is incorrect").of_kind("wrong-password"));
+    }
+    if sign_in_store::account(&app, agent)?.factors.any() {
+        match (passkey, code) {
+            (Some(passkey), _) => factors::use_passkey(&app, agent, &passkey, None, false).await?,
+            (None, Some(code)) => factors::use_code(&app, agent, &code, None).await??,
+            (None, None) => return Err(factor_required("send a code or a passkey with your password")),
+        }
     }
     let signer = sign_in_store::signer(&app).await?;
     let confirmation = signer.sign(&Confirmed::of(&caller)?, now_ms());
@@ -151,15 +167,32 @@ pub(super) async fn check_confirmation(app: &App, caller: &Caller, confirmation:
     Ok(signer)
 }
 
+/// Checks the second factor of a caller who has entered their password on another route.
+/// # Errors
+/// The account has a second factor, and the confirmation is missing or invalid.
+pub async fn check_factor_confirmed(app: &App, caller: &Caller, confirmation: Option<&str>) -> Result<(), Problem> {
+    catch_up(app).await;
+    if !sign_in_store::account(app, signed_in_agent(caller)?)?.factors.any() {
+        return Ok(());
+    }
+    let missing = || factor_required("send a confirmation from POST /v1/me/sign-in/confirm");
+    check_confirmation(app, caller, confirmation.ok_or_else(missing)?).await.map(drop)
+}
+
+fn factor_required(advice: &str) -> Problem {
+    Problem::refused(format!("this change requires your second factor: {advice}")).of_kind("code-required")
+}
+
 /// Changes the caller's record if the confirmation is theirs.
 async fn change(
     app: &App,
     caller: &Caller,
     confirmation: &str,
-    mut apply: impl FnMut(&Signer, &mut Stored<Account>) -> Result<Vec<String>, Problem>,
+    apply: impl Fn(&Signer, &mut Stored<Account>) -> Result<Vec<String>, Problem>,
 ) -> Answer<RecoveryCodes> {
-    let (signer, owner) = (check_confirmation(app, caller, confirmation).await?, signed_in_agent(caller)?);
-    let recovery_codes = sign_in_store::update(app, SignInOwner::Agent(owner), |stored| apply(&signer, stored)).await?;
+    let (signer, agent) = (check_confirmation(app, caller, confirmation).await?, signed_in_agent(caller)?);
+    let login = Some(login_name(&caller.hash));
+    let recovery_codes = Box::pin(factors::change(app, agent, login, |stored| apply(&signer, stored))).await?;
     Ok(Json(RecoveryCodes { recovery_codes }))
 }
 
@@ -208,15 +241,22 @@ pub async fn add_passkey(
     request: HttpRequest,
     body: Json<NewPasskey>,
 ) -> Answer<RecoveryCodes> {
+    let public_urls = public_urls(&app, caller.site)?;
     change(&app, &caller, &body.confirmation, |signer, stored| {
         let passkey = body.passkey.verify(&signer.derive("passkey", &body.confirmation), &body.name, now_ms())?;
-        if !is_own_page(&app, &passkey.origin, request.headers()) {
+        if !is_own_page(&app, &passkey.origin, &public_urls, request.headers()) {
             return Err(Invalid::Origin.into());
         }
         stored.record.factors.add_passkey(passkey)?;
         Ok(stored.record.factors.ensure_recovery_codes())
     })
     .await
+}
+
+/// The addresses of Everdesk in the site's settings for email and for single sign-on.
+fn public_urls(app: &App, site: SiteId) -> Result<Vec<String>, Problem> {
+    let for_email = Some(site_email_settings(app, site)?.1.base_url).filter(|url| !url.is_empty());
+    Ok(for_email.into_iter().chain(sign_in_store::policy(app, site)?.sso.map(|sso| sso.public_url)).collect())
 }
 
 pub async fn renew_codes(app: Data<App>, caller: ReqData<Caller>, body: Json<ConfirmedBody>) -> Answer<RecoveryCodes> {

@@ -1,6 +1,6 @@
 //! The routes for signing in and its settings. Invariant: API keys can use none of them.
 
-use super::{operator, own, second_step, site, sso};
+use super::{operator, own, reset, second_step, site, sso};
 use crate::LoggedIn;
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
@@ -103,12 +103,17 @@ pub fn site_routes() -> Vec<Route<Access>> {
             .audited()
             .takes::<site::SignInSettingsBody>()
             .answers::<site::SignInSettings>(200),
-        Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, || web::delete().to(site::reset))
+        Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, || web::delete().to(reset::factors))
             .audited(),
+        Route::delete("/v1/agents/{agent}/sign-in", admin, "agents reset-sign-in", FULL_RESET_SUMMARY, || {
+            web::delete().to(reset::everything)
+        })
+        .audited(),
     ]
 }
 
 const RESET_SUMMARY: &str = "Remove an agent's second factors and sign them out everywhere";
+const FULL_RESET_SUMMARY: &str = "Remove every way in which an agent can sign in";
 
 pub fn operator_routes() -> Vec<Route> {
     let (path, admin, factors) = ("/admin/v1/totp", Role::Admin, "/admin/v1/agents/{agent}/second-factors");
@@ -145,7 +150,11 @@ pub fn operator_routes() -> Vec<Route> {
         .answers::<operator::OperatorLogin>(200)
         .secret(),
         Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, || {
-            web::delete().to(operator::reset_agent)
+            web::delete().to(reset::factors_as_operator)
+        })
+        .audited(),
+        Route::delete("/admin/v1/agents/{agent}/sign-in", admin, "agents reset-sign-in", FULL_RESET_SUMMARY, || {
+            web::delete().to(reset::everything_as_operator)
         })
         .audited(),
     ]

@@ -2,37 +2,33 @@
 //! Invariant: the outcome of a code is revealed only after its use or failure is committed, so parallel guesses all
 //! count.
 
+use super::audit::Step;
 use super::expired;
-use super::gate::{Denied, Proof, Ticket, account_row, admit, audit_step, check_passwords_allowed};
-use crate::LoggedIn;
+use super::factors::{self, Challenge};
+use super::gate::{Denied, Ticket, account_row, admit, check_passwords_allowed, redeem};
+use crate::{LoggedIn, agent_of_link};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use cluster::meta::AgentRow;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_base::util::secrets::Proof;
 use node_services::app::App;
-use node_services::auth::sign_in_store::{self, Account};
+use node_services::auth::sign_in_store::{self, Account, Stored};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::AgentId;
 use proto::model::audit::AuditPhase;
-use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::{Rejected, TotpSetup};
 use signin::passkey::{Invalid, PasskeyAssertion};
-use signin::signer::{Signed, Signer};
+use signin::signer::Signer;
 use utoipa::ToSchema;
 
 pub const CODE_PATH: &str = "/v1/agents/login/code";
 pub const PASSKEY_PATH: &str = "/v1/agents/login/passkey";
-
-#[derive(Debug, Serialize, Deserialize)]
-struct Challenge;
-
-impl Signed for Challenge {
-    const PURPOSE: &'static str = "challenge";
-    const VALID_MINUTES: u64 = 5;
-}
+/// How the audit log shows that an authenticator app was added during a sign-in.
+const ENROLLMENT_TARGET: &str = "/v1/agents/login/code?setup=totp";
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -52,11 +48,25 @@ pub struct SecondStep {
     setup: Option<TotpSetup>,
 }
 
-async fn verify_ticket(app: &App, token: &str) -> Result<(Signer, (AgentId, u32), AgentRow), Problem> {
+async fn verify_ticket(app: &App, token: &str) -> Result<(Signer, Ticket, AgentRow), Problem> {
     let signer = sign_in_store::signer(app).await?;
-    let Ticket { agent, generation } = signer.verify(token, now_ms()).ok_or_else(expired)?;
+    let ticket: Ticket = signer.verify(token, now_ms()).ok_or_else(expired)?;
     catch_up(app).await;
-    Ok((signer, (AgentId(agent), generation), account_row(app, AgentId(agent), generation)?))
+    let row = account_row(app, AgentId(ticket.agent), ticket.generation)?;
+    if let Some(used) = &ticket.link {
+        agent_of_link(app, &used.link).await?;
+    }
+    Ok((signer, ticket, row))
+}
+
+/// Completes a sign-in whose second step has passed.
+async fn finish(app: &App, request: &HttpRequest, ticket: Ticket, path: &'static str) -> Result<LoggedIn, Denied> {
+    let agent = AgentId(ticket.agent);
+    let generation = match &ticket.link {
+        Some(link) => redeem(app, request, agent, link).await?,
+        None => ticket.generation,
+    };
+    admit(app, request, (agent, generation), Proof::Factor, Some(path)).await
 }
 
 /// Builds the account name that the authenticator app shows, and the secret that is derived from `token`.
@@ -66,8 +76,8 @@ pub(super) fn totp_setup(app: &App, signer: &Signer, token: &str, row: &AgentRow
 }
 
 pub async fn options(app: Data<App>, body: Json<TicketBody>) -> Answer<SecondStep> {
-    let (signer, (agent, _), row) = verify_ticket(&app, &body.ticket).await?;
-    let factors = sign_in_store::account(&app, agent)?.factors;
+    let (signer, ticket, row) = verify_ticket(&app, &body.ticket).await?;
+    let factors = sign_in_store::account(&app, AgentId(ticket.agent))?.factors;
     let setup = (!factors.any()).then(|| totp_setup(&app, &signer, &body.ticket, &row)).transpose()?;
     let passkeys = factors.passkeys.iter().map(|passkey| passkey.id.clone()).collect();
     Ok(Json(SecondStep { totp: factors.has_totp(), passkeys, setup }))
@@ -91,39 +101,52 @@ pub struct CodeAccepted {
 }
 
 pub async fn code(app: Data<App>, request: HttpRequest, body: Json<CodeBody>) -> Result<Json<CodeAccepted>, Denied> {
-    let CodeBody { ticket, code } = body.into_inner();
-    let (signer, login, row) = verify_ticket(&app, &ticket).await?;
-    let checked = sign_in_store::update::<Account, _>(&app, SignInOwner::Agent(login.0), |stored| {
-        let (factors, now_ms) = (&mut stored.record.factors, now_ms());
-        // A used ticket must not reveal whether a code is right.
-        factors.clone().consume_token(&ticket, now_ms)?;
-        let recovery_codes = if factors.any() {
-            if let Err(rejected) = factors.use_code(&stored.secret, &code, now_ms) {
-                return Ok(Err(rejected));
-            }
-            Vec::new()
-        } else {
-            stored.secret = factors.enable_totp(&signer.derive("totp", &ticket), &code, now_ms)?;
-            factors.renew_recovery_codes()
-        };
-        factors.consume_token(&ticket, now_ms)?;
-        Ok(Ok(recovery_codes))
-    });
-    let recovery_codes = match checked.await? {
-        Ok(recovery_codes) => recovery_codes,
-        Err(rejected) => {
-            tracing::warn!(agent = %login.0, "login refused: {rejected}");
-            let problem = Problem::from(rejected);
-            // Attempts during a block are not checked. Leaving them out limits how fast guessing fills the log.
-            if !matches!(rejected, Rejected::Blocked { .. }) {
-                let phase = AuditPhase::Refused { status: problem.status };
-                audit_step(&app, &request, (login.0, row.site, row.role), CODE_PATH, phase).await?;
-            }
-            return Err(problem.into());
-        }
+    let (signer, ticket, _) = verify_ticket(&app, &body.ticket).await?;
+    let agent = AgentId(ticket.agent);
+    let recovery_codes = if sign_in_store::account(&app, agent)?.factors.any() {
+        check_code(&app, &request, agent, &body).await?;
+        Vec::new()
+    } else {
+        enroll(&app, &request, agent, &signer, &body).await?
     };
-    let LoggedIn { agent, token } = admit(&app, &request, login, Proof::Complete, CODE_PATH).await?;
+    let LoggedIn { agent, token } = finish(&app, &request, ticket, CODE_PATH).await?;
     Ok(Json(CodeAccepted { agent, token, recovery_codes }))
+}
+
+async fn check_code(app: &App, request: &HttpRequest, agent: AgentId, body: &CodeBody) -> Result<(), Denied> {
+    let Err(rejected) = factors::use_code(app, agent, &body.code, Some(body.ticket.as_str())).await? else {
+        return Ok(());
+    };
+    tracing::warn!(%agent, "login refused: {rejected}");
+    let problem = Problem::from(rejected);
+    // Attempts during a block are not checked. Leaving them out limits how fast guessing fills the log.
+    if !matches!(rejected, Rejected::Blocked { .. }) {
+        Step::new(app, request, agent, CODE_PATH)?.record(app, AuditPhase::Refused { status: problem.status }).await?;
+    }
+    Err(problem.into())
+}
+
+/// Turns on the authenticator app that was set up with the ticket, and returns the recovery codes.
+async fn enroll(
+    app: &App,
+    request: &HttpRequest,
+    agent: AgentId,
+    signer: &Signer,
+    body: &CodeBody,
+) -> Result<Vec<String>, Denied> {
+    let enable = |stored: &mut Stored<Account>| -> Result<Vec<String>, Problem> {
+        let (factors, now_ms) = (&mut stored.record.factors, now_ms());
+        if factors.any() {
+            return Err(expired());
+        }
+        factors.consume_token(&body.ticket, now_ms)?;
+        stored.secret = factors.enable_totp(&signer.derive("totp", &body.ticket), &body.code, now_ms)?;
+        Ok(factors.renew_recovery_codes())
+    };
+    // A mistyped code changes nothing, so it is not audited.
+    enable(&mut Stored::default())?;
+    let step = Step::new(app, request, agent, ENROLLMENT_TARGET)?;
+    step.run(app, Box::pin(factors::change(app, agent, None, enable))).await
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -149,26 +172,19 @@ pub struct PasskeyBody {
 
 pub async fn passkey(app: Data<App>, request: HttpRequest, body: Json<PasskeyBody>) -> Result<Json<LoggedIn>, Denied> {
     let PasskeyBody { ticket, passkey } = body.into_inner();
-    let login = match &ticket {
-        Some(ticket) => verify_ticket(&app, ticket).await?.1,
-        None => owner_of(&app, &passkey)?,
-    };
-    let signer = sign_in_store::signer(&app).await?;
-    sign_in_store::update::<Account, _>(&app, SignInOwner::Agent(login.0), |stored| {
-        let (factors, now_ms) = (&mut stored.record.factors, now_ms());
-        let challenge = passkey.verify(&mut factors.passkeys, ticket.is_none(), now_ms)?;
-        signer.verify::<Challenge>(&challenge, now_ms).ok_or_else(expired)?;
-        Ok(ticket.iter().chain([&challenge]).try_for_each(|token| factors.consume_token(token, now_ms))?)
-    })
-    .await?;
-    if ticket.is_none() {
-        check_passwords_allowed(&app, login.0)?;
-        // An account without a password must use single sign-on, so that the provider can block a person who has left.
-        if account_row(&app, login.0, login.1)?.password.is_empty() {
-            return Err(Problem::refused("use single sign-on first, then your passkey").of_kind("sso-required").into());
-        }
+    if let Some(token) = ticket.as_deref() {
+        let (_, ticket, _) = verify_ticket(&app, token).await?;
+        factors::use_passkey(&app, AgentId(ticket.agent), &passkey, Some(token), false).await?;
+        return finish(&app, &request, ticket, PASSKEY_PATH).await.map(Json);
     }
-    Ok(Json(admit(&app, &request, login, Proof::Complete, PASSKEY_PATH).await?))
+    let (agent, generation) = owner_of(&app, &passkey)?;
+    factors::use_passkey(&app, agent, &passkey, None, true).await?;
+    check_passwords_allowed(&app, agent)?;
+    // An account without a password must use single sign-on, so that the provider can block a person who has left.
+    if account_row(&app, agent, generation)?.password.is_empty() {
+        return Err(Problem::refused("use single sign-on first, then your passkey").of_kind("sso-required").into());
+    }
+    admit(&app, &request, (agent, generation), Proof::Factor, Some(PASSKEY_PATH)).await.map(Json)
 }
 
 /// Finds the account that owns this passkey. Anyone can send an assertion, so this contacts no other node.

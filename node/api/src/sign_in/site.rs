@@ -1,21 +1,18 @@
-//! The routes for a site's sign-in settings, and for resetting an agent's second factors.
+//! The routes for a site's sign-in settings.
 //! Invariant: a client secret is sent only to the provider for which it was entered.
 
 use super::provider;
 use super::sso::find_site_by_name;
 use crate::tenant::Tenant;
-use crate::{AgentPath, agent_of_site, change_account, changed_by};
-use actix_web::HttpResponse;
-use actix_web::http::StatusCode;
-use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path};
+use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_base::sign_in::PROOF_SINCE;
 use node_services::app::App;
-use node_services::auth::access::Caller;
-use node_services::auth::sign_in_store::{self, Account, FIELD_BYTES_MAX, Policy, SsoSettings};
+use node_services::auth::sign_in_store::{self, FIELD_BYTES_MAX, Policy, SsoSettings};
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::{catch_up, read_meta};
+use node_sockets::calls::meta::read_meta;
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AccountChange, ChangedBy};
 use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -46,6 +43,7 @@ pub async fn offer(app: Data<App>, site: Path<String>) -> Answer<SignInOptions> 
 pub struct SignInSettings {
     require_second_factor: bool,
     sso: Option<SsoSettings>,
+    trust_provider_second_factor: bool,
     /// False after a restore, because backups contain no secrets.
     has_client_secret: bool,
     /// The IDs of the agents who have a second factor.
@@ -64,19 +62,30 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SignInSettings
         with_second_factor.extend(account.factors.any().then(|| agent.to_string()));
         with_sso.extend(is_linked.then(|| agent.to_string()));
     }
-    let (Policy { require_second_factor, sso }, has_client_secret) = (stored.record, !stored.secret.is_empty());
-    Ok(Json(SignInSettings { require_second_factor, sso, has_client_secret, with_second_factor, with_sso }))
+    let has_client_secret = !stored.secret.is_empty();
+    let Policy { require_second_factor, sso, trust_provider_second_factor } = stored.record;
+    Ok(Json(SignInSettings {
+        require_second_factor,
+        sso,
+        trust_provider_second_factor,
+        has_client_secret,
+        with_second_factor,
+        with_sso,
+    }))
 }
 
-/// Replaces all sign-in settings. They apply from each agent's next sign-in.
+/// Replaces all sign-in settings.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignInSettingsBody {
-    /// If true, agents without a second factor must set one up when they sign in.
+    /// If true, agents without a second factor must set one up before they can continue.
     require_second_factor: bool,
     /// Null turns single sign-on off.
     #[serde(default)]
     sso: Option<SsoSettings>,
+    /// If true, an ID token whose claim `amr` contains `mfa` satisfies `require_second_factor`.
+    #[serde(default)]
+    trust_provider_second_factor: bool,
     /// Omit it to keep the stored secret. Required for a new issuer or client ID.
     #[serde(default)]
     #[schema(max_length = 512, format = "password", write_only)]
@@ -84,8 +93,13 @@ pub struct SignInSettingsBody {
 }
 
 pub async fn set(app: Data<App>, Tenant(site): Tenant, body: Json<SignInSettingsBody>) -> Answer<SignInSettings> {
-    let SignInSettingsBody { require_second_factor, sso, client_secret } = body.into_inner();
-    let policy = Policy { require_second_factor, sso: sso.map(SsoSettings::normalize).transpose()? };
+    let SignInSettingsBody { require_second_factor, sso, trust_provider_second_factor, client_secret } =
+        body.into_inner();
+    if trust_provider_second_factor && app.cluster.version() < PROOF_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let sso = sso.map(SsoSettings::normalize).transpose()?;
+    let policy = Policy { require_second_factor, sso, trust_provider_second_factor };
     let client = |policy: &Policy| policy.sso.as_ref().map(|sso| (sso.issuer.clone(), sso.client_id.clone()));
     // An unchanged provider is not contacted, so that the other settings can be changed while it is down.
     if let Some(sso) = &policy.sso
@@ -117,25 +131,4 @@ pub async fn remove(app: &App, site: SiteId) -> Result<(), Problem> {
         Ok(())
     })
     .await
-}
-
-pub async fn reset(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
-    catch_up(&app).await;
-    let agent = agent_of_site(&app, &caller, &path)?;
-    if read_meta(&app, |state| state.agents.get(&agent).is_none_or(|row| row.role >= caller.role()))? {
-        return Err(Problem::new(StatusCode::FORBIDDEN, "you can reset only someone with a lower role than yours"));
-    }
-    reset_factors(&app, agent, changed_by(&caller)).await
-}
-
-/// Revokes the logins first. That also checks the caller's permission, and invalidates tickets that could otherwise set
-/// up a new factor.
-pub(super) async fn reset_factors(app: &App, agent: AgentId, by: ChangedBy) -> Result<HttpResponse, Problem> {
-    change_account(app, agent, by, AccountChange::EndLogins).await?;
-    sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |stored| {
-        (stored.record.factors, stored.secret) = Default::default();
-        Ok(())
-    })
-    .await?;
-    Ok(HttpResponse::NoContent().finish())
 }

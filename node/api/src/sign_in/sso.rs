@@ -3,13 +3,17 @@
 //! Invariant: an identity is linked to an account by an invitation or by its signed-in owner, never by an email
 //! address.
 
+use super::audit::{SIGNED_IN, Step};
 use super::expired;
-use super::gate::{Denied, Proof, SIGNED_IN, admit, audit_step};
+use super::gate::{Denied, account_row, admit, admit_with_link, provider_proof, renewed_proof};
 use super::own::{ConfirmedBody, check_confirmation};
 use super::provider::{self, failed};
 use super::site::redirect_uri;
 use super::sso_limit::SsoLimit;
-use crate::{LoggedIn, agent_of_link, revoke_link, signed_in_agent};
+use crate::members::accounts::login_of;
+use crate::members::change_notice::ChangeNotice;
+use crate::members::password_links::{LinkUse, NewMethod, addresses};
+use crate::{LoggedIn, agent_of_link, signed_in_agent};
 use actix_web::http::header;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -18,7 +22,8 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
 use node_services::app::App;
 use node_services::auth::access::Caller;
-use node_services::auth::sign_in_store::{self, Account, Policy, SsoSettings};
+use node_services::auth::sign_in_store::{self, Policy, SsoSettings};
+use node_services::email::Changed;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
@@ -121,15 +126,7 @@ impl Sso {
         hash_token(&format!("{}\n{}\n{}", self.site, self.client.issuer, identity.sub))
     }
 
-    async fn link(&self, app: &App, agent: AgentId, identity: &Identity) -> Result<(), Problem> {
-        sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |stored| {
-            (stored.identity, stored.record.issuer) = (Some(self.hash(identity)), Some(self.client.issuer.clone()));
-            Ok(())
-        })
-        .await
-    }
-
-    /// Creates an agent for a person who has an email address at the site's domain.
+    /// Creates an agent for a person who has an email address at the site's domain, and has never had an account.
     async fn create_agent(&self, app: &App, identity: Identity) -> Result<AgentId, Problem> {
         let unknown =
             || Problem::refused("you have no account here: ask an admin for an invitation").of_kind("no-account");
@@ -143,13 +140,17 @@ impl Sso {
         let is_in_domain = |email: &&str| email.rsplit_once('@').is_some_and(|(_, at)| at.eq_ignore_ascii_case(domain));
         let email = identity.email().filter(is_in_domain).ok_or_else(unknown)?;
         let name = email.replace(|c: char| !c.is_alphanumeric() && !"-_.@".contains(c), "-");
-        if read_meta(app, |state| state.agent_by_name(self.site, &name).is_some())? {
+        let hashes = [self.hash(&identity), addresses::hash(self.site, email)];
+        // A removal stores the hash of the address before it deletes the address, so this order cannot miss both.
+        let is_in_use = addresses::is_in_use(app, self.site, email).await?;
+        catch_up(app).await;
+        if is_in_use || read_meta(app, |state| state.is_known_person(self.site, &hashes, &name))? {
             return Err(unknown());
         }
         let (site, password) = (self.site, String::new());
         let command = MetaCommand::CreateAgent { site, name, password, role: AgentRole::Agent, by: ChangedBy::Key };
         let MetaReply::Agent { agent } = propose(app, command).await? else { return Err(unexpected()) };
-        self.link(app, agent, &identity).await?;
+        sign_in_store::set_identity(app, site, agent, Some(self.hash(&identity))).await?;
         tracing::info!(%site, %agent, "an agent was created by single sign-on");
         Ok(agent)
     }
@@ -196,33 +197,36 @@ pub struct SsoResult {
     site: String,
     code: String,
     state: String,
-    /// A password link. The identity is linked to its account, and the link is used up.
+    /// A password link. The identity is linked to its account, and the link is used up. An admin's link also removes
+    /// the account's password.
     #[serde(default)]
     link: Option<String>,
 }
 
 pub async fn finish(app: Data<App>, request: HttpRequest, body: Json<SsoResult>) -> Result<Json<LoggedIn>, Denied> {
     let (sso, identity) = Sso::finish(&app, &request, &body, None).await?;
+    let has_second_factor = identity.has_second_factor();
     let agent = match (&body.link, read_meta(&app, |state| state.agent_with_identity(&sso.hash(&identity)))?) {
         (Some(link), _) => {
-            let (agent, site, _) = agent_of_link(&app, link).await?;
+            let (_, site, _) = agent_of_link(&app, link).await?;
             if site != sso.site {
                 return Err(expired().into());
             }
-            sso.link(&app, agent, &identity).await?;
-            revoke_link(&app, agent).await?;
-            agent
+            let method = NewMethod::Identity { identity: sso.hash(&identity), has_second_factor };
+            return admit_with_link(&app, &request, LinkUse { link: link.clone(), method }, FINISH_PATH)
+                .await
+                .map(Json);
         }
         (None, Some(agent)) => agent,
         (None, None) => {
             let agent = sso.create_agent(&app, identity).await?;
-            audit_step(&app, &request, (agent, sso.site, AgentRole::Agent), FINISH_PATH, SIGNED_IN).await?;
+            Step::new(&app, &request, agent, FINISH_PATH)?.record(&app, SIGNED_IN).await?;
             agent
         }
     };
     let generation = read_meta(&app, |state| state.active_agent(agent).map(|_| state.generation(agent)))?;
     let generation = generation.ok_or_else(|| Problem::refused("your account is suspended").of_kind("no-account"))?;
-    Ok(Json(admit(&app, &request, (agent, generation), Proof::Provider, FINISH_PATH).await?))
+    Ok(Json(admit(&app, &request, (agent, generation), provider_proof(has_second_factor), Some(FINISH_PATH)).await?))
 }
 
 pub async fn start_link(app: Data<App>, caller: ReqData<Caller>, body: Json<ConfirmedBody>) -> Answer<SsoStarted> {
@@ -237,9 +241,13 @@ pub async fn finish_link(
     request: HttpRequest,
     body: Json<SsoResult>,
 ) -> Result<Json<LoggedIn>, Denied> {
-    let agent = signed_in_agent(&caller)?;
-    let generation = read_meta(&app, |state| state.generation(agent))?;
-    let (sso, identity) = Sso::finish(&app, &request, &body, Some(agent)).await?;
-    sso.link(&app, agent, &identity).await?;
-    Ok(Json(admit(&app, &request, (agent, generation), Proof::Complete, LINK_PATH).await?))
+    let login = login_of(&caller)?;
+    let (sso, identity) = Sso::finish(&app, &request, &body, Some(login.agent)).await?;
+    // The login may have ended while the provider was being called.
+    account_row(&app, login.agent, login.generation)?;
+    let notice = ChangeNotice::prepare(&app, login.agent).await;
+    sign_in_store::set_identity(&app, sso.site, login.agent, Some(sso.hash(&identity))).await?;
+    notice.send(&app, Changed::Methods);
+    let proof = renewed_proof(&app, login, provider_proof(identity.has_second_factor()))?;
+    Ok(Json(admit(&app, &request, (login.agent, login.generation), proof, Some(LINK_PATH)).await?))
 }

@@ -32,9 +32,37 @@ pub enum Bearer {
     /// `v1.<session>.<secret>`, or `v2.<session>.<site>.<key>.<secret>` for a visitor whose identity was proved with an
     /// identity key.
     Visitor { session: SessionId, proven_by: Option<IdentityKey> },
-    /// `a2.<agent>.<generation>.<secret>`, or `a1.<agent>.<secret>` for generation 0. When the account's generation
-    /// grows, all earlier tokens stop being valid, even where their hashes are still stored.
-    Agent { agent: AgentId, generation: u32 },
+    /// `a3.<agent>.<generation>.<proof>.<secret>`. When the account's generation grows, all earlier tokens stop being
+    /// valid, even where their hashes are still stored. Tokens from before format version 5 have no proof:
+    /// `a2.<agent>.<generation>.<secret>`, or `a1.<agent>.<secret>` for generation 0.
+    Agent { agent: AgentId, generation: u32, proof: Option<Proof> },
+}
+
+/// How an agent obtained a token. The stored hash covers the whole token, so its holder cannot change this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Proof {
+    /// A password, or a link with which one was set.
+    Password,
+    /// An identity at the site's provider.
+    Provider,
+    /// The same, and the provider reported that it checked a second factor.
+    ProviderFactor,
+    /// One of the account's own second factors.
+    Factor,
+}
+
+impl Proof {
+    pub const ALL: [Proof; 4] = [Proof::Password, Proof::Provider, Proof::ProviderFactor, Proof::Factor];
+
+    /// Tokens outlive upgrades, so these names must not change.
+    pub fn name(self) -> &'static str {
+        match self {
+            Proof::Password => "pwd",
+            Proof::Provider => "sso",
+            Proof::ProviderFactor => "sso-mfa",
+            Proof::Factor => "mfa",
+        }
+    }
 }
 
 /// Identifies the key with which a site signed a visitor's identity.
@@ -114,16 +142,29 @@ impl std::str::FromStr for Secret {
     }
 }
 
-/// Creates a token for this bearer.
 /// # Errors
 /// `NoRandomness`.
-pub fn mint_token(bearer: Bearer) -> Result<Secret, AuthError> {
+pub fn mint_visitor_token(session: SessionId, proven_by: Option<IdentityKey>) -> Result<Secret, AuthError> {
+    mint_token(Bearer::Visitor { session, proven_by })
+}
+
+/// Only the sign-in gate may call this, which `clippy.toml` enforces.
+/// # Errors
+/// `NoRandomness`.
+pub fn mint_agent_token(agent: AgentId, generation: u32, proof: Option<Proof>) -> Result<Secret, AuthError> {
+    mint_token(Bearer::Agent { agent, generation, proof })
+}
+
+fn mint_token(bearer: Bearer) -> Result<Secret, AuthError> {
     let secret = random_text(SECRET_CHARS)?;
     Ok(Secret(match bearer {
         Bearer::Visitor { session, proven_by: None } => format!("v1.{session}.{secret}"),
         Bearer::Visitor { session, proven_by: Some(key) } => format!("v2.{session}.{key}.{secret}"),
-        Bearer::Agent { agent, generation: 0 } => format!("a1.{agent}.{secret}"),
-        Bearer::Agent { agent, generation } => format!("a2.{agent}.{generation}.{secret}"),
+        Bearer::Agent { agent, generation: 0, proof: None } => format!("a1.{agent}.{secret}"),
+        Bearer::Agent { agent, generation, proof: None } => format!("a2.{agent}.{generation}.{secret}"),
+        Bearer::Agent { agent, generation, proof: Some(proof) } => {
+            format!("a3.{agent}.{generation}.{}.{secret}", proof.name())
+        }
     }))
 }
 
@@ -189,11 +230,17 @@ pub fn parse_token(text: &str) -> Option<(Bearer, TokenHash)> {
             let (id, key) = id.split_once('.')?;
             Bearer::Visitor { session: id.parse().ok()?, proven_by: Some(IdentityKey::parse(key)?) }
         }
-        "a1" => Bearer::Agent { agent: id.parse().ok()?, generation: 0 },
+        "a1" => Bearer::Agent { agent: id.parse().ok()?, generation: 0, proof: None },
         "a2" => {
             let (id, number) = id.split_once('.')?;
             let generation = number.parse().ok().filter(|n: &u32| *n > 0 && n.to_string() == number)?;
-            Bearer::Agent { agent: id.parse().ok()?, generation }
+            Bearer::Agent { agent: id.parse().ok()?, generation, proof: None }
+        }
+        "a3" => {
+            let [id, number, name] = id.split('.').collect::<Vec<_>>()[..] else { return None };
+            let generation = number.parse().ok().filter(|n: &u32| n.to_string() == number)?;
+            let proof = Proof::ALL.into_iter().find(|proof| proof.name() == name)?;
+            Bearer::Agent { agent: id.parse().ok()?, generation, proof: Some(proof) }
         }
         _ => return None,
     };
@@ -295,12 +342,14 @@ mod tests {
 
     #[test]
     fn minted_token_parses_to_its_bearer_and_hash() {
-        for bearer in [
+        let agent = |generation, proof| Bearer::Agent { agent: AgentId(12), generation, proof };
+        let bearers = [
             Bearer::Visitor { session: SessionId(7), proven_by: None },
             Bearer::Visitor { session: SessionId(u128::MAX), proven_by: Some(KEY) },
-            Bearer::Agent { agent: AgentId(12), generation: 0 },
-            Bearer::Agent { agent: AgentId(12), generation: 7 },
-        ] {
+            agent(0, None),
+            agent(7, None),
+        ];
+        for bearer in bearers.into_iter().chain(Proof::ALL.map(|proof| agent(0, Some(proof)))) {
             let token = mint_token(bearer).expect("randomness");
             assert_eq!(parse_token(token.expose()), Some((bearer, hash_token(token.expose()))));
             assert_eq!(token.hash(), hash_token(token.expose()));
@@ -311,8 +360,8 @@ mod tests {
 
     #[test]
     fn malformed_tokens_are_rejected() {
-        let good =
-            mint_token(Bearer::Agent { agent: AgentId(12), generation: 0 }).expect("randomness").expose().to_owned();
+        let bearer = Bearer::Agent { agent: AgentId(12), generation: 0, proof: None };
+        let good = mint_token(bearer).expect("randomness").expose().to_owned();
         let secret = good.rsplit('.').next().expect("three parts").to_owned();
         let session = SessionId(7);
         let bad = [
@@ -336,6 +385,10 @@ mod tests {
             format!("a2.a12.0.{secret}"),
             format!("a2.a12.+7.{secret}"),
             format!("a1.a12.7.{secret}"),
+            format!("a2.a12.7.mfa.{secret}"),
+            format!("a3.a12.7.{secret}"),
+            format!("a3.a12.07.mfa.{secret}"),
+            format!("a3.a12.7.other.{secret}"),
             format!("a1.a12. {}", &secret[1..]),
             format!("a1.a99999999999999999999.{secret}"),
             "x".repeat(TOKEN_BYTES_MAX + 1),

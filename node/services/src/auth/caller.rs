@@ -7,6 +7,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
+use node_base::sign_in::{Login, Standing};
 use node_base::util::secrets::{self, Bearer};
 use node_sockets::calls::shards::call_shard;
 use proto::client::limits::TOKEN_BYTES_MAX;
@@ -42,6 +43,23 @@ async fn find_in_meta<T>(app: &Data<App>, lookup: impl Fn(&MetaState) -> Option<
 /// # Errors
 /// The token is not valid, or that cannot be checked now.
 pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> {
+    let caller = enrolling_caller_of(app, token).await?;
+    if let Credential::Login(login) = caller.credential {
+        let is_valid = find_in_meta(app, |state| login.account(state).map(drop)).await;
+        is_valid.map_err(|problem| if problem.status == 401 { must_enroll() } else { problem })?;
+    }
+    Ok(caller)
+}
+
+fn must_enroll() -> Problem {
+    let detail = "this site requires a second factor: sign in again to set one up";
+    Problem::new(StatusCode::UNAUTHORIZED, detail).of_kind("second-factor-required")
+}
+
+/// Like [`caller_of`], but also accepts an agent who must first add the second factor that their site requires.
+/// # Errors
+/// The token is not valid, or that cannot be checked now.
+pub async fn enrolling_caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> {
     if token.len() > TOKEN_BYTES_MAX {
         return Err(invalid_token());
     }
@@ -55,15 +73,18 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
         let who = Who::Key { name: row.name, scopes: row.scopes };
         return Ok(Caller { site: row.site, who, hash, credential: Credential::Key(hash) });
     }
-    let Some((Bearer::Agent { agent, generation }, hash)) = secrets::parse_token(token) else {
+    let Some((Bearer::Agent { agent, generation, proof }, hash)) = secrets::parse_token(token) else {
         return Err(invalid_token());
     };
-    let (site, role) =
-        find_in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
+    let login = Login { agent, generation, proof, token: hash };
+    let account = find_in_meta(app, |state| {
+        state.agents.get(&agent).filter(|_| login.standing(state) != Standing::Ended).map(|row| (row.site, row.role))
+    });
+    let (site, role) = account.await?;
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
     match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {
         ShardReply::Done => {
-            let credential = Credential::Login { agent, generation, token: hash };
+            let credential = Credential::Login(login);
             Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential })
         }
         ShardReply::Refused(_) => Err(invalid_token()),

@@ -6,8 +6,8 @@ use crate::auth::access::Access;
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_base::sign_in::Login;
 use node_base::util::secrets::same_hash;
-use proto::ids::AgentId;
 use proto::log::command::{Role, Target, TokenHash};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Credential {
     /// An agent's login.
-    Login { agent: AgentId, generation: u32, token: TokenHash },
+    Login(Login),
     /// A site's API key.
     Key(TokenHash),
     /// A token for the admin API, or a node's own credential.
@@ -62,7 +62,7 @@ impl Permit {
         if !app.cluster.with_meta(|state| self.is_valid_in(state, &local_token)).unwrap_or(false) {
             return false;
         }
-        let Credential::Login { agent, token, .. } = self.credential else { return true };
+        let Credential::Login(Login { agent, token, .. }) = self.credential else { return true };
         if self.checked_at.elapsed() < LOGIN_CHECK_INTERVAL {
             return true;
         }
@@ -77,9 +77,9 @@ impl Permit {
         let now_ms = now_ms();
         let is_unexpired = |expires_ms: Option<u64>| expires_ms.is_none_or(|expires_ms| now_ms < expires_ms);
         match (self.credential, self.needs) {
-            (Credential::Login { agent, generation, .. }, Requirement::Site(access)) => state
-                .logged_in(agent, generation)
-                .is_some_and(|row| access.allows(&crate::auth::access::Who::Agent { agent, role: row.role })),
+            (Credential::Login(login), Requirement::Site(access)) => login.account(state).is_some_and(|row| {
+                access.allows(&crate::auth::access::Who::Agent { agent: login.agent, role: row.role })
+            }),
             (Credential::Key(key), Requirement::Site(access)) => state.api_key(&key).is_some_and(|row| {
                 let who = crate::auth::access::Who::Key { name: row.name.clone(), scopes: row.scopes.clone() };
                 is_unexpired(row.expires_ms) && access.allows(&who)

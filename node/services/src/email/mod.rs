@@ -8,6 +8,7 @@ mod delivery;
 mod in_flight;
 
 // The contents of emails.
+mod change_email;
 pub mod compose;
 pub mod encrypted;
 mod link_email;
@@ -27,6 +28,7 @@ pub mod presence;
 // The limit on transcript downloads.
 pub(crate) mod downloads;
 
+pub use change_email::{ChangeEmail, Changed};
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};

@@ -100,9 +100,13 @@ impl OriginCheck for ForeignPage {
     }
 }
 
-/// Whether `origin` serves this cluster's pages: the request was sent to it, or it is a node's address.
-pub fn is_own_page(app: &App, origin: &str, headers: &HeaderMap) -> bool {
-    was_sent_to(origin, headers) || HeaderValue::from_str(origin).is_ok_and(|origin| is_member(app, &origin))
+/// Whether `origin` serves a site's pages: it is a node's address, or that of one of the site's `public_urls`. The
+/// request's headers decide only for a site that has none, because the client chooses them.
+pub fn is_own_page(app: &App, origin: &str, public_urls: &[String], headers: &HeaderMap) -> bool {
+    let has_origin = |url: &String| url::Url::parse(url).is_ok_and(|url| url.origin().ascii_serialization() == origin);
+    let is_public =
+        if public_urls.is_empty() { was_sent_to(origin, headers) } else { public_urls.iter().any(has_origin) };
+    is_public || HeaderValue::from_str(origin).is_ok_and(|origin| is_member(app, &origin))
 }
 
 fn was_sent_to(origin: &str, headers: &HeaderMap) -> bool {

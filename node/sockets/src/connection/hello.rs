@@ -6,10 +6,11 @@ use crate::connection::watch;
 use crate::identity::keys::{LoginStatus, login_status};
 use crate::push::Hub;
 use futures_util::future::BoxFuture;
+use node_base::sign_in::Login;
 use node_base::util::secrets::{Bearer, IdentityKey};
 use proto::client::limits::PING_INTERVAL;
 use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, SessionHead, Welcome};
-use proto::ids::{AgentId, SessionId, SiteId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Target, TokenHash};
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
 use proto::testing::mutants::Mutant;
@@ -34,7 +35,9 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
     let id = request.id;
     let done = match request.bearer {
         Bearer::Visitor { session, proven_by } => visitor(&hub, &socket, (session, proven_by), &request).await,
-        Bearer::Agent { agent, generation } => self::agent(&hub, &socket, (agent, generation), &request).await,
+        Bearer::Agent { agent, generation, proof } => {
+            self::agent(&hub, &socket, Login { agent, generation, proof, token: request.token }, &request).await
+        }
     };
     match done.and_then(|found| hub.on_hello(&socket, &request.token).map(|()| found)) {
         Ok(found) => {
@@ -128,11 +131,12 @@ async fn visitor(
 async fn agent(
     hub: &Arc<Hub>,
     socket: &Arc<Socket>,
-    (agent, generation): (AgentId, u32),
+    login: Login,
     request: &HelloRequest,
 ) -> Result<Sessions, ErrorInfo<'static>> {
+    let agent = login.agent;
     let (Some(router), Some(node)) = (hub.router(), hub.node()) else { return Err(error_of(&ShardReply::Unknown)) };
-    let current_role = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
+    let current_role = || node.with_meta(|state| login.account(state).map(|row| row.role)).flatten();
     if current_role().is_none() {
         // This node may have just started or be behind, so it catches up before it refuses an agent.
         if !node.meta_catch_up(CATCH_UP_TIMEOUT).await {
@@ -149,7 +153,7 @@ async fn agent(
         }
         Some(_) => {}
     }
-    socket.with(|state| state.login = Some((request.token, generation)));
+    socket.with(|state| state.login = Some(login));
     hub.add_agent(socket, agent);
     let shard = router.shard_of(Target::Agent(agent));
     let reply = router.call(shard, ShardCall::AttachAgent { agent, token: Some(request.token) }).await;

@@ -12,6 +12,7 @@ use crate::site::site_lists::Hold;
 use crate::triggers::PageTriggers;
 use cluster::router::{Pending, ReplySink};
 use futures_util::task::AtomicWaker;
+use node_base::sign_in::Login;
 use node_base::telemetry::message_trace::Step;
 use node_base::util::geo::Place;
 use node_base::util::secrets::IdentityKey;
@@ -57,8 +58,8 @@ pub struct State {
     pub page: Option<Arc<dyn OriginCheck>>,
     /// The welcome is queued: events and new subscriptions may follow it.
     pub welcomed: bool,
-    /// An agent's token, and the generation of the account for which it was issued.
-    pub login: Option<(TokenHash, u32)>,
+    /// What an agent's token claims.
+    pub login: Option<Login>,
     /// The key that verified the visitor's identity.
     pub proven_by: Option<IdentityKey>,
     /// Keeps the site's blocklist, or for an agent the site's labels, cached on this node.

@@ -8,6 +8,7 @@ use super::visitors::LoginRulesSnapshot;
 use crate::connection::{Socket, stop_watching};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
+use node_base::sign_in::Login;
 use proto::client::{CloseCode, ErrorCode, ErrorInfo};
 use proto::ids::AgentId;
 use proto::log::command::{AgentRole, Target, TokenHash};
@@ -30,8 +31,8 @@ enum Verdict {
     Disconnect,
 }
 
-fn access_of(state: &MetaState, agent: AgentId, generation: u32) -> Verdict {
-    match state.logged_in(agent, generation).map(|row| row.role) {
+fn access_of(state: &MetaState, login: Login) -> Verdict {
+    match login.account(state).map(|row| row.role) {
         None | Some(AgentRole::Viewer) => Verdict::Disconnect,
         Some(AgentRole::Agent) => Verdict::StopWatching,
         Some(AgentRole::Supervisor | AgentRole::Admin | AgentRole::Owner) => Verdict::Allowed,
@@ -82,8 +83,8 @@ impl Hub {
 
     /// Closes an agent's socket, or stops it from watching sessions, if the account no longer allows it.
     pub(crate) fn check_socket(self: &Arc<Self>, node: &ClusterNode, agent: AgentId, socket: &Arc<Socket>) {
-        let Some((_, generation)) = socket.with(|state| state.login) else { return };
-        let Some(verdict) = node.with_meta(|state| access_of(state, agent, generation)) else { return };
+        let Some(login) = socket.with(|state| state.login) else { return };
+        let Some(verdict) = node.with_meta(|state| access_of(state, login)) else { return };
         match verdict {
             Verdict::Allowed => {}
             Verdict::StopWatching => stop_watching(socket, agent),
@@ -102,7 +103,7 @@ impl Hub {
     /// Closes the sockets of an agent's logins that have ended.
     pub(super) fn end_logins(self: &Arc<Self>, agent: AgentId, is_revoked: impl Fn(&TokenHash) -> bool) {
         for socket in self.agent_sockets(agent) {
-            if socket.with(|state| state.login.is_some_and(|(token, _)| is_revoked(&token))) {
+            if socket.with(|state| state.login.is_some_and(|login| is_revoked(&login.token))) {
                 self.end_login(&socket);
             }
         }
@@ -116,7 +117,7 @@ impl Hub {
     pub(super) async fn check_logins(self: &Arc<Self>, agent: AgentId) {
         let Some(router) = self.router() else { return };
         let logins = self.agent_sockets(agent).into_iter().filter_map(|one| one.with(|state| state.login));
-        let mut tokens: Vec<TokenHash> = logins.map(|(token, _)| token).collect();
+        let mut tokens: Vec<TokenHash> = logins.map(|login| login.token).collect();
         tokens.sort_unstable();
         tokens.dedup();
         for token in tokens {

@@ -79,6 +79,7 @@ pub fn tokens() -> Seeds {
     let mut seeds =
         texts(&["0123456789abcdef0123456789abcdef\n", "$argon2id$v=19$m=19456,t=2,p=1$c2FsdHNhbHQ$aGFzaGhhc2g"]);
     seeds.extend(texts(&[&format!("v1.{session}.{secret}"), &format!("a1.a12.{secret}")]));
+    seeds.push(format!("a3.a12.0.mfa.{secret}").into_bytes());
     // Secrets of every length, so that the valid one is among them.
     seeds.extend((16..48).map(|len| format!("a1.a7.{}", "b".repeat(len)).into_bytes()));
     seeds

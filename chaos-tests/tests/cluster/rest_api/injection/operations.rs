@@ -67,7 +67,7 @@ const QUERIES: [&str; 15] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 48] = [
+const CLOSED: [&str; 49] = [
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",
@@ -92,6 +92,7 @@ const CLOSED: [&str; 48] = [
     "mail_set body base_url",
     "mail_set body forms_to",
     "mail_test body to",
+    "me_set_email body confirmation",
     "me_set_email body email",
     "me_set_email body password",
     // Refused, because the old password in the test is wrong.
@@ -257,7 +258,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "agents_add" => vec![json!({ "name": at.name, "password": super::PASSWORD, "role": "agent" })],
         "agents_mail_link" => vec![json!({ "language": "en" })],
         "agents_set_email" => vec![json!({ "email": "bob@shop.example" })],
-        "me_set_email" => vec![json!({ "email": "olga@shop.example", "password": "a wrong password" })],
+        "me_set_email" => vec![json!({ "email": "olga@shop.example", "password": "wrong", "confirmation": "x" })],
         "agents_set_role" => vec![json!({ "role": "agent" })],
         "agents_set_profile" | "me_set_profile" => vec![json!({ "name": "Fern" })],
         "appearance_set" => vec![appearance()],

@@ -6,19 +6,19 @@ use super::*;
 const RESET: &str = "/v1/agents/password-reset";
 
 impl MailSite {
-    async fn request_reset(&self, name: &str) -> anyhow::Result<Answer> {
+    pub(super) async fn request_reset(&self, name: &str) -> anyhow::Result<Answer> {
         self.call("", "POST", RESET, Some(json!({ "site": SITE, "name": name }))).await
     }
 
     /// Waits for the email with this subject, and returns its link.
-    async fn link_in(&self, to: &str, subject: &str) -> anyhow::Result<Value> {
+    pub(super) async fn link_in(&self, to: &str, subject: &str) -> anyhow::Result<Value> {
         let find = async || self.accepted_for(to).ok()?.into_iter().find(|email| email.subject.contains(subject));
         let text = wait::until("the email arrives", EMAIL_TIMEOUT, find).await?.text;
         let link = text.lines().find_map(|line| line.strip_prefix("https://chat.shop.example/console/?site=demo#"));
         Ok(link.with_context(|| format!("no link in {text}"))?.into())
     }
 
-    async fn set_email(&self, token: &str, agent: &str, email: &str) -> anyhow::Result<Answer> {
+    pub(super) async fn set_email(&self, token: &str, agent: &str, email: &str) -> anyhow::Result<Answer> {
         self.call(token, "PUT", &format!("/v1/agents/{agent}/email"), Some(json!({ "email": email }))).await
     }
 
@@ -60,7 +60,9 @@ async fn an_invited_agent_sets_and_resets_a_password_by_email() -> anyhow::Resul
     }
     let link = mail.link_in("fern@shop.example", "Reset your password").await?;
     ensure!([use_link(&mail.cluster, &link).await?, use_link(&mail.cluster, &link).await?] == [200, 422]);
-    ensure!(mail.server.accepted().len() == 3, "somebody else got an email");
+    let emails = mail.wait_for_emails("fern@shop.example", 3).await?;
+    ensure!(emails.iter().any(|email| email.subject == "Your password was changed"), "{emails:?}");
+    ensure!(mail.server.accepted().len() == 4, "somebody else got an email");
     for count in 4..=11 {
         ensure!(mail.request_reset("nobody").await?.status == if count > 10 { 429 } else { 202 }, "{count}");
     }

@@ -4,23 +4,28 @@
 
 use super::{Creator, STAMP_BYTES, creators};
 use crate::members::accounts::{check_password, me, of_site};
+use crate::members::change_notice::ChangeNotice;
 use crate::members::people::AgentPath;
+use crate::sign_in::check_factor_confirmed;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_base::sign_in::PROOF_SINCE;
 use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
-use node_services::email::{address, site_email_settings};
+use node_services::auth::sign_in_store::{self, Account, is_linked};
+use node_services::email::{Changed, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_services::resources;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::AgentRole;
+use proto::log::command::{AgentRole, TokenHash};
 use proto::model::resources::ItemKind;
+use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -30,7 +35,7 @@ const KIND: ItemKind = ItemKind::AgentEmail;
 const APPROVED_URL_ITEM: &str = "url";
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct StoredAddress {
+pub(crate) struct StoredAddress {
     pub email: String,
     /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the
     /// admin may own the mailbox.
@@ -45,7 +50,7 @@ impl StoredAddress {
 }
 
 /// The addresses of a site's agents.
-pub(super) struct AddressBook {
+pub(crate) struct AddressBook {
     pub addresses: BTreeMap<AgentId, StoredAddress>,
     /// `None` if this node cannot email links for the site.
     base_url: Option<String>,
@@ -71,17 +76,28 @@ impl AddressBook {
     }
 
     /// Returns the credential that a password reset link would depend on, or `None` if no such link may be sent.
-    pub fn reset_creator(&self, state: &MetaState, agent: AgentId) -> Option<Creator> {
-        let row = state.active_agent(agent)?;
+    pub(super) fn reset_creator(&self, state: &MetaState, agent: AgentId) -> Option<Creator> {
+        let row = state.active_agent(agent).filter(|_| !is_sso_only(state, agent))?;
         self.base_url_for(row.role)?;
         let Some(admin) = self.addresses.get(&agent)?.entered_by else { return Some(Creator::Node) };
         creators(state, now_ms(), row).find(|creator| matches!(creator, Creator::Agent(id, _) if *id == admin))
     }
 
     fn view(&self, state: &MetaState, agent: AgentId) -> AgentEmail {
-        let email = self.addresses.get(&agent).map(|stored| stored.email.clone());
-        AgentEmail { agent, email, can_reset: self.reset_creator(state, agent).is_some() }
+        let stored = self.addresses.get(&agent);
+        AgentEmail {
+            agent,
+            email: stored.map(|stored| stored.email.clone()),
+            can_reset: self.reset_creator(state, agent).is_some(),
+            self_saved: stored.is_some_and(|stored| stored.entered_by.is_none()),
+            sso_only: is_sso_only(state, agent),
+        }
     }
+}
+
+/// A password would let such an agent sign in after the provider has blocked them.
+fn is_sso_only(state: &MetaState, agent: AgentId) -> bool {
+    state.agents.get(&agent).is_some_and(|row| row.password.is_empty() && is_linked(state, row.site, agent))
 }
 
 /// The site's public URL, if this node can email links for the site.
@@ -102,11 +118,41 @@ pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem>
     Ok(())
 }
 
-/// Deletes the address of an agent who was removed.
+/// Deletes the address of an agent who was removed. If they were not linked to single sign-on, its [`hash`] takes the
+/// place of their identity, so that single sign-on creates no new account for them.
+/// # Errors
+/// The meta group or the shard of the site's desk has no leader.
+pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    let Some(stored) = AddressBook::read(app, site).await?.addresses.remove(&agent) else { return Ok(()) };
+    if app.cluster.version() >= PROOF_SINCE {
+        let kept = sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |account| {
+            account.identity.get_or_insert(hash(site, &stored.email));
+            Ok(())
+        });
+        kept.await?;
+    }
+    resources::put::<StoredAddress>(app, site, KIND, agent.to_string(), None).await.map(drop)
+}
+
+/// Stored hashes outlive upgrades, so the hashed text must not change.
+pub fn hash(site: SiteId, email: &str) -> TokenHash {
+    secrets::hash_token(&format!("address\n{site}\n{}", email.to_lowercase()))
+}
+
+/// Whether an agent of the site has this address.
 /// # Errors
 /// The shard of the site's desk has no leader.
-pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
-    if app.cluster.version() >= KIND.version() {
+pub async fn is_in_use(app: &App, site: SiteId, email: &str) -> Result<bool, Problem> {
+    Ok(AddressBook::read(app, site).await?.addresses.values().any(|stored| stored.email.eq_ignore_ascii_case(email)))
+}
+
+/// Deletes an address that was saved from the agent's own account, because an earlier holder may have saved it.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_self_saved(app: &App, agent: AgentId) -> Result<(), Problem> {
+    let Some(site) = read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? else { return Ok(()) };
+    let book = AddressBook::read(app, site).await?;
+    if book.addresses.get(&agent).is_some_and(|stored| stored.entered_by.is_none()) {
         resources::put::<StoredAddress>(app, site, KIND, agent.to_string(), None).await?;
     }
     Ok(())
@@ -122,6 +168,10 @@ pub struct AgentEmail {
     pub email: Option<String>,
     /// Whether a password reset request would send a link to this address.
     pub can_reset: bool,
+    /// Whether the address was saved from the agent's own account. Using an admin's password link removes it.
+    pub self_saved: bool,
+    /// Whether the agent has single sign-on and no password. Such an agent cannot request a password reset.
+    pub sso_only: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -149,6 +199,9 @@ pub struct OwnEmailBody {
     /// Your current password.
     #[schema(max_length = 1024, format = "password", write_only)]
     password: String,
+    /// From `POST /v1/me/sign-in/confirm`. Required if you have a second factor.
+    #[serde(default)]
+    confirmation: Option<String>,
 }
 
 pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails> {
@@ -170,13 +223,13 @@ pub async fn set_mine(
     request: HttpRequest,
     body: Json<OwnEmailBody>,
 ) -> Answer<AgentEmail> {
-    let (agent, OwnEmailBody { email, password }) = (me(&caller)?, body.into_inner());
+    let (agent, OwnEmailBody { email, password, confirmation }) = (me(&caller)?, body.into_inner());
     let stored = parse(email, None)?;
     if !check_password(&app, agent, &request, password).await? {
         return Err(Problem::refused("password: the current password is incorrect").of_kind("wrong-password"));
     }
-    resources::put(&app, caller.site, KIND, agent.to_string(), stored.as_ref()).await?;
-    show(&app, caller.site, agent).await
+    check_factor_confirmed(&app, &caller, confirmation.as_deref()).await?;
+    save(&app, caller.site, agent, stored).await
 }
 
 pub async fn set(
@@ -194,8 +247,17 @@ pub async fn set(
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }
     let stored = parse(body.into_inner().email, Some(admin))?;
-    resources::put(&app, caller.site, KIND, agent.to_string(), stored.as_ref()).await?;
-    show(&app, caller.site, agent).await
+    save(&app, caller.site, agent, stored).await
+}
+
+async fn save(app: &App, site: SiteId, agent: AgentId, stored: Option<StoredAddress>) -> Answer<AgentEmail> {
+    let before = AddressBook::read(app, site).await?.addresses.remove(&agent);
+    let notice = ChangeNotice::prepare(app, agent).await;
+    resources::put(app, site, KIND, agent.to_string(), stored.as_ref()).await?;
+    if before.map(|stored| stored.email) != stored.map(|stored| stored.email) {
+        notice.send(app, Changed::Address);
+    }
+    show(app, site, agent).await
 }
 
 async fn show(app: &App, site: SiteId, agent: AgentId) -> Answer<AgentEmail> {

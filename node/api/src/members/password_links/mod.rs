@@ -6,14 +6,17 @@
 //! group stores the hash of the whole link, so nobody can change the stamp, and nodes can check it in every format
 //! version.
 //! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has
-//! that address.
+//! that address. A link that the agent requested ends with `-reset`.
 
 pub(crate) mod addresses;
 pub(crate) mod emails;
+mod redeem;
 
-use super::accounts::{LoggedIn, log_in_after_password, of_site};
+pub(crate) use redeem::{LinkUse, NewMethod};
+
+use super::accounts::{LoggedIn, of_site};
 use super::people::AgentPath;
-use crate::sign_in::{Denied, check_passwords_allowed};
+use crate::sign_in::{Denied, admit_with_link, check_passwords_allowed};
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -27,11 +30,10 @@ use node_services::auth::access::Caller;
 use node_services::auth::credentials::Credential;
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
-use node_services::{audit, passwords};
-use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
+use node_services::passwords;
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, MetaCommand, TokenHash};
-use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
@@ -44,6 +46,8 @@ const LINK_MS: u64 = 3 * 86_400_000;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The prefix of a link.
 const LINK_KIND: &str = "invite";
+/// The end of a link that was requested with "Forgot password".
+const RESET_SUFFIX: &str = "-reset";
 /// Length of a stamp, in bytes.
 const STAMP_BYTES: usize = 12;
 
@@ -94,10 +98,10 @@ async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result
     let (creator, by) = match credential {
         // With a link for their own account, someone who stole a login could set a password without knowing the old
         // one.
-        Credential::Login { agent: caller, .. } if caller == agent => {
+        Credential::Login(login) if login.agent == agent => {
             return Err(Problem::refused("you cannot create a link for yourself: use PUT /v1/me/password"));
         }
-        Credential::Login { agent, generation, .. } => (Creator::Agent(agent, generation), ChangedBy::Agent(agent)),
+        Credential::Login(login) => (Creator::Agent(login.agent, login.generation), ChangedBy::Agent(login.agent)),
         Credential::Operator(hash) if hash == local_token && Some(hash) != founder_token => {
             (Creator::Node, ChangedBy::Operator)
         }
@@ -121,10 +125,12 @@ async fn store_link(
     let address = address.map(|stamp| format!("-{stamp}")).unwrap_or_default();
     let kind = format!("{LINK_KIND}.{}{address}", read_meta(app, |state| stamp(state, agent, creator))?);
     let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    // Only a reset request creates a link in the name of its own agent.
+    let link = format!("{}{}", link.expose(), if by == ChangedBy::Agent(agent) { RESET_SUFFIX } else { "" });
     let until_ms = now_ms() + valid_ms;
-    let change = AccountChange::Link { link: link.hash(), until_ms };
+    let change = AccountChange::Link { link: secrets::hash_token(&link), until_ms };
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
-    Ok(CreatedPasswordLink { link: link.expose().to_owned(), until_ms })
+    Ok(CreatedPasswordLink { link, until_ms })
 }
 
 /// Revokes the agent's link if `change` must invalidate it. The stamp is not enough: a role can be changed back, and
@@ -144,7 +150,7 @@ pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) ->
 }
 
 /// Revokes the agent's link.
-pub async fn revoke(app: &App, agent: AgentId) -> Result<(), Problem> {
+async fn revoke(app: &App, agent: AgentId) -> Result<(), Problem> {
     let change = AccountChange::Link { link: TokenHash::default(), until_ms: 0 };
     propose(app, MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change }).await.map(drop)
 }
@@ -167,12 +173,7 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
     let (agent, site, name) = check(&app, &link).await?;
     check_passwords_allowed(&app, agent)?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
-    check(&app, &link).await?;
-    let command = MetaCommand::RedeemPasswordLink { link: secrets::hash_token(&link), password };
-    let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected().into()) };
-    let address = audit::address_text(node_base::util::client_address::of(&request, &app.trusted_proxies));
-    tracing::info!(%agent, %address, "a password was set using a link");
-    log_in_after_password(&app, agent, &request, LINK_PATH).await
+    admit_with_link(&app, &request, LinkUse { link, method: NewMethod::Password(password) }, LINK_PATH).await.map(Json)
 }
 
 /// Checks a link against the newest state of the meta group, and returns its agent, site and username.
@@ -240,6 +241,7 @@ fn stamp(state: &MetaState, agent: AgentId, creator: Creator) -> String {
 mod tests {
     use super::*;
     use proto::log::command::NodeAddress;
+    use proto::peer::MetaReply;
 
     const ADMIN: AgentId = AgentId(1);
     const ANN: AgentId = AgentId(2);

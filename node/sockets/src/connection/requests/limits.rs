@@ -35,7 +35,7 @@ pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), LimitExce
         (Verb::Send(_), Who::Agent { agent, .. }) => limits.take(Limit::AgentSends, agent.into(), 1),
         (_, Who::Visitor { token, .. }) => limits.take(Limit::Frames, Key::from(&token), 1),
         (_, Who::Agent { .. }) => match socket.with(|state| state.login) {
-            Some((token, _)) => limits.take(Limit::Frames, Key::from(&token), 1),
+            Some(login) => limits.take(Limit::Frames, Key::from(&login.token), 1),
             None => Ok(()),
         },
     }

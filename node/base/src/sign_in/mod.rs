@@ -1,0 +1,116 @@
+//! Decides whether the way in which an agent obtained a token still satisfies the account and the site.
+//! Invariant: requests, streams and sockets all use [`Login::standing`].
+
+pub mod records;
+
+use crate::util::secrets::Proof;
+use cluster::meta::{AgentRow, MetaState};
+use proto::ids::AgentId;
+use proto::log::command::TokenHash;
+use proto::model::agent::login_name;
+use proto::model::sign_in::SignInOwner;
+use records::{Account, Policy, is_linked, parse};
+
+/// From this format version on, tokens record their proof. Older nodes cannot read such tokens.
+pub const PROOF_SINCE: u16 = 5;
+
+/// What an agent's token claims. Only the agent's shard knows whether the token was issued.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Login {
+    pub agent: AgentId,
+    pub generation: u32,
+    /// `None` for a token from before [`PROOF_SINCE`].
+    pub proof: Option<Proof>,
+    pub token: TokenHash,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Standing {
+    Valid,
+    /// The site requires a second factor, and the account has none. The login can only be used to add one.
+    MustEnroll,
+    Ended,
+}
+
+impl Login {
+    /// The account, if the login is valid.
+    pub fn account<'a>(&self, state: &'a MetaState) -> Option<&'a AgentRow> {
+        state.agents.get(&self.agent).filter(|_| self.standing(state) == Standing::Valid)
+    }
+
+    pub fn standing(&self, state: &MetaState) -> Standing {
+        let Some(row) = state.logged_in(self.agent, self.generation) else { return Standing::Ended };
+        if self.proof == Some(Proof::Factor) || state.version() < PROOF_SINCE {
+            return Standing::Valid;
+        }
+        let account = parse::<Account>(state, SignInOwner::Agent(self.agent));
+        let (Ok(account), Ok(policy)) = (account, parse::<Policy>(state, SignInOwner::Site(row.site))) else {
+            return Standing::Ended;
+        };
+        if account.record.factors.any() {
+            let is_valid = self.proof.is_none() || self.has_passed_factor(&account.record);
+            return if is_valid { Standing::Valid } else { Standing::Ended };
+        }
+        // The provider's second factor counts only while the account is linked, which limits how long a login lasts.
+        let proof =
+            self.proof.filter(|proof| *proof != Proof::ProviderFactor || is_linked(state, row.site, self.agent));
+        if policy.record.accepts(proof) { Standing::Valid } else { Standing::MustEnroll }
+    }
+
+    /// Whether the login is known to have passed a factor of the account: at sign-in, or by adding the first one.
+    pub fn has_passed_factor(&self, account: &Account) -> bool {
+        self.proof == Some(Proof::Factor) || account.enrolled_by == Some(login_name(&self.token))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Standing::{Ended, MustEnroll, Valid};
+    use super::*;
+    use proto::ids::SiteId;
+    use proto::log::command::{MetaCommand, NodeAddress};
+    use proto::model::sign_in::SignInRow;
+    use serde_json::{Value, json};
+
+    const ANN: AgentId = AgentId(1);
+    const TOKEN: TokenHash = [7; 32];
+
+    /// The standing of a token without a proof, and of one with each of `Proof::ALL`.
+    fn standings(version: u16, account: &Value, policy: &Value) -> Vec<Standing> {
+        let address = NodeAddress { peer: String::new(), client: String::new(), admin: String::new() };
+        let (mut state, admin_token, admin_password) = (MetaState::default(), [1; 32], String::new());
+        state.apply(1, MetaCommand::Bootstrap { cluster: 1, shards: 1, address, admin_token, admin_password });
+        state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() });
+        state.cluster.as_mut().unwrap().version = version;
+        for (owner, record) in [(SignInOwner::Agent(ANN), account), (SignInOwner::Site(SiteId(1)), policy)] {
+            let identity = record.get("issuer").map(|_| [2; 32]);
+            let row = SignInRow { revision: 1, writer: [0; 32], identity, record: record.to_string() };
+            state.sign_ins.insert(owner, row);
+        }
+        let proofs = [None].into_iter().chain(Proof::ALL.map(Some));
+        proofs.map(|proof| Login { agent: ANN, generation: 0, proof, token: TOKEN }.standing(&state)).collect()
+    }
+
+    #[test]
+    fn a_proof_is_checked_against_the_account_and_the_site() {
+        let sso = json!({ "label": "l", "issuer": "i", "client_id": "c", "public_url": "p" });
+        let (none, linked) = (json!({}), json!({ "issuer": "i" }));
+        let with_factor = json!({ "factors": { "totp_step": 1 } });
+        let enrolled_here = json!({ "factors": { "totp_step": 1 }, "enrolled_by": login_name(&TOKEN) });
+        let required = json!({ "require_second_factor": true, "sso": sso });
+        let trusting = json!({ "require_second_factor": true, "sso": sso, "trust_provider_second_factor": true });
+        for (account, policy, expected) in [
+            (&none, &none, [Valid; 5]),
+            (&with_factor, &none, [Valid, Ended, Ended, Ended, Valid]),
+            (&with_factor, &trusting, [Valid, Ended, Ended, Ended, Valid]),
+            (&enrolled_here, &required, [Valid; 5]),
+            (&linked, &required, [MustEnroll, MustEnroll, MustEnroll, MustEnroll, Valid]),
+            (&linked, &trusting, [MustEnroll, MustEnroll, MustEnroll, Valid, Valid]),
+            (&none, &trusting, [MustEnroll, MustEnroll, MustEnroll, MustEnroll, Valid]),
+            (&json!("damaged"), &none, [Ended, Ended, Ended, Ended, Valid]),
+        ] {
+            assert_eq!(standings(PROOF_SINCE, account, policy), expected, "{account} {policy}");
+            assert_eq!(standings(PROOF_SINCE - 1, account, policy), [Valid; 5], "{account} {policy}");
+        }
+    }
+}
