@@ -20,7 +20,7 @@ const PAGES: Record<string, readonly string[]> = {
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
     ...['PUT /v1/agents/{agent}/profile', 'PUT /v1/seats/{agent}'],
     ...['POST /v1/agents/{agent}/link/mail', 'PUT /v1/agents/{agent}/email', 'GET /v1/agent-emails'],
-    'DELETE /v1/agents/{agent}/second-factors',
+    ...['DELETE /v1/agents/{agent}/second-factors', 'DELETE /v1/agents/{agent}/sign-in'],
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
   'sign-in': ['GET /v1/sign-in', 'PUT /v1/sign-in'],

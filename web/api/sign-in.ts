@@ -25,9 +25,14 @@ export const sendCode = (nodes: Nodes, ticket: string, code: string) =>
 
 /** Without `secondStep`, the passkey is the only sign-in step. Also rejects with the errors of `getPasskey`. */
 export async function signInWithPasskey(nodes: Nodes, secondStep?: { ticket: string; ids: readonly string[] }) {
-  const { challenge }: SiteResponse<'PasskeyChallenge'> = await (await requestChallenge(nodes)).json()
-  const passkey = await getPasskey(challenge, secondStep?.ids)
+  const passkey = await provePasskey(nodes, secondStep?.ids)
   return requestOnce<LoggedIn>(nodes, 'agents/login/passkey', jsonRequest({ ticket: secondStep?.ticket, passkey }))
+}
+
+/** Asks the browser to sign a new challenge. Also rejects with the errors of `getPasskey`. */
+export async function provePasskey(nodes: Nodes, ids?: readonly string[]) {
+  const { challenge }: SiteResponse<'PasskeyChallenge'> = await (await requestChallenge(nodes)).json()
+  return getPasskey(challenge, ids)
 }
 
 /** Sends a single-use credential to one node only. A retry on another node would fail with "already used". */

@@ -2,22 +2,26 @@ import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../api/schemas.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../ui/console-words.ts'
+import { explain } from '../ui/sign-in/explain.ts'
+import { useSignInWords } from '../ui/sign-in/words.ts'
+import { confirmChange, hasFactor, type SignInMethods } from './security/changes.ts'
+import { FactorField } from './security/factor-field.tsx'
 import { useScreen } from './use-screen.ts'
 
 type Address = SiteResponse<'AgentEmail'>
 
 const PROBLEMS: Record<string, ConsoleKey> = {
   'urn:everdesk:problem:invalid-email': 'profile_email.invalid',
-  'urn:everdesk:problem:wrong-password': 'profile.wrong_password',
 }
 
-/** The agent's own email address, which receives password reset links. Changing it needs the password. */
-export function AgentEmail() {
+/** The agent's own email address, which receives password reset links. Changing it needs the password and factor. */
+export function AgentEmail({ methods }: { methods: SignInMethods | null }) {
   const t = useWords()
+  const tSignIn = useSignInWords()
   const { api } = useScreen().desk
   const [saved, setSaved] = useState<Address | null>(null)
   const [email, setEmail] = useState('')
-  const [result, setResult] = useState<ConsoleKey | null>(null)
+  const [result, setResult] = useState<ConsoleKey | { text: string } | null>(null)
   const show = (address: Address) => {
     setSaved(address)
     setEmail(address.email ?? '')
@@ -26,16 +30,18 @@ export function AgentEmail() {
     api.get<Address>('me/email').then(show, () => {})
   }, [])
   if (!saved) return null
-  const isInactive = Boolean(saved.email) && !saved.can_reset
+  const isInactive = Boolean(saved.email) && !saved.can_reset && !saved.sso_only
   const canSave = isInactive || email.trim() !== (saved.email ?? '')
   const isBad = result !== null && result !== 'profile.saved'
   const save = async (form: HTMLFormElement) => {
-    const password = new FormData(form).get('password')
+    const values = Object.fromEntries(new FormData(form)) as Record<string, string>
     try {
-      show(await api.write<Address>('PUT', 'me/email', { email: email.trim() || null, password }))
+      const confirmed = methods && hasFactor(methods) ? await confirmChange(api, methods, values) : null
+      const body = { email: email.trim() || null, password: values.password, confirmation: confirmed?.confirmation }
+      show(await api.write<Address>('PUT', 'me/email', body))
       setResult('profile.saved')
     } catch (error) {
-      setResult(await explain(error))
+      setResult((await problemOf(error)) ?? { text: await explain(tSignIn, error) })
     }
   }
   return (
@@ -69,8 +75,9 @@ export function AgentEmail() {
           <input class="input" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
+      {canSave && methods && <FactorField methods={methods} />}
       <p class={`hint ${isBad ? 'error' : ''}`} role={isBad ? 'alert' : 'status'}>
-        {result && t(result)}
+        {typeof result === 'string' ? t(result) : result?.text}
       </p>
       <button type="submit" class="btn" aria-disabled={!canSave}>
         {t('profile_email.save')}
@@ -79,8 +86,6 @@ export function AgentEmail() {
   )
 }
 
-async function explain(error: unknown): Promise<ConsoleKey> {
-  if (!(error instanceof ApiError)) return 'action.failed'
-  if (error.status === 429) return 'sign_in.rate_limited'
-  return PROBLEMS[(await error.problem()).type ?? ''] ?? (error.isTemporary ? 'sign_in.unreachable' : 'action.failed')
+async function problemOf(error: unknown): Promise<ConsoleKey | undefined> {
+  return error instanceof ApiError ? PROBLEMS[(await error.problem()).type ?? ''] : undefined
 }

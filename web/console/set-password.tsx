@@ -10,7 +10,7 @@ interface Props {
   nodes: readonly string[]
   link: string
   onLogin: (account: Account) => void
-  /** Called if the agent cancels the second sign-in step after the password has been set. */
+  /** Called if the agent cancels the second sign-in step. The link then stays unused. */
   onBack: () => void
 }
 

@@ -3,22 +3,30 @@
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import type { SiteResponse } from '../api/schemas.ts'
 import { totpCode } from './authenticator-app.ts'
 import { PASSWORD } from './cluster.ts'
 import { CLIENT, startProvider } from './oidc-provider.ts'
 import { axe, axeViolations } from './screens.ts'
 import { TestSite, WITHIN_MS } from './test-site.ts'
 
+type Confirmation = SiteResponse<'Confirmation'>
+
 const site = new TestSite()
 /** Passkeys need a domain name. */
 let base: string
 let owner: Page
+let ownerCodes: string[]
 
 beforeAll(async () => {
   await site.start(2, ['--webhook-allow', '127.0.0.0/8'])
   base = site.base.replace('127.0.0.1', 'localhost')
+  // Without a factor, the owner would be signed out when the site requires one.
+  const { confirmation, totp } = await site.api<Confirmation>('POST', 'me/sign-in/confirm', { password: PASSWORD })
+  const body = { confirmation, code: totpCode(totp.secret) }
+  ownerCodes = (await site.api<SiteResponse<'RecoveryCodes'>>('PUT', 'me/totp', body)).recovery_codes.slice()
   owner = await open('admin/#sign-in')
-  await enterPassword(owner, 'fern')
+  await signInOwner(owner)
 })
 afterEach(async () => {
   for (const context of site.browser.contexts()) if (context !== owner.context()) await context.close()
@@ -48,6 +56,11 @@ async function enterPassword(page: Page, name: string) {
   await enter(page, 'Password', PASSWORD)
 }
 
+async function signInOwner(page: Page) {
+  await enterPassword(page, 'fern')
+  await enter(page, 'Code or recovery code', ownerCodes.pop() ?? '')
+}
+
 async function expectAccessible(page: Page) {
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe)
   expect(await axeViolations(page)).toEqual([])
@@ -68,9 +81,10 @@ async function openProfile(page: Page, name: string) {
   await see(page, 'Sign-in security')
 }
 
-/** Clicks a button in the profile, and confirms the change with the password. */
-async function change(page: Page, name: string) {
+/** Clicks a button in the profile, and confirms the change with the password, and with a code if there is one. */
+async function change(page: Page, name: string, code?: string) {
   await click(page, name)
+  if (code) await page.getByLabel('Code or recovery code').fill(code)
   await enter(page, 'Confirm your password', PASSWORD)
 }
 
@@ -116,7 +130,7 @@ describe('second factors', () => {
     const page = await open()
     await enterPassword(page, 'ash')
     const secret = await enrollApp(page)
-    const [recoveryCode = ''] = await saveRecoveryCodes(page)
+    const [recoveryCode = '', secondCode] = await saveRecoveryCodes(page)
     await expectConsole(page, 'ash')
     await signOut(page)
 
@@ -135,7 +149,7 @@ describe('second factors', () => {
     await enter(page, 'Code or recovery code', recoveryCode)
     await openProfile(page, 'ash')
     await see(page, '9 codes left')
-    await change(page, 'Remove your authenticator app')
+    await change(page, 'Remove your authenticator app', secondCode)
     await see(page, 'you need it to sign in')
   })
 
@@ -169,9 +183,18 @@ describe('second factors', () => {
     await enter(page, 'Confirm your password', PASSWORD)
     await enrollApp(page)
     const codes = await saveRecoveryCodes(page)
-    await change(page, 'Replace your recovery codes')
-    expect(await saveRecoveryCodes(page)).not.toContain(codes[0])
-    await change(page, 'Remove your authenticator app')
+    await page.getByLabel('Email address').fill('birch@shop.example')
+    await page.getByLabel('Confirm with your password').fill(PASSWORD)
+    await enter(page, 'Code or recovery code', codes[1] ?? '')
+    await see(page, "isn't active")
+    // The site sends no email, so the form keeps asking for a confirmation.
+    await page.getByLabel('Email address').fill('')
+    await enter(page, 'Code or recovery code', codes[2] ?? '')
+    await page.getByLabel('Confirm with your password').waitFor({ state: 'detached' })
+    await change(page, 'Replace your recovery codes', codes[0])
+    const renewed = await saveRecoveryCodes(page)
+    expect(renewed).not.toContain(codes[3])
+    await change(page, 'Remove your authenticator app', renewed[0])
     await page.getByRole('button', { name: 'Add an authenticator app' }).waitFor()
   })
 
@@ -308,7 +331,15 @@ describe('single sign-on', () => {
     await click(page, 'Sign in with Acme')
     await see(page, 'Only owners can change these settings')
     await expect.poll(() => page.getByLabel('Client ID').isDisabled()).toBe(true)
-    await (await teammateRow('fir')).getByText('SSO').waitFor()
+    const badge = (await teammateRow('fir')).getByText('SSO')
+    await badge.waitFor()
+    await click(owner, 'More actions for fir')
+    await owner.getByRole('menuitem', { name: 'Reset sign-in' }).click()
+    await click(owner, 'Reset sign-in')
+    await badge.waitFor({ state: 'detached' })
+    await toggleSetting(/^Trust the provider's second factor/)
+    await saveSettings()
+    expect(await site.api('GET', 'sign-in')).toMatchObject({ trust_provider_second_factor: true })
   })
 
   test('an invitation can be accepted with the provider', async () => {
@@ -332,7 +363,7 @@ describe('single sign-on', () => {
     await see(page, 'You need to use single sign-on')
     await see(page, 'only owners can use a password')
     await expectAccessible(page)
-    await enterPassword(page, 'fern')
+    await signInOwner(page)
     await expectConsole(page, 'fern')
 
     // This link does not name its site.

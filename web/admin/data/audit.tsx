@@ -31,9 +31,11 @@ const TOPICS: Readonly<Record<string, AdminKey>> = {
   blocklist: 'tab.blocklist',
 }
 
-const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/second-factors)/
+const SIGN_IN_METHODS =
+  /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/(second-factors|sign-in))/
 
 function topicKeyOf(target: string): AdminKey | undefined {
+  if (target === '/v1/agents/password' || target.includes('?setup=')) return 'tab.sign_in'
   if (target.startsWith('/v1/agents/login')) return 'sign_in.title'
   if (target.startsWith('/everdesk.config.')) return TOPICS.settings
   return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : TOPICS[target.split('/')[2]?.split('?')[0] ?? '']

@@ -110,6 +110,9 @@ export function People() {
                         {signIn?.with_sso.includes(person.agent) && (
                           <span class="tag">{tAuth('teammate.has_sso')}</span>
                         )}
+                        {emails.get(person.agent)?.self_saved && (
+                          <span class="tag">{tAuth('teammate.self_saved')}</span>
+                        )}
                       </td>
                       <td class="hide-on-phone">{teamsOf(person.agent).join(', ') || <span class="muted">–</span>}</td>
                       <td class="align-end numeric hide-on-phone">{capacityOf(person)}</td>

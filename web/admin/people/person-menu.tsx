@@ -60,6 +60,13 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
       tAuth('teammate.reset_factors'),
       () => site.write('DELETE', `${path}/second-factors`, undefined, { changes: ['sign-in'] }),
     )
+  const resetSignIn = () =>
+    confirmAndRun(
+      tAuth('teammate.reset_sign_in_confirm', { name }),
+      tAuth('teammate.reset_sign_in_warning'),
+      tAuth('teammate.reset_sign_in'),
+      () => site.write('DELETE', `${path}/sign-in`, undefined, { changes: ['sign-in', 'agent-emails'] }),
+    )
   return (
     <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="icon-button small">
       {() => (
@@ -80,6 +87,11 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
           {hasFactor && hasLowerRole && (
             <MenuItem icon={shield} onPick={() => void resetFactors()}>
               {tAuth('teammate.reset_factors')}
+            </MenuItem>
+          )}
+          {hasLowerRole && (
+            <MenuItem icon={shield} onPick={() => void resetSignIn()}>
+              {tAuth('teammate.reset_sign_in')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void signOutEverywhere()}>

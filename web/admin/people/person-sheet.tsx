@@ -12,7 +12,7 @@ import { SeatFields } from './seat-fields.tsx'
 interface Props {
   person: AgentView
   desk: Desk
-  address: { email: string | null; can_reset: boolean } | undefined
+  address: { email: string | null; can_reset: boolean; sso_only: boolean } | undefined
   onClose: () => void
 }
 
@@ -34,7 +34,7 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
     names.some(name => JSON.stringify(draft[name]) !== JSON.stringify(initial[name]))
   const isMe = person.agent === site.me?.agent
   const isEmailEditable = canSetEmail(site, person.role)
-  const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset
+  const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset && !address?.sso_only
   const save = async () => {
     const question = {
       title: t('teammate.own_role_confirm'),

@@ -16,6 +16,7 @@ type Provider = SiteResponse<'SsoSettings'>
 interface Draft {
   requiresSecondFactor: boolean
   hasSso: boolean
+  trustsProvider: boolean
   provider: Provider
   /** If it is empty, the stored secret is kept. */
   secret: string
@@ -41,13 +42,20 @@ function Form({ settings }: { settings: Settings }) {
   const site = useSite()
   const public_url = site.api.nodes[0]?.replace(/\/$/, '') ?? ''
   const empty = { label: '', issuer: '', client_id: '', public_url, create_agents_for: null, required: false }
-  const { sso, require_second_factor, has_client_secret } = settings
+  const { sso, require_second_factor, trust_provider_second_factor, has_client_secret } = settings
   const draft = useDraft<Draft>(
-    { requiresSecondFactor: require_second_factor, hasSso: sso !== null, provider: sso ?? empty, secret: '' },
-    ({ requiresSecondFactor, hasSso, provider, secret }) =>
+    {
+      requiresSecondFactor: require_second_factor,
+      hasSso: sso !== null,
+      trustsProvider: trust_provider_second_factor,
+      provider: sso ?? empty,
+      secret: '',
+    },
+    ({ requiresSecondFactor, hasSso, trustsProvider, provider, secret }) =>
       site.write('PUT', 'sign-in', {
         require_second_factor: requiresSecondFactor,
         sso: hasSso ? { ...provider, create_agents_for: provider.create_agents_for?.trim() || null } : null,
+        ...(hasSso && trustsProvider && { trust_provider_second_factor: true }),
         ...(secret && { client_secret: secret }),
       }),
   )
@@ -87,7 +95,7 @@ interface ProviderFieldsProps {
   change: (next: Partial<Draft>) => void
 }
 
-function ProviderFields({ settings, value: { provider, secret }, change }: ProviderFieldsProps) {
+function ProviderFields({ settings, value: { provider, secret, trustsProvider }, change }: ProviderFieldsProps) {
   const t = useAuthWords()
   // The name that the agent typed to sign in can differ from the site's own spelling.
   const siteName = useResource<SiteResponse<'Me'>>('me').value?.site
@@ -125,6 +133,12 @@ function ProviderFields({ settings, value: { provider, secret }, change }: Provi
         hint={t('auth.required_hint')}
         isOn={provider.required}
         onSwitch={required => set({ required })}
+      />
+      <Switch
+        label={t('auth.trust_provider')}
+        hint={t('auth.trust_provider_hint')}
+        isOn={trustsProvider}
+        onSwitch={isOn => change({ trustsProvider: isOn })}
       />
     </>
   )

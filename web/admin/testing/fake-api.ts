@@ -150,7 +150,7 @@ export class FakeApi {
       this.#change('agents', 'agents', 'agent', 'PUT', created, { role: 'agent', suspended: false, ...body })
       return { status: 200, body: { agent: created } }
     }
-    if (action === 'second-factors') {
+    if (action === 'second-factors' || action === 'sign-in') {
       const settings = this.resources['sign-in'] as { with_second_factor: string[] }
       this.resources['sign-in'] = {
         ...settings,

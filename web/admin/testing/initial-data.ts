@@ -126,6 +126,7 @@ export const initialData = () => ({
       create_agents_for: 'pinemoss.example',
       required: false,
     },
+    trust_provider_second_factor: false,
     has_client_secret: false,
     with_second_factor: ['a1', 'a4'],
     with_sso: ['a2', 'a4'],

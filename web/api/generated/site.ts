@@ -32,6 +32,8 @@ export interface components {
             readonly agent: string;
             readonly can_reset: boolean;
             readonly email?: string | null;
+            readonly self_saved: boolean;
+            readonly sso_only: boolean;
         };
         readonly AgentEmailBody: {
             readonly email?: string | null;
@@ -357,6 +359,8 @@ export interface components {
             readonly totp: components["schemas"]["TotpSetup"];
         };
         readonly ConfirmBody: {
+            readonly code?: string | null;
+            readonly passkey?: components["schemas"]["PasskeyAssertion"] | null;
             readonly password?: string;
         };
         readonly ConfirmedBody: {
@@ -1082,6 +1086,7 @@ export interface components {
             readonly to: string;
         };
         readonly OwnEmailBody: {
+            readonly confirmation?: string | null;
             readonly email?: string | null;
             readonly password: string;
         };
@@ -1522,6 +1527,7 @@ export interface components {
             readonly has_client_secret: boolean;
             readonly require_second_factor: boolean;
             readonly sso?: components["schemas"]["SsoSettings"] | null;
+            readonly trust_provider_second_factor: boolean;
             readonly with_second_factor: readonly string[];
             readonly with_sso: readonly string[];
         };
@@ -1529,6 +1535,7 @@ export interface components {
             readonly client_secret?: string | null;
             readonly require_second_factor: boolean;
             readonly sso?: components["schemas"]["SsoSettings"] | null;
+            readonly trust_provider_second_factor?: boolean;
         };
         readonly SimilarPhrasing: {
             readonly entry: string;

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { ticketOf } from '../../api/account.ts'
 import { passwordProblem } from '../../api/password-problem.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { LoginView, ProfileView } from '../../api/types.ts'
@@ -45,7 +46,7 @@ export function AccountDialog() {
       <div class="profile">
         {me.role !== 'viewer' && <Profile />}
         {me.role !== 'viewer' && <BrowserNotifications />}
-        <AgentEmail />
+        <AgentEmail methods={methods} />
         {methods?.has_password !== false && <Password />}
         {methods && <Security methods={methods} onChanged={loadMethods} />}
         <Logins />
@@ -203,6 +204,8 @@ function Password() {
       renewSubscription(desk.api, t).catch(() => {})
       setResult({ status: 'saved', text: 'profile.password_changed' })
     } catch (error) {
+      // The password was changed, and the agent must sign in again with a second factor.
+      if (await ticketOf(error)) return setResult({ status: 'saved', text: 'profile.password_changed' })
       setResult({
         status: 'failed',
         text:

@@ -5,7 +5,8 @@ import { explain } from '../../ui/sign-in/explain.ts'
 import { TotpSetup } from '../../ui/sign-in/totp-setup.tsx'
 import { useSignInWords } from '../../ui/sign-in/words.ts'
 import { useScreen } from '../use-screen.ts'
-import { applyChange, type Change, type Confirmation, type SignInMethods } from './changes.ts'
+import { applyChange, type Change, type Confirmation, confirmChange, type SignInMethods } from './changes.ts'
+import { FactorField } from './factor-field.tsx'
 
 interface ChangeFormProps {
   change: Change
@@ -14,7 +15,7 @@ interface ChangeFormProps {
   onCancel: () => void
 }
 
-/** Confirms the agent's password and applies one change. Adding an authenticator app also requires its first code. */
+/** Confirms the agent's password and second factor, and applies one change. A new app also needs its first code. */
 export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProps) {
   const t = useSignInWords()
   const { api, account } = useScreen().desk
@@ -24,8 +25,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
   const form = useRef<HTMLFormElement>(null)
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), [])
   const submit = async (values: Record<string, string>) => {
-    const confirmed =
-      setup ?? (await api.write<Confirmation>('POST', 'me/sign-in/confirm', { password: values.password }))
+    const confirmed = setup ?? (await confirmChange(api, methods, values))
     if (change.kind === 'totp' && !setup) setSetup(confirmed)
     else await onDone(await applyChange(change, { api, account, methods, confirmed, values }))
   }
@@ -66,6 +66,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
           <input class="input" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
+      {!setup && <FactorField methods={methods} />}
       <p class="hint error" role="alert">
         {error}
       </p>

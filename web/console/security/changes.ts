@@ -2,6 +2,7 @@
 import type { Account } from '../../api/account.ts'
 import { createPasskey } from '../../api/passkeys.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
+import { provePasskey } from '../../api/sign-in.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import { goToProvider } from '../../api/sso-flow.ts'
 
@@ -22,6 +23,15 @@ interface Context {
   confirmed: Confirmation
   /** The form's fields: the `code` of an authenticator app, or the `name` of a passkey. */
   values: Readonly<Record<string, string>>
+}
+
+export const hasFactor = ({ totp, passkeys }: SignInMethods) => totp || passkeys.length > 0
+
+/** Sends the form's `password` and `factor`. Without a code, a passkey is the second factor. Rejects like `applyChange`. */
+export async function confirmChange(api: SiteApi, methods: SignInMethods, { password, factor }: Context['values']) {
+  const ids = methods.passkeys.map(({ id }) => id)
+  const proof = factor ? { code: factor } : ids.length > 0 && { passkey: await provePasskey(api.nodes, ids) }
+  return api.write<Confirmation>('POST', 'me/sign-in/confirm', { password, ...proof })
 }
 
 /** Returns the new recovery codes, if any. Rejects with `ApiError`, or with `DOMException` for a passkey. */

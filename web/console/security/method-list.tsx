@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { canUsePasskeys } from '../../api/passkeys.ts'
 import { useSignInWords } from '../../ui/sign-in/words.ts'
-import type { Change, SignInMethods } from './changes.ts'
+import { type Change, hasFactor, type SignInMethods } from './changes.ts'
 
 /** The agent's sign-in methods, each with its actions. */
 export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick: (change: Change) => void }) {
@@ -41,7 +41,7 @@ export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick
           {remove(id, t('passkey.remove', { name }))}
         </Row>
       ))}
-      {(totp || passkeys.length > 0) && (
+      {hasFactor(methods) && (
         <Row name={t('recovery.title')} state={t('recovery.codes_left', { n: methods.recovery_codes_left })}>
           {button(t('security.replace'), { kind: 'recovery', title: t('recovery.renew') })}
         </Row>

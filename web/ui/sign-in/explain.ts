@@ -5,6 +5,7 @@ import type { SignInKey, SignInTranslator } from './words.ts'
 /** Text keys, by the suffix of the problem's `type`. */
 const KINDS: Readonly<Record<string, SignInKey>> = {
   'wrong-code': 'sign_in_error.wrong_code',
+  'code-required': 'sign_in_error.code_required',
   'used-code': 'sign_in_error.used_code',
   'recovery-code-required': 'sign_in_error.restored',
   'sign-in-expired': 'sign_in_error.expired',

@@ -8,10 +8,15 @@ export const adminSignInEn = {
   'teammate.reset_factors_confirm': 'Reset the second factors of {name}?',
   'teammate.reset_factors_warning':
     "Their authenticator app, passkeys, and recovery codes will be removed, and they'll be signed out on all devices.",
+  'teammate.self_saved': 'Self-saved email',
+  'teammate.reset_sign_in': 'Reset sign-in',
+  'teammate.reset_sign_in_confirm': 'Reset the sign-in of {name}?',
+  'teammate.reset_sign_in_warning':
+    "Their password, second factors, single sign-on link, and self-saved email address will be removed. They'll be signed out and will need a new password link.",
 
   'auth.only_owners': 'Only owners can change these settings.',
   'auth.require_hint':
-    "Applies from each teammate's next sign-in. Teammates without a second factor then set up an authenticator app.",
+    'Teammates without a second factor, including you, must sign in again and set up an authenticator app.',
   'auth.sso_hint': 'Let teammates sign in with your OpenID Connect provider.',
   'auth.public_url': 'Everdesk URL',
   'auth.public_url_hint': 'The address at which teammates open Everdesk, without /console/.',
@@ -31,4 +36,7 @@ export const adminSignInEn = {
   'auth.required': 'Require single sign-on',
   'auth.required_hint':
     "Only owners can still use a password. Teammates who haven't linked their account will need a new password link.",
+  'auth.trust_provider': "Trust the provider's second factor",
+  'auth.trust_provider_hint':
+    "Teammates don't have to set up a second factor here if the provider reports that it checked one.",
 } satisfies Record<string, Word>

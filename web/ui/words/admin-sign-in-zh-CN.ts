@@ -7,9 +7,14 @@ export const adminSignInZhCN: Readonly<Record<keyof typeof adminSignInEn, Word>>
   'teammate.reset_factors': '重置两步验证',
   'teammate.reset_factors_confirm': '确定重置{name}的两步验证吗？',
   'teammate.reset_factors_warning': '该成员的身份验证器、通行密钥和恢复码将被移除，其所有设备都会退出登录',
+  'teammate.self_saved': '自填邮箱',
+  'teammate.reset_sign_in': '重置登录方式',
+  'teammate.reset_sign_in_confirm': '确定重置{name}的登录方式吗？',
+  'teammate.reset_sign_in_warning':
+    '该成员的密码、两步验证、单点登录关联和自填邮箱将被移除。其所有设备都会退出登录，之后需要新的密码链接',
 
   'auth.only_owners': '仅所有者可以更改这些设置',
-  'auth.require_hint': '从每位成员下次登录起生效，尚未开启的成员届时需设置身份验证器',
+  'auth.require_hint': '尚未开启的成员（包括你）需要重新登录并设置身份验证器',
   'auth.sso_hint': '允许成员通过 OpenID Connect 身份提供商登录',
   'auth.public_url': 'Everdesk 网址',
   'auth.public_url_hint': '成员访问 Everdesk 的网址，不含 /console/',
@@ -26,4 +31,6 @@ export const adminSignInZhCN: Readonly<Record<keyof typeof adminSignInEn, Word>>
   'auth.create_agents_hint': '选填。身份提供商中使用此域名邮箱的用户，首次登录时将自动成为客服',
   'auth.required': '要求单点登录',
   'auth.required_hint': '开启后仅所有者可以使用密码。尚未关联账号的成员需要通过新的密码链接完成关联',
+  'auth.trust_provider': '信任身份提供商的两步验证',
+  'auth.trust_provider_hint': '如果身份提供商报告已完成两步验证，成员无需在此另行设置',
 }

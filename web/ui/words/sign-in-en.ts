@@ -66,11 +66,13 @@ export const signInEn = {
   'security.add': 'Add',
   'security.replace': 'Replace',
   'security.password': 'Confirm your password',
+  'security.passkey_instead': 'Leave this blank to use your passkey.',
   'security.continue': 'Continue',
   'security.confirm': 'Confirm',
 
   'sign_in_error.title': "Couldn't sign you in",
   'sign_in_error.wrong_code': 'The code is incorrect. Check it and try again.',
+  'sign_in_error.code_required': 'This change requires your second factor. Reload the page and try again.',
   'sign_in_error.used_code': 'This code has already been used. Wait for the next one.',
   'sign_in_error.restored': 'Authenticator codes stopped working when a backup was restored. Use a recovery code.',
   'sign_in_error.blocked': {

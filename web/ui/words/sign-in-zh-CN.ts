@@ -65,11 +65,13 @@ export const signInZhCN: Readonly<Record<keyof typeof signInEn, Word>> = {
   'security.add': '添加',
   'security.replace': '更换',
   'security.password': '确认密码',
+  'security.passkey_instead': '留空则使用通行密钥',
   'security.continue': '继续',
   'security.confirm': '确认',
 
   'sign_in_error.title': '登录失败',
   'sign_in_error.wrong_code': '验证码不正确，请检查后重试',
+  'sign_in_error.code_required': '此更改需要两步验证，请刷新页面后重试',
   'sign_in_error.used_code': '此验证码已使用，请等待下一个',
   'sign_in_error.restored': '系统已从备份恢复，身份验证器的验证码已失效，请使用恢复码',
   'sign_in_error.blocked': '尝试次数过多，请 {n} 分钟后重试',
