@@ -3,6 +3,7 @@
 //! Invariant: the same commands produce the same outcomes and the same state hash on every replica, regardless of when
 //! checkpoints and evictions happen.
 
+pub mod admission;
 mod agent;
 mod apply;
 mod archive;

@@ -34,8 +34,11 @@ use node_base::telemetry::warnings;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
 use node_services::email::presence::PresenceRequest;
 use node_services::health::peer_watch::ClockRequest;
+use node_services::plugins::FilterRequest;
 use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll};
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
+use node_sockets::calls::ask::UNSUPPORTED_TEXT;
+use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
@@ -108,6 +111,8 @@ handlers! {
     Fault => |fault| drills::cause(allow_drills, node, &fault),
     SessionsRequest => |request| session_list::find(node, &request),
     SessionRequest => |request| inspect_session(local, node, request.session).await,
+    InboundRequest => |request| inbound::inspect(node, request).await,
+    FilterRequest => |request| Box::pin(local.plugins.filter(node, request)).await,
     SeatRequest => |request| agents::seat(node, request.agent).await,
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
@@ -145,7 +150,7 @@ fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Re
 }
 
 fn unsupported() -> Problem {
-    Problem::unavailable("that node runs an older version that does not support this request: upgrade it")
+    Problem::unavailable(UNSUPPORTED_TEXT)
 }
 
 fn stopping() -> Problem {

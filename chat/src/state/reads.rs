@@ -1,6 +1,7 @@
 //! Reads the state of a shard, without changing or caching anything.
 //! Invariant: a read sees every applied command, whether its objects are in memory or in rows.
 
+use crate::admission::Message;
 use crate::agent::{self, Agent};
 use crate::apply::Shard;
 use crate::desk::{Desk, Seat};
@@ -9,12 +10,12 @@ use crate::session::Session;
 use crate::session::dedup::Device;
 use crate::session::message::REFUSED_SEQ;
 use crate::state::keys;
-use crate::state::rows::{self, AgentRow, CursorRow, Rows};
+use crate::state::rows::{self, AgentRow, CursorRow, Rows, SentRow};
 use proto::ids::{AgentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::agent::Login;
-use proto::model::channel::ChannelLink;
+use proto::model::channel::{ChannelLink, DEVICE, DEVICE_EMAIL, DEVICE_LEFT_OUT, DEVICE_WITHOUT_BOTS, InboundState};
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
 use proto::model::identity::SignedIdentity;
 use proto::peer::search::Standing;
@@ -346,6 +347,53 @@ impl Shard {
         n: u64,
         cid: &str,
     ) -> Result<Option<(u64, u64)>, ApplyError> {
+        let found = self.find_reply(rows, id, (from, device), n, cid)?.filter(|sent| sent.seq != REFUSED_SEQ);
+        Ok(found.map(|sent| (sent.seq, sent.ts_ms)))
+    }
+
+    /// Whether the session has already stored or refused this message.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn has_answered(&self, rows: &dyn Rows, id: SessionId, message: &Message<'_>) -> Result<bool, ApplyError> {
+        Ok(self.find_reply(rows, id, (message.from, message.device), message.n, message.cid)?.is_some())
+    }
+
+    /// Looks up a message that a platform or a mail server delivers. It never reads the archive.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn inbound_state(&self, rows: &dyn Rows, id: SessionId, cid: &str) -> Result<InboundState, ApplyError> {
+        let visitor = [DEVICE, DEVICE_WITHOUT_BOTS, DEVICE_EMAIL].map(|device| (Party::Visitor, device));
+        let mut earlier = None;
+        for (from, device) in visitor.into_iter().chain([(Party::System, DEVICE)]) {
+            if let Some((seq, _)) = self.find_sent(rows, id, from, device, 0, cid)? {
+                earlier = Some((device.to_owned(), seq));
+                break;
+            }
+        }
+        let was_left_out = self.find_reply(rows, id, (Party::Visitor, DEVICE_LEFT_OUT), 0, cid)?.is_some();
+        let state = self.with_session(rows, id, |session| {
+            // Only erasure removes a link.
+            let is_linked = session.link.get().is_some();
+            InboundState {
+                is_erased: earlier.as_ref().map_or(was_left_out && !is_linked, |(_, seq)| *seq <= session.erased),
+                earlier,
+                is_linked,
+                is_identified: session.is_identified(),
+                blocked_until_ms: session.blocked_ms,
+                unarchived: session.log.head().saturating_sub(session.log.archived.last()),
+            }
+        })?;
+        Ok(state.unwrap_or_default())
+    }
+
+    fn find_reply(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (from, device): (Party, &str),
+        n: u64,
+        cid: &str,
+    ) -> Result<Option<SentRow>, ApplyError> {
         let found = self.with_session(rows, id, |session| match session.devices.find(from, device) {
             Ok(at) => session.devices.get(at).sent(rows, id, n, cid),
             Err(_) if session.devices.is_complete() => Ok(None),
@@ -354,8 +402,7 @@ impl Shard {
                 None => Ok(None),
             },
         })?;
-        let found = found.transpose()?.flatten().filter(|sent| sent.seq != REFUSED_SEQ);
-        Ok(found.map(|sent| (sent.seq, sent.ts_ms)))
+        Ok(found.transpose()?.flatten())
     }
 
     /// Up to `limit` unacknowledged mails for shard `to` with a seq above `after`, in order.

@@ -5,14 +5,15 @@ use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WINDOW_MS};
 use crate::session::channel::ChannelRow;
 use crate::state::keys;
 use crate::state::rows::TimerRow;
-use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard};
+use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard, admission};
 use proptest::prelude::*;
 use proto::codec::encode;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
-    ChannelChange, ChannelLink, DEVICE, DeliveryState, Download, FailedSend, FailureReason, QueuedSend, ReplyAddress,
+    ChannelChange, ChannelLink, DEVICE, DEVICE_LEFT_OUT, DeliveryState, Download, FailedSend, FailureReason,
+    QueuedSend, ReplyAddress,
 };
 use proto::model::desk::Channel;
 
@@ -174,6 +175,36 @@ fn erasure_removes_the_address_and_the_waiting_work() {
     world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
     world.checkpoint_and_evict();
     assert_eq!((link_of(&world), world.shard.channel_tasks(), world.rows.count(b'm')), (None, vec![], 0));
+}
+
+#[test]
+fn erased_and_left_out_messages_are_recognized_after_erasure() {
+    let mut world = world();
+    let (device, cid) = (DEVICE_LEFT_OUT.into(), "m2".into());
+    world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
+    let state = |world: &World, cid: &str| world.shard.inbound_state(&world.rows, session(1), cid).unwrap();
+    let erased = |world: &World| ["m1", "m2", "m3"].map(|cid| state(world, cid).is_erased);
+    assert_eq!((state(&world, "m1").earlier, erased(&world)), (Some((DEVICE.to_owned(), 1)), [false; 3]));
+    world.apply(close(1, Party::System));
+    world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+    world.checkpoint_and_evict();
+    assert_eq!(erased(&world), [true, true, false]);
+}
+
+#[test]
+fn a_platforms_edit_is_a_message_that_filters_can_replace() {
+    let edit = |text: Option<&str>| {
+        change(1, ChannelChange::Amend { target: "m1".into(), cid: "e1".into(), text: text.map(str::to_owned) })
+    };
+    assert_eq!(admission::with_text(edit(Some("4111")), "****"), Some(edit(Some("****"))));
+    assert_eq!(admission::Message::of(&edit(None)), None);
+
+    let (mut world, command) = (world(), edit(Some("4111")));
+    let message = admission::Message::of(&command).unwrap();
+    assert!(!world.shard.has_answered(&world.rows, session(1), &message).unwrap());
+    world.apply(message.rejection(session(1)));
+    assert!(world.shard.has_answered(&world.rows, session(1), &message).unwrap());
+    assert_eq!(world.reply(command), Reply::Rejected(Rejection::Blocked));
 }
 
 /// This session has no visitor token, so it can be linked to a platform.

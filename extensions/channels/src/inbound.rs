@@ -2,12 +2,13 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
+use crate::admission::{LeftOut, Written, admit, leave_out, visitor_of};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, Reference};
 use futures_util::future::{Either, select};
 use host::{Error, Host, Response};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
-use proto::ids::{AttachmentId, SessionId, VisitorId};
+use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download, FailureReason, ReplyAddress};
@@ -130,6 +131,8 @@ pub struct Media {
 pub enum Outcome {
     /// A new message of the visitor.
     Stored(SessionId),
+    /// A new message that must get no automatic reply, such as an email from a group.
+    StoredWithoutReply,
     Duplicate,
     /// An edit, a recall, an echo, a note or a receipt.
     Applied,
@@ -139,7 +142,9 @@ pub enum Outcome {
         seq: u64,
         detail: String,
     },
-    /// The event was refused, for example because the visitor is blocked.
+    /// A message was not stored, for example because the visitor is blocked.
+    LeftOut(LeftOut),
+    /// An event that is not a message was refused, such as a receipt for an unknown visitor.
     Refused(String),
 }
 
@@ -183,45 +188,93 @@ pub async fn change(
 /// Stores an event.
 /// # Errors
 /// A temporary failure: the platform must deliver the event again.
-pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
-    match Box::pin(try_store(host, client, event)).await {
-        Err(error) if !error.is_temporary() => Ok(Outcome::Refused(error.detail)),
+pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEvent) -> Result<Outcome, Error> {
+    if host.takeover(visitor_of(client.account, &event.from.user).session).has_erased(event.at_ms) {
+        return Ok(Outcome::Duplicate);
+    }
+    if matches!(&event.content, Content::Message { text, files } if text.trim().is_empty() && files.is_empty()) {
+        event.content = Content::Unsupported("message".into());
+    }
+    let written = match &event.content {
+        Content::Message { text, files } => {
+            let names = files.iter().map(|file| format!("\n{}", file.name)).collect();
+            Some(Written { text: text.clone(), names, is_edit: false })
+        }
+        Content::Unsupported(_) => Some(Written::default()),
+        Content::Edit { text, .. } => Some(Written { text: text.clone(), names: String::new(), is_edit: true }),
+        // Staff wrote it, so the limits of visitors do not apply.
+        Content::Echo(_) => None,
+        Content::Recall { .. } | Content::Note { .. } | Content::Receipt { .. } | Content::Failed { .. } => {
+            return match Box::pin(try_store(host, client, event)).await {
+                Err(error) if !error.is_temporary() => Ok(Outcome::Refused(error.detail)),
+                result => result,
+            };
+        }
+    };
+    Box::pin(store_message(host, client, event, written)).await
+}
+
+async fn store_message(
+    host: &impl Host,
+    client: &Client<'_>,
+    event: InboundEvent,
+    written: Option<Written>,
+) -> Result<Outcome, Error> {
+    let (account, from, cid) = (client.account, event.from.clone(), derive_cid(&event.id));
+    let visitor = visitor_of(account, &from.user);
+    let mut state = host.find_message(visitor.session, &cid).await?;
+    // An edit that arrived before its original is stored under the original's cid.
+    if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
+        state.is_erased |= host.find_message(visitor.session, &derive_cid(target)).await?.is_erased;
+    }
+    let stored = async {
+        let is_admitted = match &written {
+            Some(written) => admit(host, visitor, &state, written).await?,
+            None => !state.is_erased,
+        };
+        if !is_admitted {
+            return Ok(Outcome::Duplicate);
+        }
+        open(host, account, &from).await?;
+        Box::pin(try_store(host, client, event)).await
+    };
+    let stored: Result<Outcome, Error> = stored.await;
+    match stored {
+        Err(error) if !error.is_temporary() => {
+            leave_out(host, (account, &from), (cid.as_str(), &state), error.detail, None).await.map(Outcome::LeftOut)
+        }
         result => result,
     }
 }
 
+/// The session of a message's sender must be open.
 async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
     let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
-    let known = chat::session_of(account.site, derive_visitor_id(account, &from.user));
-    let takeover = host.takeover(known);
-    if takeover.has_erased(at_ms) {
-        return Ok(Outcome::Duplicate);
-    }
-    let device = if takeover.follows(at_ms) || predates(account, at_ms) { DEVICE_WITHOUT_BOTS } else { DEVICE };
+    let session = visitor_of(account, &from.user).session;
+    let is_old = host.takeover(session).follows(at_ms) || predates(account, at_ms);
+    let device = if is_old { DEVICE_WITHOUT_BOTS } else { DEVICE };
     match content {
         Content::Message { text, files } => {
-            let session = open(host, account, &from).await?;
-            let names: String = files.iter().map(|file| format!("\n{}", file.name)).collect();
-            host.moderate(session, &format!("{text}{names}")).await?;
             let text = if text.trim().is_empty() { "" } else { text.as_str() };
             let mut is_new = send_text(host, session, (Party::Visitor, device), &id, text).await?;
+            let surplus = files.len().saturating_sub(FILES_MAX);
             for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
                 let cid = if number == 0 { derive_cid(&id) } else { derive_cid(&format!("{id}\nfile {number}")) };
                 let file = Download { cid, id: media.id, name: one_line(&media.name, 255), since_ms: host.now_ms() };
                 is_new |= copy_or_defer(host, client, session, file).await?;
             }
+            if surplus > 0 {
+                let text = format!("[{surplus} more files could not be stored: a message can have {FILES_MAX}]");
+                send_with_handoff(host, session, derive_cid(&format!("{id}\nsurplus")), text, Vec::new()).await?;
+            }
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
         Content::Unsupported(what) => {
-            let session = open(host, account, &from).await?;
-            host.moderate(session, "").await?;
             let text = format!("[Unsupported {}]", one_line(&what, 64));
             let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
         Content::Edit { target, text } => {
-            let session = open(host, account, &from).await?;
-            host.moderate(session, &text).await?;
             let edit =
                 ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: Some(text.clone()) };
             match change(host, account, session, edit).await {
@@ -238,10 +291,9 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
         }
         Content::Recall { target } => {
             let recall = ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: None };
-            change(host, account, known, recall).await.map(|_| Outcome::Applied)
+            change(host, account, session, recall).await.map(|_| Outcome::Applied)
         }
         Content::Echo(text) => {
-            let session = open(host, account, &from).await?;
             send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
         }
         Content::Note { session, text, notice } => {
@@ -253,10 +305,10 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
         }
         Content::Receipt { target, is_read } => {
             let receipt = ChannelChange::Receipt { seq: target.seq, is_read };
-            change(host, account, target.session.unwrap_or(known), receipt).await.map(|_| Outcome::Applied)
+            change(host, account, target.session.unwrap_or(session), receipt).await.map(|_| Outcome::Applied)
         }
-        Content::Failed { target: Reference { session, seq, attempt }, reason, detail } => {
-            let (session, detail) = (session.unwrap_or(known), one_line(&detail, 300));
+        Content::Failed { target: Reference { session: named, seq, attempt }, reason, detail } => {
+            let (session, detail) = (named.unwrap_or(session), one_line(&detail, 300));
             change(host, account, session, ChannelChange::Failed { seq, attempt, reason, detail: detail.clone() })
                 .await?;
             Ok(Outcome::Undelivered { session, seq, detail })
@@ -282,15 +334,25 @@ async fn copy_or_defer(
         Either::Left((downloaded, _)) => downloaded,
         Either::Right(_) => Err(Failure::retry("the download is slow")),
     };
-    let failure = match downloaded {
-        Ok(bytes) => return store_file(host, client.account, session, &file, Ok(bytes)).await,
-        Err(failure @ Failure::Refused(..)) => failure.to_string(),
-        Err(_) => match change(host, client.account, session, ChannelChange::QueueDownload(file.clone())).await {
-            Err(error) if !error.is_temporary() => error.detail,
-            result => return result.map(|_| false),
+    let (account, site) = (client.account, client.account.site);
+    // The platform keeps a file that cannot be stored yet, for example while the disk is almost full.
+    let deferred = match downloaded {
+        Ok(bytes) => match store_file(host, site, session, &file, Ok(bytes)).await {
+            Err(error) if error.is_temporary() && !error.is_outage() => Some(error),
+            result => return result,
         },
+        Err(failure @ Failure::Refused(..)) => {
+            return store_file(host, site, session, &file, Err(failure.to_string())).await;
+        }
+        Err(_) => None,
     };
-    store_file(host, client.account, session, &file, Err(failure)).await
+    match change(host, account, session, ChannelChange::QueueDownload(file.clone())).await {
+        Err(full) if !full.is_temporary() => match deferred {
+            Some(error) => Err(error),
+            None => store_file(host, site, session, &file, Err(full.detail)).await,
+        },
+        result => result.map(|_| false),
+    }
 }
 
 /// Stores a file as a message, or a placeholder that says why it is missing. Returns whether the message is new.
@@ -298,13 +360,13 @@ async fn copy_or_defer(
 /// The session refuses the message, or its shard has no leader.
 pub async fn store_file(
     host: &impl Host,
-    account: &Account,
+    site: SiteId,
     session: SessionId,
     file: &Download,
     downloaded: Result<host::File, String>,
 ) -> Result<bool, Error> {
     let stored = match downloaded {
-        Ok(bytes) => host.store_file(account.site, session, &file.cid, bytes).await,
+        Ok(bytes) => host.store_file(site, session, &file.cid, bytes).await,
         Err(why) => Err(Error::new(422, why)),
     };
     let (text, attachments) = match stored {
@@ -356,7 +418,7 @@ async fn send(
     Ok(matches!(propose(host, session, command).await?, ShardReply::Sent { dup: false, .. }))
 }
 
-async fn propose(host: &impl Host, session: SessionId, command: Command) -> Result<ShardReply, Error> {
+pub(crate) async fn propose(host: &impl Host, session: SessionId, command: Command) -> Result<ShardReply, Error> {
     host.call(Target::Session(session), ShardCall::Propose(command)).await
 }
 

@@ -46,7 +46,7 @@ fn a_repeated_message_stores_its_text_and_file_once() {
 }
 
 #[test]
-fn file_that_is_not_ready_is_queued_before_the_response() {
+fn file_that_is_not_ready_or_has_no_room_is_queued_before_the_response() {
     let (fixture, deferred) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
     let seen = deferred.clone();
     fixture.host.state().responder = Some(Box::new(move |call| {
@@ -59,7 +59,10 @@ fn file_that_is_not_ready_is_queued_before_the_response() {
     }));
     fixture.respond(503, &[], "");
     deliver(&fixture, "m1", 0, photo("")).unwrap();
-    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![derive_cid("m1")]));
+    fixture.respond(200, &[], "bytes");
+    fixture.host.state().storage_error = Some(Error { kind: Some("storage-full".into()), ..Error::new(503, "disk") });
+    deliver(&fixture, "m2", 0, photo("")).unwrap();
+    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![derive_cid("m1"), derive_cid("m2")]));
 }
 
 #[test]
@@ -70,7 +73,11 @@ fn only_a_temporary_failure_is_an_error() {
     deliver(&fixture, "m1", 0, photo("")).unwrap();
     assert!(messages(&fixture)[0].starts_with("channel-direct [The file a.png could not be stored"));
     fixture.host.state().moderation_error = Some(Error::new(403, "blocked"));
-    assert_eq!(deliver(&fixture, "m2", 0, Content::text("hi")), Ok(Outcome::Refused("blocked".into())));
+    let left_out = LeftOut { reason: "blocked".into(), session: Some(fixture.host.state().links[0].0), seq: Some(2) };
+    for id in ["m2", "m3"] {
+        assert_eq!(deliver(&fixture, id, 0, Content::text("hi")), Ok(Outcome::LeftOut(left_out.clone())));
+    }
+    assert!(messages(&fixture)[1].contains("A message was refused: blocked."));
     fixture.host.state().moderation_error = Some(Error::new(503, "no leader"));
     assert!(deliver(&fixture, "m2", 0, Content::text("hi")).is_err());
 }
@@ -111,4 +118,42 @@ fn a_long_text_becomes_several_messages() {
     let fixture = fixture();
     deliver(&fixture, "m1", 0, Content::text("好".repeat(TEXT_BYTES_MAX))).unwrap();
     assert_eq!(messages(&fixture).len(), 4);
+}
+
+#[test]
+fn an_erased_message_that_is_delivered_again_writes_nothing() {
+    let fixture = fixture();
+    fixture.respond(200, &[], "bytes");
+    deliver(&fixture, "m1", 0, photo("look")).unwrap();
+    deliver(&fixture, "m2", 0, Content::Echo("hello".into())).unwrap();
+    fixture.requests();
+    fixture.host.state().is_erased = true;
+    fixture.host.state().links.clear();
+    let edit = Content::Edit { target: "m1".into(), text: "see".into() };
+    for (id, content) in [("m1", photo("look")), ("m2", Content::Echo("hello".into())), ("e1", edit)] {
+        assert_eq!(deliver(&fixture, id, 0, content), Ok(Outcome::Duplicate));
+    }
+    assert!(fixture.requests().is_empty());
+    assert!(fixture.host.state().links.is_empty());
+}
+
+#[test]
+fn a_failing_filter_defers_a_message_before_any_write() {
+    let fixture = fixture();
+    fixture.host.state().filter = Some(|_| Err(Error::new(503, "the filter has failed")));
+    assert!(deliver(&fixture, "m1", 0, Content::text("hi")).is_err());
+    assert!(fixture.host.state().links.is_empty());
+    fixture.host.state().filter = None;
+    assert!(matches!(deliver(&fixture, "m1", 0, Content::text("hi")), Ok(Outcome::Stored(_))));
+}
+
+#[test]
+fn an_empty_message_and_surplus_files_become_placeholders() {
+    let fixture = fixture();
+    deliver(&fixture, "m1", 0, Content::text(" ")).unwrap();
+    let files = vec![Media { id: "https://app.example/a".into(), name: "a.png".into() }; FILES_MAX + 2];
+    deliver(&fixture, "m2", 0, Content::Message { text: String::new(), files }).unwrap();
+    let messages = messages(&fixture);
+    assert_eq!(messages[0], "channel-direct [Unsupported message] 0");
+    assert!(messages.last().unwrap().contains("[2 more files could not be stored"), "{messages:?}");
 }

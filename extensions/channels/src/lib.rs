@@ -5,6 +5,7 @@ mod account;
 mod platform;
 pub mod platforms;
 
+mod admission;
 /// From a platform to a conversation.
 pub mod inbound;
 /// From a conversation to a platform.
@@ -19,6 +20,7 @@ pub mod testing;
 mod wire;
 
 pub use account::{Account, Settings};
+pub use admission::LeftOut;
 pub use client::{Client, TokenCache};
 pub use inbound::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 pub use outbound::{Body, OutboundFile, Part, Reference};

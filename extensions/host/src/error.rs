@@ -23,6 +23,12 @@ impl Error {
     pub fn is_temporary(&self) -> bool {
         matches!(self.status, 408 | 429 | 500 | 503)
     }
+
+    /// Whether the cluster or a server is unavailable, so that other messages would fail too. A 503 with a problem type
+    /// of its own concerns only this message.
+    pub fn is_outage(&self) -> bool {
+        self.status == 503 && self.kind.as_deref().is_none_or(|kind| kind == "about:blank")
+    }
 }
 
 /// Why an outbound request got no response. The texts never contain the URL, which may hold a secret.

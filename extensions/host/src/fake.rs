@@ -1,9 +1,10 @@
 //! An in-memory host for the tests of extensions. All its futures are ready at once.
 
-use crate::{Error, FetchError, File, Host, Request, Response};
+use crate::{Error, FetchError, File, Host, Request, Response, Visitor};
 use parking_lot::{Mutex, MutexGuard};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Target};
+use proto::model::channel::{ChannelChange, InboundState, ReplyAddress};
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::VecDeque;
 
@@ -14,6 +15,9 @@ pub struct FakeHost(Mutex<FakeState>);
 /// Answers a call instead of the default. `None` selects the default.
 pub type Responder = Box<dyn Fn(&ShardCall) -> Option<Result<ShardReply, Error>> + Send>;
 
+/// A site's message filter. Only [`Host::filter`] runs it.
+pub type Filter = fn(&str) -> Result<String, Error>;
+
 /// The settings of a [`FakeHost`], and what it has recorded.
 #[derive(Default)]
 pub struct FakeState {
@@ -22,6 +26,12 @@ pub struct FakeState {
     pub responder: Option<Responder>,
     pub moderation_error: Option<Error>,
     pub storage_error: Option<Error>,
+    pub filter: Option<Filter>,
+    /// Whether all events count as erased, and as archived.
+    pub is_erased: bool,
+    pub is_archived: bool,
+    /// The session and reply address of each `ChannelChange::Open`, in order.
+    pub links: Vec<(SessionId, ReplyAddress)>,
     /// The results of the next outbound requests.
     pub responses: VecDeque<Result<Response, FetchError>>,
     /// The appended `Send`, `Act` and `Notice` commands, in order.
@@ -47,6 +57,11 @@ impl Host for FakeHost {
             return reply;
         }
         let ShardCall::Propose(command) = call else { return Ok(ShardReply::Done) };
+        if let Command::Channel { session, change, .. } = &command
+            && let ChannelChange::Open { to, .. } = &**change
+        {
+            state.links.push((*session, to.clone()));
+        }
         let Some(key) = dedup_key(&command) else { return Ok(ShardReply::Done) };
         let known = state.events.iter().position(|event| dedup_key(event) == Some(key));
         let seq = known.unwrap_or(state.events.len()) as u64 + 1;
@@ -62,8 +77,27 @@ impl Host for FakeHost {
         state.responses.pop_front().unwrap_or_else(|| Err(FetchError::Failed("the test has no response".into())))
     }
 
-    async fn moderate(&self, _: SessionId, _: &str) -> Result<(), Error> {
+    async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
+        let state = self.state();
+        let earlier = (1..).zip(&state.events).find_map(|(seq, event)| match event {
+            Command::Send { device, .. } if dedup_key(event) == Some((session, cid)) => Some((device.to_string(), seq)),
+            _ => None,
+        });
+        Ok(InboundState {
+            is_erased: state.is_erased && earlier.is_some(),
+            earlier,
+            is_linked: state.links.iter().any(|(linked, _)| *linked == session),
+            unarchived: if state.is_archived { 0 } else { u64::MAX },
+            ..InboundState::default()
+        })
+    }
+
+    async fn moderate(&self, _: Visitor, _: &InboundState, _: &str) -> Result<(), Error> {
         self.state().moderation_error.clone().map_or(Ok(()), Err)
+    }
+
+    async fn filter(&self, _: Visitor, text: &str, _: bool) -> Result<Option<String>, Error> {
+        self.state().filter.map(|filter| filter(text)).transpose()
     }
 
     async fn store_file(&self, _: SiteId, _: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {

@@ -11,8 +11,9 @@ pub use fake::{FakeHost, FakeState};
 pub use notes::add_note;
 pub use takeover::Takeover;
 
-use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::Target;
+use proto::model::channel::InboundState;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
@@ -43,6 +44,16 @@ pub struct File {
     pub bytes: Vec<u8>,
 }
 
+/// The sender of a message. Their session may not exist yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Visitor {
+    pub site: SiteId,
+    pub session: SessionId,
+    pub id: VisitorId,
+    /// False for a web visitor who replies by email.
+    pub is_on_platform: bool,
+}
+
 /// What a node does for an extension.
 pub trait Host: Send + Sync {
     /// Calls the leader of the target's shard: commands, history, typing, or a site's resources.
@@ -57,10 +68,31 @@ pub trait Host: Send + Sync {
     /// See [`FetchError`].
     fn fetch(&self, site: SiteId, request: Request) -> impl Future<Output = Result<Response, FetchError>> + Send;
 
-    /// Applies the site's moderation to a visitor's text, as for a message from the widget.
+    /// Looks up the message with this cid, and its sender.
     /// # Errors
-    /// The site is closed, the visitor is blocked, or the text contains a blocked word.
-    fn moderate(&self, session: SessionId, text: &str) -> impl Future<Output = Result<(), Error>> + Send;
+    /// The shard has no leader.
+    fn find_message(&self, session: SessionId, cid: &str) -> impl Future<Output = Result<InboundState, Error>> + Send;
+
+    /// Applies the rate limits and the site's moderation to a visitor's text, as for a message from the widget. A
+    /// message that is already stored is not counted.
+    /// # Errors
+    /// Temporary: the visitor writes too fast. Final: the site is closed, or the visitor or a word is blocked.
+    fn moderate(
+        &self,
+        from: Visitor,
+        state: &InboundState,
+        text: &str,
+    ) -> impl Future<Output = Result<(), Error>> + Send;
+
+    /// Runs the site's message filters on a text that fits into one message. `None`: the site has no filter.
+    /// # Errors
+    /// Temporary: a filter has failed or is busy. Final: a filter rejects the text.
+    fn filter(
+        &self,
+        from: Visitor,
+        text: &str,
+        is_edit: bool,
+    ) -> impl Future<Output = Result<Option<String>, Error>> + Send;
 
     /// Stores a visitor's file. The same session and `key` always give the same attachment.
     /// # Errors

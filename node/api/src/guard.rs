@@ -10,7 +10,6 @@ use actix_web::web::Data;
 use actix_web::{HttpMessage, ResponseError};
 use base64ct::{Base64, Encoding};
 use node_base::http::problem::Problem;
-use node_base::rate_limit_rules::Limit;
 use node_base::shedding::{self, Work};
 use node_base::telemetry::cpu_time;
 use node_base::util::secrets;
@@ -22,7 +21,7 @@ use node_services::auth::credentials::Permit;
 use node_services::http::body_budget::{self, Sender};
 use node_services::http::registry::Guard;
 use node_services::http::route::Route;
-use node_sockets::rate_limits::Key;
+use node_sockets::connection::WayIn;
 
 /// The routes for an agent who does not yet have the second factor that their site requires.
 const ENROLLMENT_PATHS: [&str; 8] = [
@@ -67,17 +66,17 @@ impl Guard for SiteGuard {
             return Ok(request.into_response(denied.error_response()));
         }
         if route.writes_conversation() {
-            let (limit, key) = match caller.who {
+            let way = match caller.who {
                 Who::Agent { agent, .. } => {
                     // The console requests suggestions automatically, so they do not show that the agent is active.
                     if !route.path.ends_with("/suggestions") {
                         app.hub.notices.acts(agent);
                     }
-                    (Limit::AgentSends, Key::from(agent))
+                    WayIn::Agent(agent)
                 }
-                Who::Key { .. } => (Limit::KeySends, Key::from(&caller.hash)),
+                Who::Key { .. } => WayIn::ApiKey(caller.hash),
             };
-            if let Err(limited) = app.hub.rate_limits.take(limit, key, 1) {
+            if let Err(limited) = way.count(&app.hub, 0) {
                 return Ok(request.into_response(Problem::from(limited).error_response()));
             }
         }

@@ -11,6 +11,26 @@ use serde::{Deserialize, Serialize};
 pub const DEVICE: &str = "channel";
 /// Like [`DEVICE`], for messages that no bot may answer.
 pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
+/// The device name of a web visitor's replies by email.
+pub const DEVICE_EMAIL: &str = "email";
+/// The device under which a session remembers the cids of the messages that were left out.
+pub const DEVICE_LEFT_OUT: &str = "left-out";
+
+/// What a session knows about a message that a platform or a mail server delivers, and about its sender. The default
+/// describes a session that does not exist.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InboundState {
+    /// The device and seq with which an earlier delivery stored the message.
+    pub earlier: Option<(String, u64)>,
+    /// Whether the message, or its sender, was erased after an earlier delivery.
+    pub is_erased: bool,
+    pub is_linked: bool,
+    pub is_identified: bool,
+    /// When the visitor's block ends, in milliseconds since 1970.
+    pub blocked_until_ms: Option<u64>,
+    /// How many of the newest events can be read without the archive.
+    pub unarchived: u64,
+}
 
 /// Where the replies to a visitor go.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]

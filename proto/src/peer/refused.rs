@@ -56,6 +56,8 @@ pub enum Refused {
     PlainText,
     /// The conversation is not encrypted, and this send cannot make it so.
     NotEncrypted,
+    /// A message filter failed. Nothing was logged, so a retry may succeed. Version 5.
+    FilterFailed,
 }
 
 impl Refused {
@@ -110,6 +112,7 @@ impl Refused {
             }
             Refused::PlainText => (C::Forbidden, 422, "this conversation accepts only end-to-end encrypted content"),
             Refused::NotEncrypted => (C::Closed, 409, "the conversation is not encrypted, or the site key has changed"),
+            Refused::FilterFailed => (C::Unavailable, 503, "a message filter has failed: try again later"),
             Refused::ArchiveUnavailable => (
                 C::Unavailable,
                 503,

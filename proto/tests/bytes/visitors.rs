@@ -116,5 +116,6 @@ pub fn refusals() -> Vec<(&'static str, Refused)> {
         ("archive away", Refused::ArchiveUnavailable),
         ("plain text", Refused::PlainText),
         ("not encrypted", Refused::NotEncrypted),
+        ("filter failed", Refused::FilterFailed),
     ]
 }

@@ -278,6 +278,7 @@ export interface components {
                 readonly [key: string]: string;
             };
             readonly handoff_text: string;
+            readonly left_out: readonly components["schemas"]["ChannelLeftOut"][];
             readonly name: string;
             readonly on: boolean;
             readonly platform: components["schemas"]["ChannelName"];
@@ -309,6 +310,12 @@ export interface components {
             readonly detail: string;
             readonly seq: number;
             readonly session: string;
+        };
+        readonly ChannelLeftOut: {
+            readonly at_ms: number;
+            readonly reason: string;
+            readonly seq?: number | null;
+            readonly session?: string | null;
         };
         readonly ChannelLimit: {
             readonly capacity: number;

@@ -7,25 +7,30 @@ use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
 use super::reply_text::SentText;
+use crate::admission::{Written, admit};
 use crate::inbound::derive_cid;
-use host::{Error, File, Host};
+use host::{Error, File, Host, Visitor};
 use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
-use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, Target};
+use proto::model::channel::{DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::peer::{ShardCall, ShardReply};
 
 /// The device name of replies by email.
-pub const DEVICE: &str = "email";
+pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
 const ORIGINAL_NAME: &str = "original-email.eml";
+/// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
+const OVERLAP_BYTES: usize = 256;
 
 /// The session that a reply address names.
 #[derive(Debug, Clone)]
 pub struct Conversation {
     pub site: SiteId,
     pub session: SessionId,
+    pub visitor: VisitorId,
     /// The session that replaced this one when the visitor signed in.
     pub merged_into: Option<SessionId>,
     /// The visitor's current email address.
@@ -54,7 +59,12 @@ pub async fn deliver(
     let stored = async {
         check_still_valid(to, &reply, &recipient, host.now_ms())?;
         let (id, sent) = (reply.id.clone(), sent.await?);
-        let content = host.parse(move || reply.content(&sent)).await??;
+        let mut content = host.parse(move || reply.content(&sent)).await??;
+        let visitor = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
+        let state = host.find_message(to.session, &message_cid(&id, 0)).await?;
+        if !Box::pin(admit_email(host, visitor, &state, "", &mut content)).await? {
+            return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
+        }
         Box::pin(store(host, (to.site, to.session, DEVICE), &id, content)).await
     };
     let stored = stored.await;
@@ -100,15 +110,59 @@ fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: 
     Err(Error::new(403, reason))
 }
 
-/// Stores what fits as the visitor's message, and lists what was left out in a note.
+/// Like [`admit`]. It also removes the original if a filter would change it, because a file cannot be masked.
+pub(super) async fn admit_email(
+    host: &impl Host,
+    from: Visitor,
+    state: &InboundState,
+    subject: &str,
+    content: &mut Content,
+) -> Result<bool, Error> {
+    let files: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
+    let (text, names) = (format!("{}{}", content.text, content.overflow), format!("{files}\n{subject}"));
+    if !admit(host, from, state, &Written { text, names, is_edit: false }).await? {
+        return Ok(false);
+    }
+    if content.original.is_some() && !passes_filters(host, from, content.original_text.as_deref()).await? {
+        content.original = None;
+        content.omissions.push("The original was not kept, because it did not pass the message filters.".to_owned());
+        if content.text.is_empty() && content.files.is_empty() {
+            content.text = "[This email has no new text]".to_owned();
+        }
+    }
+    Ok(true)
+}
+
+/// Whether the site's filters leave the text unchanged. `None` is a text that is too long for them.
+async fn passes_filters(host: &impl Host, from: Visitor, text: Option<&str>) -> Result<bool, Error> {
+    let mut rest = text.unwrap_or(ORIGINAL_NAME);
+    loop {
+        let part = &rest[..rest.floor_char_boundary(TEXT_BYTES_MAX)];
+        match host.filter(from, part, false).await {
+            Ok(None) => return Ok(true),
+            Ok(Some(filtered)) if filtered == part && text.is_some() => {}
+            Err(error) if error.is_temporary() => return Err(error),
+            _ => return Ok(false),
+        }
+        if part.len() == rest.len() {
+            return Ok(true);
+        }
+        rest = &rest[rest.floor_char_boundary(part.len() - OVERLAP_BYTES)..];
+    }
+}
+
+/// The cid of one of the messages that the email with this id becomes. It is stored, so it must never change.
+pub(super) fn message_cid(id: &str, number: usize) -> String {
+    derive_cid(&format!("{id}\n{number}"))
+}
+
+/// Stores what fits of an admitted email as the visitor's message, and lists what was left out in a note.
 pub(super) async fn store(
     host: &impl Host,
     (site, session, device): (SiteId, SessionId, &str),
     id: &str,
     mut content: Content,
 ) -> Result<Stored, Error> {
-    let names: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
-    host.moderate(session, &format!("{}{}{names}", content.text, content.overflow)).await?;
     // The original is stored first, so that it still fits when the files exhaust a quota.
     let original =
         content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
@@ -160,7 +214,7 @@ async fn send(
         from: Party::Visitor,
         device: device.into(),
         n: 0,
-        cid: derive_cid(&format!("{id}\n{number}")).into(),
+        cid: message_cid(id, number).into(),
         text: text.into(),
         reply_to: None,
         attachments: files.to_vec(),

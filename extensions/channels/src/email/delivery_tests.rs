@@ -19,7 +19,8 @@ fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Err
     let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
     let (site, session) = (SiteId(1), reply.to.session);
-    let to = Conversation { site, session, merged_into: None, address: address("ada@example.org") };
+    let to =
+        Conversation { site, session, visitor: VisitorId(1), merged_into: None, address: address("ada@example.org") };
     let (address, name) = ("desk@shop.example".into(), "Shop".into());
     let sent = SentText { address, name, session: session.to_string(), ..SentText::default() };
     deliver(host, &to, reply, async { Ok(sent) }).now_or_never().unwrap()
@@ -114,4 +115,18 @@ fn a_long_text_is_split_into_messages_when_the_original_is_over_the_quota() {
     let events = events(&host);
     assert_eq!((events.len(), events.concat().matches('好').count()), (4, 12_000));
     assert!(events[2].contains("好the end") && events[3].contains("further messages"), "{}", events[3]);
+}
+
+#[test]
+fn the_original_is_kept_only_if_the_filters_leave_it_unchanged() {
+    let long = "word ".repeat(60_000);
+    for (signature, has_filter, files) in [("4111", false, 1), ("Ada", true, 1), ("4111", true, 0), (&*long, true, 0)] {
+        let host = FakeHost::default();
+        if has_filter {
+            host.state().filter = Some(|text| Ok(text.replace("4111", "****")));
+        }
+        deliver_body(&host, "ada@example.org", &format!("\r\nBlue.\r\n-- \r\n{signature}")).unwrap();
+        assert_eq!(host.state().files.len(), files, "{signature:.9}");
+        assert_eq!(events(&host).concat().contains("The original was not kept"), files == 0, "{signature:.9}");
+    }
 }

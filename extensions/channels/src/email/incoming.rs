@@ -2,10 +2,11 @@
 //! Invariant: a sender is verified only by the newest `Authentication-Results` header of the server that the account
 //! trusts.
 
-use super::headers::{address, one_line};
+use super::contact::{self, Contact};
+use super::headers::address;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
-use super::reply::{automatic, recipients, reply_address};
+use super::reply::{automatic, automatic_reply_or_bulk, recipients, reply_address};
 use super::reply_address::is_same_mailbox;
 use super::thread::Thread;
 use crate::{Reference, wire};
@@ -16,6 +17,7 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of each part of a bounce that are examined.
 const BOUNCE_BYTES_MAX: usize = 64 << 10;
+const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
 /// An email whose body has not been parsed yet.
 #[derive(Debug)]
@@ -26,13 +28,18 @@ pub struct Incoming {
     pub skip_reason: Option<String>,
     /// When the mailbox received it, in milliseconds since 1970. 0: unknown.
     pub received_ms: u64,
-    /// The sender's address in lower case. `None`: nobody can reply to it.
+    /// Whether a group or a program sent the email. It then gets no automatic reply.
+    pub is_relayed: bool,
+    /// The address in `From`, in lower case. `None`: nobody can reply to it.
     pub(super) from: Option<String>,
-    pub(super) name: String,
+    /// Best first.
+    pub(super) contacts: Vec<Contact>,
+    /// Whether the email has the header with which Everdesk marks its notifications.
+    pub(super) suppresses_replies: bool,
     /// Stays the same when the email is delivered again.
     pub(super) id: String,
     pub(super) thread: Thread,
-    /// The header that marks the email as automatic.
+    /// The header that marks the email as an automatic reply, a report or bulk mail.
     pub(super) automatic: Option<&'static str>,
     pub(super) bounce: Option<Bounce>,
     pub(super) raw: Bytes,
@@ -54,20 +61,39 @@ impl Incoming {
         let email = Part::parse_email_header(&raw)?;
         let sender = email.headers.from().and_then(|from| from.first());
         let from = sender.and_then(|from| address(from.address()?)).map(|from| from.to_string().to_ascii_lowercase());
-        let is_daemon = from.as_ref().is_some_and(|from| from.starts_with("mailer-daemon@"));
-        let automatic = automatic(&email).or(is_daemon.then_some("From"));
+        let is_from = |mailbox: &str| from.as_ref().is_some_and(|from| from.starts_with(mailbox));
+        let is_marked = automatic(&email).is_some();
+        let is_daemon = is_from("mailer-daemon@") || is_marked && is_from("postmaster@");
+        // A report quotes an email to a customer, so it must not be stored under another sender.
+        let is_report = is_daemon || email.media_type() == ("multipart", "report");
+        let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
             received_ms: 0,
+            is_relayed: is_marked || contact::is_from_group(&email),
             from,
-            name: one_line(sender.and_then(|from| from.name()).unwrap_or_default()),
+            contacts: if is_report { Vec::new() } else { contact::candidates(&email) },
+            suppresses_replies,
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
             thread: Thread::from_email(&email),
-            automatic,
-            bounce: automatic.and_then(|_| Bounce::find(&raw)),
+            automatic: automatic_reply_or_bulk(&email).or(is_daemon.then_some("From")),
+            bounce: if is_marked || is_daemon { Bounce::find(&raw) } else { None },
             raw: raw.clone(),
         })
+    }
+
+    /// Leaves the email out if it is a notification from the cluster's own mailer, which has this address.
+    pub fn ignore_notification_from(&mut self, mailer: &str) {
+        if self.suppresses_replies && self.from.as_ref().is_some_and(|from| from.eq_ignore_ascii_case(mailer)) {
+            (self.automatic, self.contacts) = (Some(SUPPRESS_HEADER), Vec::new());
+        }
+    }
+
+    /// The customer who wrote the email, and gets the replies. It is none of our `own` addresses.
+    pub(super) fn contact(&self, own: [&str; 2]) -> Option<Contact> {
+        let is_own = |contact: &Contact| own.iter().any(|own| own.eq_ignore_ascii_case(&contact.address));
+        self.contacts.iter().find(|contact| !is_own(contact)).cloned()
     }
 
     /// The position in `mailboxes` of the first recipient that is one of them.

@@ -1,12 +1,15 @@
 //! Stores an incoming email in its sender's session. For a bounce, it marks the original message as failed.
-//! Invariant: the mailbox and the sender alone select the session, so no header can reach a web visitor or another
-//! sender.
+//! Invariant: the mailbox and the contact alone select the session, and replies go only to that contact. So no header
+//! can reach a web visitor, or redirect another customer's replies.
 
-use super::delivery::{Stored, add_note, store};
+use super::delivery::{Stored, add_note, admit_email, message_cid, store};
+use super::headers::one_line;
 use super::incoming::{Bounce, Incoming};
 use super::reply_body::{Content, content_of};
 use super::reply_text::SentText;
-use crate::inbound::{self, Outcome, derive_cid, derive_visitor_id};
+use super::thread::Thread;
+use crate::admission::{LeftOut, leave_out, visitor_of};
+use crate::inbound::{self, Outcome, derive_cid};
 use crate::{Account, Sender, outbound, wire};
 use host::{Error, Host};
 use proto::client::limits::{ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
@@ -15,7 +18,7 @@ use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{
-    ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailureReason, ReplyAddress,
+    ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailureReason, InboundState, ReplyAddress,
 };
 use proto::peer::{Page, ShardCall, ShardReply};
 
@@ -32,57 +35,99 @@ pub enum Arrival {
     Message(SessionId, Stored),
     /// A bounce, with an `Outcome::Undelivered` for each message in our email.
     Bounce(Vec<Outcome>),
-    /// Why the email was dropped.
-    Ignored(String),
+    /// An automatic reply, bulk mail, a report, or one of our own emails.
+    Ignored(LeftOut),
+    /// The site refuses the email, with this HTTP status.
+    Refused(LeftOut, u16),
 }
 
 /// Stores an email. `sent_from` is the address in `From` of the account's replies, by which quotations are recognized.
 /// # Errors
-/// The site refuses the message. After a temporary error, deliver the email again.
+/// A temporary failure: deliver the email again.
 pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_from: &str) -> Result<Arrival, Error> {
     if let Some(bounce) = &email.bounce {
         return mark_failed(host, account, bounce).await;
     }
-    if let Some(header) = email.automatic {
-        return Ok(Arrival::Ignored(format!("the header {header} marks this email as automatic")));
+    let Some(contact) = email.contact([account.get("address"), sent_from]) else {
+        let own = "the channel's own address or a group sent this email, and it names no other sender";
+        return Ok(match (email.automatic, &email.from) {
+            (Some(header), _) => Arrival::Ignored(LeftOut::without_sender(automatic_reason(header))),
+            (None, Some(_)) => Arrival::Ignored(LeftOut::without_sender(own)),
+            (None, None) => {
+                Arrival::Refused(LeftOut::without_sender("the email has no sender to which we can reply"), 400)
+            }
+        });
+    };
+    let (user, cid) = (contact.address, message_cid(&email.id, 0));
+    let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: false };
+    let sender = Sender { facts: vec![("email", user.clone()), ("name", contact.name)], user, to };
+    let session = visitor_of(account, &sender.user).session;
+    if host.takeover(session).has_erased(email.received_ms) {
+        return Ok(Arrival::Ignored(LeftOut::without_sender("the sender was erased after this email arrived")));
     }
-    let from = email.from.clone().ok_or_else(|| Error::new(400, "the email has no sender to which we can reply"))?;
-    if [account.get("address"), sent_from].iter().any(|own| own.eq_ignore_ascii_case(&from)) {
-        return Ok(Arrival::Ignored("the channel's own address sent this email".into()));
+    let state = host.find_message(session, &cid).await?;
+    match Box::pin(admit_and_store(host, (account, &sender), &state, email, sent_from)).await {
+        Err(error) if !error.is_temporary() => {
+            let left_out = leave_out(host, (account, &sender), (cid.as_str(), &state), error.detail, None).await?;
+            Ok(Arrival::Refused(left_out, error.status))
+        }
+        result => result,
     }
-    let session = chat::session_of(account.site, derive_visitor_id(account, &from));
-    let (takeover, received_ms) = (host.takeover(session), email.received_ms);
-    if takeover.has_erased(received_ms) {
-        return Ok(Arrival::Ignored("the sender was erased after this email arrived".into()));
-    }
-    let (events, authserv) = (history(host, account, session).await?, account.get("trusted_authserv"));
-    let (is_verified, id, subject) = (email.passes_dmarc(authserv), email.id.clone(), email.thread.subject.clone());
-    let earlier_device = find_message_device(&events, &derive_cid(&format!("{id}\n0")));
-    // A repeated delivery of an older email must not move the thread back.
-    if earlier_device.is_none() {
-        let to = ReplyAddress { address: from.clone(), thread: email.thread.stored(), is_verified };
-        let facts = vec![("email", from.clone()), ("name", email.name.clone())];
-        inbound::open(host, account, &Sender { user: from, to, facts }).await?;
-    }
-    host.moderate(session, &subject).await?;
+}
+
+async fn admit_and_store(
+    host: &impl Host,
+    (account, sender): (&Account, &Sender),
+    state: &InboundState,
+    email: Incoming,
+    sent_from: &str,
+) -> Result<Arrival, Error> {
+    let visitor = visitor_of(account, &sender.user);
+    let (session, events) = (visitor.session, history(host, account, visitor.session, state).await?);
     let sent = sent_text(account, session, &events, sent_from);
-    let mut content = host.parse(move || read_body(&email, session, sent)).await?;
-    let is_over_limit = earlier_device.is_none() && count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX;
-    let is_for_bots = is_verified && !is_over_limit && !content.text.is_empty() && !takeover.follows(received_ms);
-    if content.text.is_empty() {
-        content.text.clone_from(&subject);
+    let (mut content, email) = host.parse(move || (read_body(&email, session, sent), email)).await?;
+    let (id, cid, has_text) = (email.id.as_str(), message_cid(&email.id, 0), !content.text.is_empty());
+    if !has_text {
+        content.text.clone_from(&email.thread.subject);
+    }
+    if !admit_email(host, visitor, state, &email.thread.subject, &mut content).await? {
+        return Ok(match &state.earlier {
+            Some((_, seq)) => Arrival::Message(session, Stored { seq: *seq, dup: true }),
+            None => Arrival::Ignored(LeftOut::without_sender("the sender was erased after an earlier delivery")),
+        });
+    }
+    if let Some(header) = email.automatic {
+        let (reason, text) = (automatic_reason(header), summary(&email, &content));
+        let left_out = leave_out(host, (account, sender), (cid.as_str(), state), reason, Some(text.as_str())).await?;
+        return Ok(Arrival::Ignored(left_out));
+    }
+    let mut subject = email.thread.subject.clone();
+    if !subject.is_empty() {
+        subject = host.filter(visitor, &email.thread.subject, false).await?.map_or(subject, |new| one_line(&new));
+    }
+    let (authserv, is_from) = (account.get("trusted_authserv"), email.from.as_ref() == Some(&sender.user));
+    let is_verified = is_from && email.passes_dmarc(authserv);
+    // During an upgrade, an older leader does not report earlier deliveries.
+    let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str()).or(find_message_device(&events, &cid));
+    let is_over_limit = earlier.is_none() && count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX;
+    let may_be_answered = host.takeover(session).follows(email.received_ms);
+    let is_for_bots = is_verified && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
+    // A repeated delivery of an older email must not move the thread back.
+    if earlier.is_none() {
+        let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() }.stored();
+        let to = ReplyAddress { address: sender.user.clone(), thread, is_verified };
+        inbound::open(host, account, &Sender { to, ..sender.clone() }).await?;
+        if !is_for_bots {
+            let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
+            inbound::propose(host, session, handoff).await?;
+        }
     }
     // A session recognizes a duplicate only on the same device.
-    let device = earlier_device.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
-    if earlier_device.is_none() && !is_for_bots {
-        let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
-        host.call(Target::Session(session), ShardCall::Propose(handoff)).await?;
-    }
-    let stored = Box::pin(store(host, (account.site, session, device), &id, content)).await?;
-    set_subject(host, account, (session, &events), &id, &subject).await?;
-    if !is_verified && !authserv.is_empty() {
-        let text = "The email above did not pass DMARC, so its sender may be forged.".to_owned();
-        add_note(host, account.site, session, &format!("{id}\nunverified"), text).await?;
+    let device = earlier.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
+    let stored = Box::pin(store(host, (account.site, session, device), id, content)).await?;
+    set_subject(host, account, (session, &events), id, &subject).await?;
+    if !is_from || !is_verified && !authserv.is_empty() {
+        add_note(host, account.site, session, &format!("{id}\nunverified"), unverified_text(&email, is_from)).await?;
     }
     if is_over_limit {
         let text = format!("This sender wrote more than {EMAILS_PER_HOUR_MAX} emails in an hour, so no bot answers.");
@@ -91,9 +136,37 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
     Ok(Arrival::Message(session, stored))
 }
 
-/// The latest events of a session, which may not exist yet.
-async fn history(host: &impl Host, account: &Account, session: SessionId) -> Result<Vec<Event>, Error> {
-    let (page, limit, site) = (Page::Latest, HISTORY_LIMIT_MAX as u32, Some(account.site));
+fn automatic_reason(header: &str) -> String {
+    format!("the header {header} marks this email as automatic")
+}
+
+/// What agents see of an email that was left out.
+fn summary(email: &Incoming, content: &Content) -> String {
+    let files: String =
+        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
+    format!("Subject: {}\n{files}\n{}", email.thread.subject, content.text)
+}
+
+fn unverified_text(email: &Incoming, is_from: bool) -> String {
+    if is_from {
+        return "The email above did not pass DMARC, so its sender may be forged.".to_owned();
+    }
+    let from = email.from.as_deref().unwrap_or("an invalid address");
+    format!("The email above came from {from}. It names this customer's address, which is not verified.")
+}
+
+/// The latest events of a session, which may not exist yet. Archived ones are skipped, so that no email waits for the
+/// archive.
+async fn history(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    state: &InboundState,
+) -> Result<Vec<Event>, Error> {
+    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX as u64) as u32, Some(account.site));
+    if limit == 0 {
+        return Ok(Vec::new());
+    }
     match host.call(Target::Session(session), ShardCall::History { session, page, limit, site }).await {
         Ok(ShardReply::History { events, .. }) => Ok(events),
         Err(error) if error.is_temporary() => Err(error),
@@ -161,7 +234,8 @@ async fn set_subject(
 
 /// Only a bounce with the exact Message-ID counts, which a stranger cannot guess.
 async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Arrival, Error> {
-    let (session, events) = (bounce.session, history(host, account, bounce.session).await?);
+    let (session, state) = (bounce.session, host.find_message(bounce.session, "").await?);
+    let events = history(host, account, session, &state).await?;
     let delivery =
         |event: &Event| if let EventBody::Delivery(one) = &event.body { Some(Delivery::clone(one)) } else { None };
     let deliveries: Vec<Delivery> = events.iter().filter_map(delivery).collect();
@@ -174,12 +248,21 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         let resends = deliveries.iter().filter(|one| one.of == sent.of && one.state == DeliveryState::Queued).count();
         let (seq, attempt, detail) = (sent.of, resends as u32, bounce.detail.clone());
         let failed = ChannelChange::Failed { seq, attempt, reason: FailureReason::Unreachable, detail: detail.clone() };
-        inbound::change(host, account, session, failed).await?;
-        outcomes.push(Outcome::Undelivered { session, seq, detail });
+        match inbound::change(host, account, session, failed).await {
+            Ok(_) => outcomes.push(Outcome::Undelivered { session, seq, detail }),
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(_) => {}
+        }
+    }
+    if outcomes.is_empty() {
+        return Ok(Arrival::Ignored(LeftOut::without_sender("this email is a bounce that matches no sent message")));
     }
     Ok(Arrival::Bounce(outcomes))
 }
 
+#[cfg(test)]
+#[path = "admission_tests.rs"]
+mod admission_tests;
 #[cfg(test)]
 #[path = "intake_tests.rs"]
 mod tests;

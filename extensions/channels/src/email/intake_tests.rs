@@ -1,7 +1,6 @@
 //! Tests the email channel against the fake host, from a visitor's email to the reply and its bounce.
 
 use super::*;
-use crate::email::thread::Thread;
 use crate::email::{Batch, MailServer, address};
 use crate::testing::{Fixture, TYPED_TEXTS, ready};
 use crate::{OutboundFile, Reference};
@@ -11,15 +10,15 @@ use proto::ids::AgentId;
 use proto::model::channel::{ChannelLink, QueuedSend};
 use std::sync::Arc;
 
-const MAILBOX: &str = "support@shop.example";
-const PASS: &str =
+pub(super) const MAILBOX: &str = "support@shop.example";
+pub(super) const PASS: &str =
     "Authentication-Results: mx.shop.example; spf=pass;\r\n dmarc=pass (p=none) header.from=example.org\r\n";
 
-fn fixture() -> Fixture {
+pub(super) fn fixture() -> Fixture {
     Fixture::new("email", &[("address", MAILBOX), ("trusted_authserv", "mx.shop.example")])
 }
 
-fn email(headers: &str, id: u32, body: &str) -> Incoming {
+pub(super) fn email(headers: &str, id: u32, body: &str) -> Incoming {
     let usual = format!(
         "From: Ada <Ada@example.org>\r\nTo: {MAILBOX}\r\nSubject: Re: Order 7\r\nMessage-ID: <{id}@example.org>"
     );
@@ -36,7 +35,7 @@ fn message(seq: u64, from: Party, (device, cid): (&str, &str), text: &str) -> Ev
 }
 
 /// Accepts an email into a session that has the events `before` and the messages so far.
-fn accept_after(fixture: &Fixture, before: &[Event], email: Incoming) -> Arrival {
+pub(super) fn accept_after(fixture: &Fixture, before: &[Event], email: Incoming) -> Arrival {
     let mut events = before.to_vec();
     events.extend(fixture.host.state().events.iter().filter_map(|command| match command {
         Command::Send { from, device, cid, text, .. } => Some(message(1, *from, (device, cid), text)),
@@ -48,7 +47,7 @@ fn accept_after(fixture: &Fixture, before: &[Event], email: Incoming) -> Arrival
     ready(accept(&fixture.host, &fixture.account, email, MAILBOX)).unwrap()
 }
 
-fn stored(fixture: &Fixture) -> Vec<String> {
+pub(super) fn stored(fixture: &Fixture) -> Vec<String> {
     let text = |command: &Command| match command {
         Command::Send { device, text, .. } => format!("{}: {}", &**device, &**text),
         Command::Act { act: Act::Note { text, .. }, .. } => format!("note: {text}"),
@@ -153,18 +152,6 @@ fn an_email_over_a_parser_limit_becomes_a_placeholder() {
         email("Content-Type: multipart/mixed; boundary=b\r\n", 1, &"--b\r\n\r\nx\r\n".repeat(300)),
     );
     assert!(stored(&fixture)[0].contains("could not be read: an email or form must not have more than 256 parts"));
-}
-
-#[test]
-fn automatic_and_own_emails_are_dropped() {
-    let fixture = fixture();
-    let own = Incoming::read(format!("From: {MAILBOX}\r\n\r\nHello").into()).unwrap();
-    for email in
-        [email("Auto-Submitted: auto-replied\r\n", 1, "Away"), email("X-QQ-Auto-Reply: true\r\n", 2, "Away"), own]
-    {
-        assert!(matches!(accept_after(&fixture, &[], email), Arrival::Ignored(_)));
-    }
-    assert_eq!(stored(&fixture), [""; 0]);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! email.
 
 mod charset;
+mod contact;
 mod delivery;
 mod headers;
 mod html_text;

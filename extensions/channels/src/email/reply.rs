@@ -128,8 +128,20 @@ fn encoded_field(body: &[u8]) -> Option<Vec<u8>> {
 }
 
 pub(super) fn automatic(email: &Part<'_>) -> Option<&'static str> {
+    find_marker(email, |_, _| false)
+}
+
+/// Like [`automatic`], without the headers that groups, forms and ticket systems add to what a person wrote.
+pub(super) fn automatic_reply_or_bulk(email: &Part<'_>) -> Option<&'static str> {
+    find_marker(email, |name, value| {
+        name.eq_ignore_ascii_case("Precedence") && value == "list"
+            || name.eq_ignore_ascii_case("Auto-Submitted") && value.starts_with("auto-generated")
+    })
+}
+
+fn find_marker(email: &Part<'_>, is_skipped: fn(&str, &str) -> bool) -> Option<&'static str> {
     let marked = email.fields().find_map(|(name, value)| {
-        let value = value.trim().to_ascii_lowercase();
+        let value = Some(value.trim().to_ascii_lowercase()).filter(|value| !is_skipped(name, value))?;
         let is_off = matches!(value.split([' ', ';', '(']).next(), Some("no" | "false"));
         let flag = AUTO_REPLY_HEADERS.into_iter().find(|known| name.eq_ignore_ascii_case(known) && !is_off);
         let has_value =
@@ -147,9 +159,13 @@ pub(super) fn reply_address(email: &Part<'_>) -> Option<Signed> {
 /// The first result of `find` for a word of the headers that name recipients.
 pub(super) fn recipients<T>(email: &Part<'_>, find: impl Fn(&str) -> Option<T>) -> Option<T> {
     let is_recipient = |name: &str| RECIPIENT_HEADERS.iter().any(|known| name.eq_ignore_ascii_case(known));
-    let is_separator = |c: char| c.is_whitespace() || matches!(c, '<' | '>' | ',' | ';' | ':' | '"');
     let mut recipients = email.fields().filter(|(name, _)| is_recipient(name));
     recipients.find_map(|(_, value)| value.split(is_separator).find_map(&find))
+}
+
+/// Whether the character cannot be part of an address in a header.
+pub(super) fn is_separator(c: char) -> bool {
+    c.is_whitespace() || matches!(c, '<' | '>' | ',' | ';' | ':' | '"')
 }
 
 /// Reads any bytes as an inbound email, in each wrapping, for the fuzz target.

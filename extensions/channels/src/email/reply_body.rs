@@ -15,6 +15,8 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of plain text or HTML that are examined.
 const READ_BYTES_MAX: usize = 512 << 10;
+/// Bytes of an original that message filters examine.
+const FILTERED_BYTES_MAX: usize = 256 << 10;
 /// Maximum number of files in one email. A session may upload 100 a day.
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
@@ -42,6 +44,8 @@ pub struct Content {
     pub files: Vec<File>,
     /// The email with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
+    /// The decoded text of `original`, for message filters. `None`: it is too long for them.
+    pub original_text: Option<String>,
     /// What was left out, as sentences for the agent.
     pub omissions: Vec<String>,
 }
@@ -65,6 +69,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     let is_from_qq = email.fields().any(|(name, value)| name.eq_ignore_ascii_case("X-Mailer") && value.contains("QQ"));
     let kept = email.fields().filter(|(name, _)| PRESERVED_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
     let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
+    let subject = email.headers.subject().unwrap_or_default().to_owned();
     let (mut content, mut texts) = (Content::default(), Vec::new());
     if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
         let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
@@ -105,6 +110,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     }
     if !omissions.is_empty() {
         content.original = Some(original(&header, id, &texts, &mut omissions));
+        content.original_text = readable(format!("{header}{subject}"), &texts);
     }
     omissions.append(&mut content.omissions);
     Ok(Content { text: own.text, omissions, ..content })
@@ -197,6 +203,19 @@ fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
         let credential = credential.take_while(|byte| byte.is_ascii_alphanumeric() || b"?=%.-".contains(byte));
         credential.filter(|byte| byte.is_ascii_alphanumeric()).for_each(|byte| *byte = b'x');
     }
+}
+
+/// Appends all texts to `all`. HTML is added with and without its tags, because they can hide a text or split it.
+fn readable(mut all: String, texts: &[Text<'_>]) -> Option<String> {
+    if all.len() + texts.iter().map(|text| text.bytes.len()).sum::<usize>() > FILTERED_BYTES_MAX {
+        return None;
+    }
+    for Text { part, bytes } in texts {
+        let (text, _) = charset::decode(bytes, part.parameter("charset"));
+        let shown = if part.is_html() { html_to_text(&text) } else { String::new() };
+        all.extend(["\n", text.as_str(), "\n", shown.as_str()]);
+    }
+    Some(all)
 }
 
 /// Writes the email again with all its texts, in their own charsets. Files are stored separately, where photos lose

@@ -2,7 +2,6 @@
 //! Invariant: commands are proposed in the order in which they arrived here.
 
 use super::encryption::EncryptionGate;
-use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
@@ -125,8 +124,10 @@ impl SessionActorState {
         reply: ReplyGuard,
         arrived: Instant,
     ) {
-        let Some(verdict) = self.filters.run(filters, self.context.session, command, arrived).await else {
-            return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
+        let SessionArguments { session, shard, .. } = &*self.context;
+        let verdict = match self.filters.run(filters, (&**shard, *session), command, arrived).await {
+            Ok(verdict) => verdict,
+            Err(refusal) => return reply.send(refusal),
         };
         let (context, reply, (sender, result)) =
             (self.context.clone(), reply.into_inner(), tokio::sync::oneshot::channel());

@@ -3,6 +3,7 @@
 //! the state once per actor.
 
 use super::actor::SessionArguments;
+use chat::admission::{Message, Scope};
 use cluster::router::ReplyTo;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Party};
@@ -35,16 +36,16 @@ impl EncryptionGate {
         if newest_key == 0 && refuses(false) {
             close_without_keys(context);
         }
-        let (from, device, n, cid) = match command {
-            Command::Send { from, device, n, cid, .. } if refuses(*from == Party::Visitor) => (*from, device, *n, cid),
-            Command::Act { from, device, n, cid, act, .. } if act.has_conversation_text() && refuses(false) => {
-                (*from, device, *n, cid)
-            }
-            Command::NoteWithFiles { from, device, cid, .. } if refuses(false) => (*from, device, 0, cid),
+        if let Some(Message { from, device, n, cid, scope, .. }) = Message::of(command) {
+            let is_refused = scope != Scope::Outside && refuses(scope == Scope::MayOpen);
+            let refusal = || Command::RejectPlainText { session, from, device: device.into(), n, cid: cid.into() };
+            return Ok(is_refused.then(|| ShardCall::Propose(refusal())));
+        }
+        match command {
             Command::AttachmentChunk { by, number: 0, bytes, .. }
                 if !bytes.0.starts_with(FILE_MAGIC) && refuses(*by == Party::Visitor) =>
             {
-                return Err(Refused::PlainText);
+                Err(Refused::PlainText)
             }
             Command::SendEncrypted { content, .. } if newest_key == 0 && content.envelope.note => {
                 let mut command = command.clone();
@@ -52,7 +53,7 @@ impl EncryptionGate {
                     // Closed conversations accept notes. Without ciphertext, the shard refuses this one as invalid.
                     content.envelope.data.0.clear();
                 }
-                return Ok(Some(ShardCall::Propose(command)));
+                Ok(Some(ShardCall::Propose(command)))
             }
             Command::SendEncrypted { from: Party::Visitor, .. } if enabled => {
                 let mut command = command.clone();
@@ -60,12 +61,10 @@ impl EncryptionGate {
                     // The visitor may have a key that this node's replica has not applied yet.
                     content.is_current = content.envelope.key >= newest_key;
                 }
-                return Ok(Some(ShardCall::Propose(command)));
+                Ok(Some(ShardCall::Propose(command)))
             }
-            _ => return Ok(None),
-        };
-        let (device, cid) = (device.clone(), cid.clone());
-        Ok(Some(ShardCall::Propose(Command::RejectPlainText { session, from, device, n, cid })))
+            _ => Ok(None),
+        }
     }
 
     /// Whether encryption is on, and the number of the newest key. `None` if the site never had a key.

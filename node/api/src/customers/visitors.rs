@@ -243,7 +243,8 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
     for earlier in &earlier {
         erase_session(app, earlier.session, earlier.head).await?;
     }
-    erase_session(app, view.session, view.head).await
+    erase_session(app, view.session, view.head).await?;
+    Box::pin(node_services::channels::status::remove_left_out(app, view.site, view.session)).await
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.

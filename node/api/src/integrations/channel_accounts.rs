@@ -11,7 +11,7 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::channels::accounts::{self, LiveAccount, key_of};
-use node_services::channels::status::{self, ChannelError, ChannelFailure, Statuses};
+use node_services::channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, remove_where};
@@ -87,6 +87,8 @@ pub struct ChannelAccount {
     error: Option<ChannelError>,
     /// The messages that were not delivered, newest first.
     failures: Vec<ChannelFailure>,
+    /// The last incoming message of each sender that was refused or ignored, newest first.
+    left_out: Vec<ChannelLeftOut>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -295,6 +297,7 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         received_ms: statuses.get(&name, "received"),
         error: statuses.get(&name, "error"),
         failures: statuses.failures(&format!("{name}/")).into_iter().map(|(_, failure)| failure).collect(),
+        left_out: statuses.left_out(&format!("{name}/")).into_iter().map(|(_, entry)| entry).collect(),
         name,
     })
 }

@@ -68,7 +68,7 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
     let raw = host.parse(move || extract_raw_email(body.into(), &wrapping)).await??;
     if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone())).await? {
-        return Ok(view_of(arrival));
+        return view_of(arrival);
     }
     let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
         Received::Reply(reply) => reply,
@@ -83,19 +83,20 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     };
     let view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
     let (session, merged_into, address) = (view.session, view.merged_into, crate::gateway::emails::address_of(&view));
-    let to = Conversation { site, session, merged_into, address };
+    let to = Conversation { site, session, visitor: view.visitor, merged_into, address };
     let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
     Ok(ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None })
 }
 
-fn view_of(arrival: Arrival) -> ReceivedView {
+fn view_of(arrival: Arrival) -> Result<ReceivedView, Error> {
     let ignored = |why: String| ReceivedView { ignored: Some(why), ..ReceivedView::default() };
     match arrival {
         Arrival::Message(session, Stored { seq, dup }) => {
-            ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None }
+            Ok(ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None })
         }
-        Arrival::Bounce(_) => ignored("this email is a bounce".to_owned()),
-        Arrival::Ignored(why) => ignored(why),
+        Arrival::Bounce(_) => Ok(ignored("this email is a bounce".to_owned())),
+        Arrival::Ignored(left_out) => Ok(ignored(left_out.reason)),
+        Arrival::Refused(left_out, status) => Err(Error::new(status, left_out.reason)),
     }
 }
 

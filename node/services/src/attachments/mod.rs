@@ -16,7 +16,7 @@ pub use admission::{Sender, Uploads};
 pub use form::is_form;
 pub use portrait::{logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};
-pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, from_channel};
+pub use upload::{UploadQuery, Uploaded, from_agent, from_channel, moderate};
 
 use crate::app::App;
 use crate::http::registry::register_public;

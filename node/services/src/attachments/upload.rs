@@ -23,7 +23,7 @@ use node_media::picture::{self, Prepared};
 use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, of, own};
 use node_sockets::calls::shards::{call_shard, done};
-use node_sockets::connection::passes_moderation;
+use node_sockets::connection::WayIn;
 use node_sockets::site::storage_quota;
 use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
@@ -155,11 +155,10 @@ fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: O
     Ok(())
 }
 
-/// Checks that this text or file name would be accepted from the visitor over a socket. The same rules apply to files
-/// and emails. Returns the visitor's site.
+/// Checks that this text or file name would be accepted from the visitor over a socket. Returns the visitor's site.
 /// # Errors
 /// The site is closed, or its moderation rules reject the visitor or the text.
-pub async fn check_visitor(
+async fn check_visitor(
     app: &Data<App>,
     address: Option<IpAddr>,
     session: SessionId,
@@ -174,18 +173,32 @@ pub async fn check_visitor(
             found => break found?,
         }
     };
-    let (hub, cluster, site) = (app.hub.clone(), app.cluster.clone(), view.site);
+    let (site, is_identified) = (view.site, view.identified || view.link.is_some());
+    let way = WayIn::Visitor { site, session, is_identified, address };
+    moderate(app, (site, way), view.blocked_until_ms, name).await.map(|()| site)
+}
+
+/// Applies the site's moderation to a visitor's text that did not arrive over a socket.
+/// # Errors
+/// The site is closed, or its moderation rules reject the visitor or the text.
+pub async fn moderate(
+    app: &Data<App>,
+    (site, way): (SiteId, WayIn),
+    blocked_until_ms: Option<u64>,
+    text: &str,
+) -> Result<(), Problem> {
     if app.cluster.with_meta(|state| state.is_closed(site)) == Some(true) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed"));
     }
     // This node may not have the site's blocklist yet if the visitor's socket is on another node.
+    let (hub, cluster) = (app.hub.clone(), app.cluster.clone());
     app.on_cluster_runtime(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
-    let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
-    if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
+    let is_blocked = blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
+    if is_blocked || !way.passes_moderation(&app.hub, text) {
         let reason = "the visitor is blocked or not verified, or the text contains a blocked word";
         return Err(Problem::new(StatusCode::FORBIDDEN, reason));
     }
-    Ok(site)
+    Ok(())
 }
 
 /// `POST /v1/conversations/{session}/attachments`: uploads the file of an agent or API key.
@@ -221,13 +234,16 @@ pub async fn from_channel(
     name: &str,
     bytes: Vec<u8>,
 ) -> Result<AttachmentId, Problem> {
-    storage_quota::check_room(&app.hub, &app.cluster, site)?;
     check_size(&bytes)?;
     // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
     if find_attachment(app, session, id, None).await?.is_some() {
         return Ok(id);
     }
+    // Unlike a visitor who uploads, the sender cannot try again, so the platform or mail server must keep the file.
+    let later = |full: Problem| Problem::unavailable(full.detail).of_kind("storage-full");
+    storage_quota::check_disk(&app.hub).map_err(later)?;
+    storage_quota::check_quota(&app.hub, &app.cluster, site)?;
     let sender = Sender::Visitor { session, address: None };
     let mut permit = app.uploads.begin(site, sender)?;
     permit.reserve_bytes(bytes.len() as u32)?;

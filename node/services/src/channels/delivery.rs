@@ -4,14 +4,15 @@
 //! repeats at most that part.
 
 use super::accounts::{self, LiveAccount};
-use super::receive::{count, ignore_refusal};
+use super::receive::{count, record};
 use super::{email, status};
 use crate::app::App;
 use crate::attachments::read_file;
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
+use channels::inbound::Outcome;
 use channels::outbound::{Piece, Step, next_step};
-use channels::{Body, Failure, Media, OutboundFile, Part, inbound};
+use channels::{Body, Failure, LeftOut, Media, OutboundFile, Part, inbound};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::{Shard, now_ms};
@@ -207,19 +208,32 @@ impl Worker {
     /// # Errors
     /// It must be tried again.
     async fn download(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
-        let file = &work.link.downloads[0];
-        if let Some(account) = account {
-            let _turn = account.calls.acquire().await;
-            let (host, media) = (NodeHost(self.app.clone()), Media { id: file.id.clone(), name: file.name.clone() });
-            let downloaded = match account.client(&host).download(&media).await {
-                Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(file.since_ms) => {
-                    return Err(failure);
-                }
-                downloaded => downloaded.map_err(|failure| failure.to_string()),
-            };
-            let stored = inbound::store_file(&host, account, self.session, file, downloaded).await;
-            stored.map(drop).or_else(ignore_refusal).map_err(|error| Failure::retry(error.detail))?;
-        }
+        let (file, host) = (&work.link.downloads[0], NodeHost(self.app.clone()));
+        let Some(account) = account else {
+            let why = Err("the channel is turned off or was deleted".to_owned());
+            match Box::pin(inbound::store_file(&host, work.site, self.session, file, why)).await {
+                Err(error) if error.is_temporary() => tokio::time::sleep(IDLE_INTERVAL).await,
+                _ => self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await,
+            }
+            return Ok(());
+        };
+        let turn = account.calls.acquire().await;
+        let media = Media { id: file.id.clone(), name: file.name.clone() };
+        let downloaded = match account.client(&host).download(&media).await {
+            Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(file.since_ms) => {
+                return Err(failure);
+            }
+            downloaded => downloaded.map_err(|failure| failure.to_string()),
+        };
+        let stored = match inbound::store_file(&host, work.site, self.session, file, downloaded).await {
+            Err(error) if !error.is_temporary() => {
+                let left_out = LeftOut { reason: error.detail, session: Some(self.session), seq: None };
+                Box::pin(record(&self.app, account, Outcome::LeftOut(left_out))).await
+            }
+            stored => stored.map(drop),
+        };
+        drop(turn);
+        stored.map_err(|error| Failure::retry(error.detail))?;
         self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await;
         Ok(())
     }

@@ -8,7 +8,7 @@ mod polling;
 pub use polling::poll;
 
 use super::accounts::{self, LiveAccount};
-use super::receive::{count, record};
+use super::receive::{count, record, report_deferred};
 use crate::app::App;
 use crate::attachments::read_file;
 use crate::email::{Fault, Server, Site, SmtpFailure, Stage, site_email_settings};
@@ -37,7 +37,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
 /// # Errors
-/// The site refuses the message. After a temporary error, deliver the email again.
+/// The header exceeds its limit. After a temporary error, deliver the email again.
 pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
     let accounts = accounts::mailboxes(app, site);
     if accounts.is_empty() {
@@ -62,15 +62,23 @@ pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option
     }
 }
 
-async fn store(app: &Data<App>, account: &LiveAccount, email: Incoming) -> Result<Arrival, Error> {
-    let from = sender(app, account).map(|from| from.to_string()).unwrap_or_default();
+async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
+    if let Some(mailer) = &app.mailer {
+        email.ignore_notification_from(mailer.from().as_ref());
+    }
+    let (from, is_relayed) = (sender(app, account).map(|from| from.to_string()).unwrap_or_default(), email.is_relayed);
     let arrival = Box::pin(accept(&NodeHost(app.clone()), account, email, &from)).await;
     let outcomes = match &arrival {
         Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
+        Ok(Arrival::Message(..)) if is_relayed => vec![Outcome::StoredWithoutReply],
         Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],
         Ok(Arrival::Bounce(outcomes)) => outcomes.clone(),
-        Err(error) if !error.is_temporary() => vec![Outcome::Refused(error.detail.clone())],
-        Ok(Arrival::Ignored(_)) | Err(_) => Vec::new(),
+        Ok(Arrival::Ignored(left_out) | Arrival::Refused(left_out, _)) => vec![Outcome::LeftOut(left_out.clone())],
+        Err(error) if error.is_outage() => Vec::new(),
+        Err(error) => {
+            report_deferred(app, account, error);
+            Vec::new()
+        }
     };
     for outcome in outcomes {
         Box::pin(record(app, account, outcome)).await?;

@@ -12,18 +12,35 @@ use node_sockets::calls::sessions;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Party, Target};
 use proto::peer::{ShardCall, ShardReply};
+use std::collections::BTreeSet;
 
-/// Stores events in order, and stops at the first that fails.
+/// Stores events in order. If one is deferred, the later ones of its sender wait too, and those of others are stored.
 /// # Errors
 /// A temporary failure: the platform must deliver the events again.
 pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<InboundEvent>) -> Result<(), Error> {
     let host = NodeHost(app.clone());
     let client = account.client(&host);
+    let (mut result, mut waiting) = (Ok(()), BTreeSet::new());
     for event in events {
-        let outcome = inbound::store(&host, &client, event).await?;
-        record(app, account, outcome).await?;
+        let user = event.from.user.clone();
+        if waiting.contains(&user) {
+            continue;
+        }
+        match inbound::store(&host, &client, event).await {
+            Ok(outcome) => Box::pin(record(app, account, outcome)).await?,
+            Err(error) if error.is_outage() => return Err(error),
+            Err(error) => {
+                report_deferred(app, account, &error);
+                waiting.insert(user);
+                result = Err(error);
+            }
+        }
     }
-    Ok(())
+    result
+}
+
+pub fn report_deferred(app: &Data<App>, account: &LiveAccount, error: &Error) {
+    status::report_error(app, account, &format!("a message must be delivered again: {}", error.detail));
 }
 
 /// Updates the status and metrics for a stored event, and sends the away text if it is due.
@@ -34,12 +51,23 @@ pub async fn record(app: &Data<App>, account: &LiveAccount, outcome: Outcome) ->
             Box::pin(send_away_text(app, account, session)).await.or_else(ignore_refusal)?;
             "stored"
         }
+        Outcome::StoredWithoutReply => {
+            status::report_received(app, account);
+            "stored"
+        }
         Outcome::Duplicate => "duplicate",
         Outcome::Applied => return Ok(()),
         Outcome::Undelivered { session, seq, detail } => {
             status::add_failure(app, account, session, seq, detail).await;
             count(account, "out", "failed");
             return Ok(());
+        }
+        Outcome::LeftOut(left_out) => {
+            tracing::info!(site = %account.site, channel = account.name, reason = left_out.reason, "left out a message");
+            // Whatever keeps the entry from being stored, the sender must not take the message as accepted.
+            let listed = Box::pin(status::add_left_out(app, account, left_out)).await;
+            listed.map_err(|problem| Error::new(503, problem.detail))?;
+            "refused"
         }
         Outcome::Refused(reason) => {
             tracing::info!(site = %account.site, channel = account.name, reason, "refused an event of a channel");
@@ -68,7 +96,7 @@ fn messages(kind: &'static str, direction: &'static str, result: &'static str) -
     metrics::counter!("chat_channel_messages_total", &[("kind", kind), ("direction", direction), ("result", result)])
 }
 
-pub fn ignore_refusal(error: Error) -> Result<(), Error> {
+fn ignore_refusal(error: Error) -> Result<(), Error> {
     if error.is_temporary() { Err(error) } else { Ok(()) }
 }
 

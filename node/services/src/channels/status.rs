@@ -1,19 +1,21 @@
 //! Stores a channel account's status for admins, and its cursor, as resources at the site's desk.
-//! Invariant: only the cursor affects delivery. The other items are written when possible, and a node writes them
-//! rarely.
+//! Invariant: no item holds a visitor's details or text. The cursor and the list of left-out messages are written before
+//! a message is acknowledged, and the other items when possible.
 
-use super::accounts::LiveAccount;
+use super::accounts::{self, LiveAccount};
 use crate::app::App;
-use crate::resources::{items, write_many};
+use crate::resources::{items, remove_where, write_many};
 use actix_web::web::Data;
-use channels::Account;
+use channels::{Account, LeftOut};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use proto::ids::{SessionId, SiteId};
 use proto::model::resources::{Item, ItemKind};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
+use xxhash_rust::xxh3::xxh3_64;
 
 const KIND: ItemKind = ItemKind::ChannelState;
 /// How often a node writes the same item of an account.
@@ -21,6 +23,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of undelivered messages that a site lists. Each also shows its state in its conversation.
 const FAILURES_MAX: usize = 200;
 const FAILED: &str = "/failed/";
+/// The maximum number of senders with left-out messages that a site lists. Their sessions keep the notes.
+const LEFT_OUT_MAX: usize = 200;
+const LEFT_OUT: &str = "/left-out/";
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ChannelError {
@@ -40,6 +45,19 @@ pub struct ChannelFailure {
     pub detail: String,
 }
 
+/// The last message of one sender that did not become part of a conversation.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ChannelLeftOut {
+    /// The sender's session. Null for emails without a sender to reply to, which are listed once for each reason.
+    #[schema(value_type = Option<String>)]
+    pub session: Option<SessionId>,
+    /// The sequence number of the note about it in that session.
+    pub seq: Option<u64>,
+    /// When it arrived, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub reason: String,
+}
+
 /// The status items of all of a site's accounts.
 pub struct Statuses(Vec<Item>);
 
@@ -49,17 +67,26 @@ impl Statuses {
     }
 
     /// `what` is `cursor`, `received` or `error`.
-    pub fn get<T: serde::de::DeserializeOwned>(&self, account: &str, what: &str) -> Option<T> {
+    pub fn get<T: DeserializeOwned>(&self, account: &str, what: &str) -> Option<T> {
         let name = format!("{account}/{what}");
         serde_json::from_str(&self.0.iter().find(|item| item.name == name)?.text).ok()
     }
 
     /// The failures whose item names start with `prefix`, newest first.
     pub fn failures(&self, prefix: &str) -> Vec<(&str, ChannelFailure)> {
-        let wanted = self.0.iter().filter(|item| item.name.starts_with(prefix) && item.name.contains(FAILED));
-        let mut all: Vec<(&str, ChannelFailure)> =
+        self.list(prefix, FAILED, |failure: &ChannelFailure| failure.at_ms)
+    }
+
+    /// Like [`Statuses::failures`], for the messages that were left out.
+    pub fn left_out(&self, prefix: &str) -> Vec<(&str, ChannelLeftOut)> {
+        self.list(prefix, LEFT_OUT, |entry: &ChannelLeftOut| entry.at_ms)
+    }
+
+    fn list<T: DeserializeOwned>(&self, prefix: &str, list: &str, at_ms: fn(&T) -> u64) -> Vec<(&str, T)> {
+        let wanted = self.0.iter().filter(|item| item.name.starts_with(prefix) && item.name.contains(list));
+        let mut all: Vec<(&str, T)> =
             wanted.filter_map(|item| Some((item.name.as_str(), serde_json::from_str(&item.text).ok()?))).collect();
-        all.sort_by_key(|(_, failure)| std::cmp::Reverse(failure.at_ms));
+        all.sort_by_key(|(_, entry)| std::cmp::Reverse(at_ms(entry)));
         all
     }
 }
@@ -114,6 +141,30 @@ pub async fn remove_failure(
     seq: u64,
 ) -> Result<(), Problem> {
     write_many(app, site, KIND, vec![(failure_name(account, session, seq), None)]).await
+}
+
+/// Adds a message to the account's list of left-out ones. A sender has one entry, so a flood hides no other sender.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn add_left_out(app: &App, account: &Account, left_out: LeftOut) -> Result<(), Problem> {
+    let LeftOut { reason, session, seq } = left_out;
+    let key = session.map_or_else(|| format!("{:x}", xxh3_64(reason.as_bytes())), |session| session.to_string());
+    let entry = serde_json::to_string(&ChannelLeftOut { session, seq, at_ms: now_ms(), reason }).ok();
+    let statuses = Statuses::read(app, account.site).await?;
+    let oldest = statuses.left_out("").into_iter().skip(LEFT_OUT_MAX - 1).map(|(name, _)| (name.to_owned(), None));
+    let changes = oldest.chain([(format!("{}{LEFT_OUT}{key}", account.name), entry)]).collect();
+    write_many(app, account.site, KIND, changes).await
+}
+
+/// Removes an erased visitor from the lists of left-out messages.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_left_out(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {
+    if accounts::of_site(app, site).is_empty() {
+        return Ok(());
+    }
+    let suffix = format!("{LEFT_OUT}{session}");
+    remove_where(app, site, KIND, |name| name.ends_with(&suffix)).await
 }
 
 fn failure_name(account: &str, session: SessionId, seq: u64) -> String {

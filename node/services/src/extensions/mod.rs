@@ -5,14 +5,20 @@ mod outbound;
 pub use outbound::{Attempt, Outbound};
 
 use crate::app::App;
-use crate::attachments::{check_visitor, from_channel};
+use crate::attachments::{from_channel, moderate};
+use crate::plugins::FilterRequest;
 use actix_web::web::Data;
 use cluster::node::UPGRADE_PENDING_TEXT;
-use host::{Error, FetchError, File, Host, Request, Response};
+use host::{Error, FetchError, File, Host, Request, Response, Visitor};
+use node_base::http::problem::Problem;
 use node_base::util::background;
+use node_sockets::calls::ask::ask;
+use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::shards::{call_shard, done};
+use node_sockets::connection::WayIn;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Target};
+use proto::model::channel::InboundState;
 use proto::model::notice::NOTICES_SINCE;
 use proto::peer::{ShardCall, ShardReply};
 use tokio::sync::Semaphore;
@@ -44,10 +50,32 @@ impl Host for NodeHost {
         self.0.outbound.fetch(&name, request).await
     }
 
-    async fn moderate(&self, session: SessionId, text: &str) -> Result<(), Error> {
-        // The network address is that of the platform, so blocked networks do not apply.
-        check_visitor(&self.0, None, session, text).await?;
-        Ok(())
+    async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
+        let request = InboundRequest { session, cid: cid.to_owned() };
+        Ok(Box::pin(inbound::find(&self.0, &request)).await?)
+    }
+
+    async fn moderate(&self, from: Visitor, state: &InboundState, text: &str) -> Result<(), Error> {
+        let (Visitor { site, session, .. }, is_identified) = (from, state.is_identified || state.is_linked);
+        let way = match from.is_on_platform {
+            true => WayIn::Platform { site, session },
+            // The network address is that of the mail server.
+            false => WayIn::Visitor { site, session, is_identified, address: None },
+        };
+        // Otherwise a batch that is delivered again would use up the limit before its first new message.
+        if state.earlier.is_none() {
+            way.count(&self.0.hub, text.len()).map_err(Problem::from)?;
+        }
+        Ok(moderate(&self.0, (site, way), state.blocked_until_ms, text).await?)
+    }
+
+    async fn filter(&self, from: Visitor, text: &str, is_edit: bool) -> Result<Option<String>, Error> {
+        let (app, Visitor { site, session, id, .. }) = (&self.0, from);
+        if app.cluster.with_meta(|state| state.plugins.is_empty()) == Some(true) {
+            return Ok(None);
+        }
+        let request = FilterRequest { site, session, visitor: id, text: text.to_owned(), is_edit };
+        Ok(ask(app, app.cluster.me, &request).await?)
     }
 
     async fn store_file(&self, site: SiteId, session: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {

@@ -1,27 +1,38 @@
 //! Runs a site's message filters at the shard's leader, before a send is proposed.
 //! Invariant: only the filtered text reaches the shard's log. So does a rejection, so a retried send gets the same
-//! result as the first attempt.
+//! result as the first attempt. A filter's failure is not logged, so a retry can succeed.
 
 use super::{Plugin, Plugins};
+use chat::admission::{Message, text_of, with_text};
+use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_sockets::calls::shards::refusal;
 use plugins::{Action, Hook, Input, OnFilterError, Session};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
-use proto::model::action::Act;
-use proto::peer::ShardReply;
+use proto::peer::{Refused, ShardReply};
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A send that has waited this long for the filters is refused as overloaded, so that it frees its slot in the queues
 /// that all sites share.
 const WAIT_MAX: Duration = Duration::from_millis(500);
+/// From this version on, all nodes can read `Refused::FilterFailed`.
+const FILTER_FAILED_SINCE: u16 = 5;
+/// How long a sender waits after a filter has failed, in milliseconds.
+const FAILED_RETRY_MS: u32 = 5_000;
 
 /// Finds the filters for a session's actor.
 #[derive(Default)]
 pub struct Filters {
     /// Read once, and only in a cluster that has plug-ins.
     owner: Option<(SiteId, VisitorId)>,
+    /// The cluster's format version when the filters were last found.
+    version: u16,
 }
 
 /// The result of filtering a send.
@@ -44,49 +55,42 @@ impl Filters {
             let view = shard.peek(|state, rows| state.session(rows, session)).ok().flatten();
             self.owner = view.map(|view| (view.site, view.visitor));
         }
-        let mut all = self.owner.map(|(site, _)| plugins.of_site(node, site)).unwrap_or_default();
-        all.retain(|plugin| plugin.settings.on && plugin.settings.filter);
-        all
+        let Some((site, _)) = self.owner else { return Vec::new() };
+        self.version = node.version();
+        plugins.filters(node, site)
     }
 
     /// Whether filters check this command.
     pub fn apply_to(command: &Command) -> bool {
-        message_of(command).is_some()
+        Message::of(command).is_some_and(|message| !message.text.is_empty())
     }
 
-    /// `None`: the filters are too busy, and the sender must retry.
+    /// # Errors
+    /// A temporary refusal: the sender must retry.
     pub async fn run(
         &self,
         filters: &[Arc<Plugin>],
-        session: SessionId,
+        (shard, session): (&Shard, SessionId),
         command: &Command,
         arrived: Instant,
-    ) -> Option<Verdict> {
-        let ((from, kind, original), (_, visitor)) = (message_of(command)?, self.owner?);
-        let wait = WAIT_MAX.checked_sub(arrived.elapsed())?;
-        let _turn = tokio::time::timeout(wait, filters.first()?.turn(true)).await.ok()?;
-        let from = match from {
-            Party::Visitor => "visitor",
-            Party::Agent(_) => "agent",
-            Party::System | Party::Bot(_) => "system",
-        };
-        let (mut text, original) = (original.to_owned(), original.to_owned());
-        for plugin in filters {
-            let session = Session { visitor, ..plugin.session(session, None) };
-            let input = Input { id: String::new(), hook: Hook::Filter { from, kind, text: text.clone() }, session };
-            let actions = plugin.run(&input).await.unwrap_or_else(|error| match plugin.settings.on_filter_error {
-                OnFilterError::Pass => Vec::new(),
-                OnFilterError::Reject => vec![Action::Reject(error)],
-            });
-            for action in actions {
-                let Action::Replace(new) = action else {
-                    metrics::counter!("chat_plugin_rejected_total").increment(1);
-                    return Some(Verdict { command: rejected(command.clone()), original });
-                };
-                text = new;
+    ) -> Result<Verdict, ShardReply> {
+        let busy = || ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS };
+        let (message, (_, visitor)) = Message::of(command).zip(self.owner).ok_or_else(busy)?;
+        let wait = WAIT_MAX.checked_sub(arrived.elapsed()).ok_or_else(busy)?;
+        let is_retry = || shard.peek(|state, rows| state.has_answered(rows, session, &message)).unwrap_or(false);
+        let filtered = match run(filters, (session, visitor), (message.from, message.kind, message.text), wait).await {
+            Ok(text) => with_text(command.clone(), &text),
+            Err(Stop::Rejected) => None,
+            Err(Stop::Busy) => return Err(busy()),
+            // The session repeats its first reply.
+            Err(Stop::Failed) if is_retry() => None,
+            Err(Stop::Failed) if self.version < FILTER_FAILED_SINCE => {
+                return Err(ShardReply::Overloaded { retry_after_ms: FAILED_RETRY_MS });
             }
-        }
-        Some(Verdict { command: with_text(command.clone(), text), original })
+            Err(Stop::Failed) => return Err(ShardReply::Refused(Refused::FilterFailed)),
+        };
+        let command = filtered.unwrap_or_else(|| message.rejection(session));
+        Ok(Verdict { command, original: message.text.to_owned() })
     }
 }
 
@@ -98,7 +102,7 @@ impl Verdict {
         let stored = if dup {
             stored_text(shard, session, seq)
         } else {
-            message_of(&self.command).map(|(_, _, text)| text.to_owned())
+            Message::of(&self.command).map(|message| message.text.to_owned())
         };
         match stored.filter(|text| !text.is_empty() && *text != self.original) {
             Some(text) => ShardReply::Rewritten { seq, ts_ms, dup, text },
@@ -107,48 +111,85 @@ impl Verdict {
     }
 }
 
-/// The sender, kind and text of a command that has a text.
-fn message_of(command: &Command) -> Option<(Party, &'static str, &str)> {
-    let (from, (kind, text)): (_, (_, &str)) = match command {
-        Command::Send { from, text, .. } => (from, ("message", text)),
-        Command::NoteWithFiles { from, text, .. } => (from, ("note", text)),
-        Command::Act { from, act, .. } => (from, text_of(act)?),
-        _ => return None,
+/// Runs a site's filters on a visitor's text before anything is stored. The session does not have to exist.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FilterRequest {
+    pub site: SiteId,
+    pub session: SessionId,
+    pub visitor: VisitorId,
+    pub text: String,
+    pub is_edit: bool,
+}
+
+impl PeerRequest for FilterRequest {
+    const NAME: &str = "filter";
+    /// The filtered text. `None`: the site has no filter.
+    type Response = Option<String>;
+}
+
+impl Plugins {
+    /// # Errors
+    /// 422: a filter rejects the text. 503: a filter has failed, or the filters are busy.
+    pub async fn filter(&self, node: &ClusterNode, request: FilterRequest) -> Result<Option<String>, Problem> {
+        let filters = self.filters(node, request.site);
+        if filters.is_empty() {
+            return Ok(None);
+        }
+        let message = (Party::Visitor, if request.is_edit { "edit" } else { "message" }, request.text.as_str());
+        let filtered = run(&filters, (request.session, request.visitor), message, WAIT_MAX).await;
+        filtered.map(Some).map_err(|stop| match stop {
+            Stop::Rejected => refusal(&Refused::Blocked),
+            Stop::Failed => refusal(&Refused::FilterFailed).of_kind("filter-failed"),
+            Stop::Busy => Problem::unavailable("the site's message filters are busy: try again"),
+        })
+    }
+
+    fn filters(&self, node: &ClusterNode, site: SiteId) -> Vec<Arc<Plugin>> {
+        let mut all = self.of_site(node, site);
+        all.retain(|plugin| plugin.settings.on && plugin.settings.filter);
+        all
+    }
+}
+
+/// Why the filters returned no text.
+enum Stop {
+    Rejected,
+    /// A filter failed, and its setting does not let the text pass.
+    Failed,
+    Busy,
+}
+
+async fn run(
+    filters: &[Arc<Plugin>],
+    (session, visitor): (SessionId, VisitorId),
+    (from, kind, text): (Party, &'static str, &str),
+    wait: Duration,
+) -> Result<String, Stop> {
+    let turn = filters.first().ok_or(Stop::Busy)?.turn(true);
+    let _turn = tokio::time::timeout(wait, turn).await.map_err(|_| Stop::Busy)?;
+    let from = match from {
+        Party::Visitor => "visitor",
+        Party::Agent(_) => "agent",
+        Party::System | Party::Bot(_) => "system",
     };
-    (!text.is_empty()).then_some((*from, kind, text))
-}
-
-fn text_of(act: &Act) -> Option<(&'static str, &str)> {
-    match act {
-        Act::Invite { text, .. } | Act::Ask { text, .. } => Some(("message", text)),
-        Act::Note { text, .. } => Some(("note", text)),
-        Act::Edit { text, .. } => Some(("edit", text)),
-        Act::Rate { comment, .. } => Some(("rating", comment)),
-        _ => None,
-    }
-}
-
-fn with_text(mut command: Command, new: String) -> Command {
-    match &mut command {
-        Command::Send { text, .. } => *text = new.into(),
-        Command::NoteWithFiles { text, .. }
-        | Command::Act { act: Act::Invite { text, .. } | Act::Ask { text, .. } | Act::Note { text, .. }, .. }
-        | Command::Act { act: Act::Edit { text, .. } | Act::Rate { comment: text, .. }, .. } => *text = new,
-        _ => {}
-    }
-    command
-}
-
-fn rejected(command: Command) -> Command {
-    match command {
-        Command::Send { session, from, device, n, cid, .. } | Command::Act { session, from, device, n, cid, .. } => {
-            Command::RejectSend { session, from, device, n, cid }
+    let mut text = text.to_owned();
+    for plugin in filters {
+        let session = Session { visitor, ..plugin.session(session, None) };
+        let input = Input { id: String::new(), hook: Hook::Filter { from, kind, text: text.clone() }, session };
+        let actions = match (plugin.run(&input).await, plugin.settings.on_filter_error) {
+            (Ok(actions), _) => actions,
+            (Err(_), OnFilterError::Pass) => Vec::new(),
+            (Err(_), OnFilterError::Reject) => return Err(Stop::Failed),
+        };
+        for action in actions {
+            let Action::Replace(new) = action else {
+                metrics::counter!("chat_plugin_rejected_total").increment(1);
+                return Err(Stop::Rejected);
+            };
+            text = new;
         }
-        Command::NoteWithFiles { session, from, device, cid, .. } => {
-            Command::RejectSend { session, from, device, n: 0, cid }
-        }
-        other => other,
     }
+    Ok(text)
 }
 
 fn stored_text(shard: &Shard, session: SessionId, seq: u64) -> Option<String> {

@@ -9,7 +9,7 @@ mod plugin;
 
 pub use activity::{Activity, PluginError, one_line};
 pub(crate) use events::act_of;
-pub use filter::Filters;
+pub use filter::{FilterRequest, Filters};
 pub use plugin::Plugin;
 
 use crate::extensions::Outbound;

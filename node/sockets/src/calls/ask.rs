@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// The default timeout for a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// What a node of any release answers to a request that it does not know.
+pub const UNSUPPORTED_TEXT: &str = "that node runs an older version that does not support this request: upgrade it";
 
 /// Sends a request to one node.
 /// # Errors

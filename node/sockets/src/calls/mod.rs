@@ -4,6 +4,7 @@ pub mod agents;
 pub mod ask;
 pub mod client;
 pub mod conversation_actions;
+pub mod inbound;
 pub mod meta;
 pub mod quorum;
 pub mod session_list;

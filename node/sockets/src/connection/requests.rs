@@ -11,7 +11,7 @@ use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
 use crate::calls::ask::request_from_node;
 use crate::calls::sessions::{SessionRequest, SessionView};
 use crate::connection::client_view::{client_event, with_names};
-use crate::connection::{moderation, watch};
+use crate::connection::{WayIn, watch};
 use crate::push::Hub;
 use crate::site::label_names;
 use cluster::router::{ReplyTo, Router};
@@ -205,7 +205,7 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
     let (session, from, n, cid) = (request.session, who.party(), request.n.unwrap_or(0), request.cid.into());
     let is_message = request.content.is_message();
     let command = match request.content {
-        ref content if !passes_moderation(socket, who, content) => {
+        ref content if !WayIn::of_socket(socket, who).passes_moderation(&socket.hub, limits::text_of(content)) => {
             Command::RejectSend { session, from, device, n, cid }
         }
         Content::Text { text, reply_to, attachments } => {
@@ -243,18 +243,10 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
     socket.hub.metrics.route.record(started.elapsed().as_secs_f64());
 }
 
-/// Whether what the visitor sends is accepted.
-fn passes_moderation(socket: &Socket, who: Who, content: &Content<'_>) -> bool {
-    let Who::Visitor { site, is_identified, .. } = who else { return true };
-    moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, limits::text_of(content))
-}
-
 /// The text that a visitor is typing, for the agents. Empty if it would not be accepted as a message.
 fn draft_of(socket: &Socket, who: Who, draft: Option<Cow<'_, str>>) -> String {
-    let Who::Visitor { site, is_identified, .. } = who else { return String::new() };
-    let passes_moderation =
-        |draft: &Cow<'_, str>| moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, draft);
-    draft.filter(passes_moderation).unwrap_or_default().into_owned()
+    let way @ WayIn::Visitor { .. } = WayIn::of_socket(socket, who) else { return String::new() };
+    draft.filter(|draft| way.passes_moderation(&socket.hub, draft)).unwrap_or_default().into_owned()
 }
 
 /// Responds to a request with the result of the future that `work` returns, within the socket's request limit.

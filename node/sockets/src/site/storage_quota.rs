@@ -53,17 +53,33 @@ impl StorageQuotas {
 /// # Errors
 /// 507 with the reason.
 pub fn check_room(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Problem> {
-    let full = |detail| Problem::new(StatusCode::INSUFFICIENT_STORAGE, detail).of_kind("storage-full");
+    check_disk(hub)?;
+    check_quota(hub, node, site)
+}
+
+/// # Errors
+/// 507: this node's disk is almost full.
+pub fn check_disk(hub: &Hub) -> Result<(), Problem> {
     if is_disk_almost_full() {
         let counted = hub.rate_limits.exceeded(FREE_PERCENT_MIN, RETRY_AFTER);
         counted.map_err(|_| full("the server's disk is almost full: try again later"))?;
     }
+    Ok(())
+}
+
+/// # Errors
+/// 507: the site has used up its quota.
+pub fn check_quota(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Problem> {
     if is_full(hub, node, site) {
         return Err(full(
             "the site has used up its storage quota: erase conversations, or ask the operator to raise it",
         ));
     }
     Ok(())
+}
+
+fn full(detail: &str) -> Problem {
+    Problem::new(StatusCode::INSUFFICIENT_STORAGE, detail).of_kind("storage-full")
 }
 
 fn is_full(hub: &Hub, node: &ClusterNode, site: SiteId) -> bool {

@@ -4,6 +4,8 @@
 pub mod callbacks;
 pub mod mock;
 
+/// Every admission rule on every way in.
+mod admission;
 /// Retries, order and files while nodes are killed.
 mod faults;
 /// Quotas, files, bots, routing, reports, search and erasure.

@@ -68,10 +68,15 @@ fn parse_message(message: &Value) -> Option<Content> {
             Content::text(format!("[Location {latitude}, {longitude}] {name} {address}").trim_end())
         }
         "contacts" => Content::text(list(body).iter().map(contact_line).collect::<Vec<_>>().join("\n")),
+        "order" => Content::text(order_text(body)),
         // These need no reply, so they must not open a conversation.
         "reaction" | "system" | "request_welcome" => return None,
         "unsupported" | "unknown" => Content::Unsupported(body["type"].as_str().unwrap_or("message").into()),
-        _ => message_text(message).map_or_else(|| Content::Unsupported(kind.into()), Content::text),
+        _ => match (message_text(message), text(&message["context"]["referred_product"]["product_retailer_id"])) {
+            (None, _) => Content::Unsupported(kind.into()),
+            (Some(written), product) if product.is_empty() => Content::text(written),
+            (Some(written), product) => Content::text(format!("[About the product {product}]\n{written}")),
+        },
     })
 }
 
@@ -116,6 +121,19 @@ fn file_name(kind: &str, media_type: &str) -> String {
         Some(subtype) if kind != "document" => format!("{kind}.{subtype}"),
         _ => kind.into(),
     }
+}
+
+/// One line for each item, with its price per unit, and then the customer's note.
+fn order_text(order: &Value) -> String {
+    let line = |item: &Value| {
+        let [quantity, product, price, currency] =
+            ["quantity", "product_retailer_id", "item_price", "currency"].map(|field| text(&item[field]));
+        format!("\n{quantity} × {product} at {price} {currency}")
+    };
+    let items: String = list(&order["product_items"]).iter().map(line).collect();
+    format!("[Order from the catalog {}]{items}\n{}", text(&order["catalog_id"]), text(&order["text"]))
+        .trim_end()
+        .into()
 }
 
 fn contact_line(contact: &Value) -> String {

@@ -48,6 +48,23 @@ fn other_content_becomes_a_text_a_file_or_a_placeholder() {
 }
 
 #[test]
+fn orders_and_questions_name_their_products() {
+    let content = |message: Value| changed("text", |value| value["messages"] = json!([message])).remove(0).content;
+    let items = json!([
+        { "product_retailer_id": "mug", "quantity": 2, "item_price": 9.5, "currency": "EUR" },
+        { "product_retailer_id": "spoon", "quantity": "1", "item_price": "3", "currency": "EUR" },
+    ]);
+    let listed = "[Order from the catalog 77]\n2 × mug at 9.5 EUR\n1 × spoon at 3 EUR";
+    for (note, expected) in [("", listed.to_owned()), ("A gift", format!("{listed}\nA gift"))] {
+        let order = json!({ "catalog_id": "77", "text": note, "product_items": items });
+        assert_eq!(content(json!({ "id": "m1", "type": "order", "order": order })), Content::text(expected));
+    }
+    let context = json!({ "referred_product": { "catalog_id": "77", "product_retailer_id": "mug" } });
+    let question = json!({ "id": "m2", "type": "text", "text": { "body": "In stock?" }, "context": context });
+    assert_eq!(content(question), Content::text("[About the product mug]\nIn stock?"));
+}
+
+#[test]
 fn events_for_other_phone_numbers_are_skipped() {
     assert_eq!(changed("text", |value| value["metadata"]["phone_number_id"] = json!("1002")), []);
 }

@@ -1,15 +1,18 @@
 //! Fetches a mailbox's new emails by IMAP.
-//! Invariant: the cursor passes an email only after it is acknowledged, permanently refused, or listed for a retry.
+//! Invariant: the cursor passes an email only after it is acknowledged, or listed as left out or for a retry.
 
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{resolve, store, without_password};
 use crate::app::App;
 use crate::channels::accounts::LiveAccount;
+use crate::channels::receive::record;
 use crate::channels::status::{self, Statuses};
 use crate::email::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
+use channels::LeftOut;
 use channels::email::{Incoming, MailServer, Mailbox};
+use channels::inbound::Outcome;
 use cluster::shard::now_ms;
 use host::{Error, Host};
 use serde::{Deserialize, Serialize};
@@ -30,7 +33,7 @@ struct Cursor {
     /// Emails that arrived before this time, in seconds since 1970, are old. It restores the position when the UIDs
     /// change.
     since_s: i64,
-    /// The emails that failed individually, for example because of the sender's upload limit.
+    /// The emails that failed individually, for example because of the sender's rate limit.
     retries: BTreeSet<u32>,
     retry_at_ms: u64,
 }
@@ -97,14 +100,17 @@ impl Poll<'_> {
         for (uid, email) in listed {
             cursor.retries.remove(&uid);
             if let Err(error) = Box::pin(self.read(uid, email)).await {
-                // Without a leader, the emails keep their order and wait.
-                if error.status == 503 || error.is_temporary() && cursor.retries.len() >= RETRIES_MAX {
-                    return Err(error);
-                }
                 if error.is_temporary() {
                     report(self.app, self.account, &format!("an email will be fetched again: {}", error.detail));
+                    // Without a leader, the emails keep their order and wait.
+                    if error.is_outage() || cursor.retries.len() >= RETRIES_MAX {
+                        return Err(error);
+                    }
                     cursor.retries.insert(uid);
                     cursor.retry_at_ms = now_ms() + RETRY_INTERVAL_MS;
+                } else {
+                    let left_out = Outcome::LeftOut(LeftOut::without_sender(error.detail));
+                    Box::pin(record(self.app, self.account, left_out)).await?;
                 }
             }
             let received_s = email.received_s.min((now_ms() / 1_000) as i64);

@@ -1,6 +1,7 @@
 //! Applies the rate limits to the frames of a socket, whatever its transport.
 //! Invariant: the counts belong to the session, agent or token, so a new socket does not reset them.
 
+use crate::connection::WayIn;
 use crate::connection::socket::{Socket, Who};
 use crate::rate_limits::{Key, LimitExceeded};
 use node_base::rate_limit_rules::Limit;
@@ -24,15 +25,13 @@ pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), LimitExce
     }
     match (verb, who) {
         (Verb::Ping(_), _) => Ok(()),
-        (Verb::Send(send), Who::Visitor { session, .. }) => {
-            limits.take(Limit::VisitorSends, session.into(), 1)?;
+        (Verb::Send(send), _) => {
             let bytes = match &send.content {
                 Content::Encrypted { envelope, .. } => envelope.data.0.len(),
                 content => text_of(content).len(),
             };
-            limits.take(Limit::VisitorText, session.into(), bytes.div_ceil(1024) as u32)
+            WayIn::of_socket(socket, who).count(&socket.hub, bytes)
         }
-        (Verb::Send(_), Who::Agent { agent, .. }) => limits.take(Limit::AgentSends, agent.into(), 1),
         (_, Who::Visitor { token, .. }) => limits.take(Limit::Frames, Key::from(&token), 1),
         (_, Who::Agent { .. }) => match socket.with(|state| state.login) {
             Some(login) => limits.take(Limit::Frames, Key::from(&login.token), 1),

@@ -2,7 +2,7 @@
 //! Invariant: a visitor's request concerns only their own session.
 
 use super::{admit, answer_admitted, forbidden, may_access};
-use crate::connection::moderation;
+use crate::connection::WayIn;
 use crate::connection::page_visit::VisitHistory;
 use crate::connection::socket::{Socket, Who, error_of};
 use crate::triggers::{self, NotFired};
@@ -12,13 +12,11 @@ use std::time::Duration;
 
 /// Remembers which page the visitor is on, for as long as the socket is open.
 pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, request: Visit<'_>) {
-    let Who::Visitor { site, is_identified, .. } = who else { return socket.error(Some(id), forbidden()) };
-    if !may_access(who, request.session) {
+    if !matches!(who, Who::Visitor { .. }) || !may_access(who, request.session) {
         return socket.error(Some(id), forbidden());
     }
     // Agents see page titles and URLs, so a visitor must not be able to send blocked words in them.
-    let is_blocked =
-        |text: &str| !moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, text);
+    let is_blocked = |text: &str| !WayIn::of_socket(socket, who).passes_moderation(&socket.hub, text);
     let is_shown = !request.trail.iter().any(|page| is_blocked(&page.title) || is_blocked(&page.url));
     if is_shown {
         let visit = Box::new(VisitHistory::of(request));

@@ -1,0 +1,112 @@
+//! Tests who an email's contact is, and which emails are stored, deferred or left out.
+
+use super::tests::{MAILBOX, PASS, accept_after, email, fixture, stored};
+use super::*;
+use crate::testing::ready;
+
+fn with_headers(headers: &str) -> Incoming {
+    Incoming::read(format!("{headers}\nSubject: Order 7\n\nHello").into()).unwrap()
+}
+
+#[test]
+fn emails_from_groups_and_forms_belong_to_their_unverified_contact() {
+    let group = "To: help@shop.example\nReply-To: help@shop.example";
+    for headers in [
+        "From: forms@example.org\nReply-To: Mia <Mia@home.example>".to_owned(),
+        format!("From: {MAILBOX}\nReply-To: mia@home.example"),
+        format!("From: forms@example.org\nAuto-Submitted: auto-generated\nReply-To: {MAILBOX}, mia@home.example"),
+        format!("From: help@shop.example\n{group}\nX-Original-Sender: mia@home.example"),
+        format!("From: help@shop.example\n{group}\nX-Original-Sender: mia@home.example\nPrecedence: list"),
+        format!("From: mia@home.example\n{group}\nPrecedence: list"),
+        "From: mia@home.example\nReply-To: help@shop.example\nList-Post: <mailto:help@shop.example>".to_owned(),
+    ] {
+        let fixture = fixture();
+        let arrival = accept_after(&fixture, &[], with_headers(&format!("{PASS}{headers}")));
+        let (session, to) = fixture.host.state().links[0].clone();
+        assert_eq!(session, visitor_of(&fixture.account, "mia@home.example").session, "{headers}");
+        assert_eq!(arrival, Arrival::Message(session, Stored { seq: 1, dup: false }), "{headers}");
+        assert_eq!((to.address.as_str(), to.is_verified), ("mia@home.example", false), "{headers}");
+        assert_eq!(stored(&fixture)[0], "channel-direct: Hello", "{headers}");
+    }
+}
+
+#[test]
+fn a_verified_generated_email_opens_a_conversation_without_bots() {
+    let (fixture, ticket) = (fixture(), email(&format!("{PASS}Auto-Submitted: auto-generated\r\n"), 1, "Ticket 5"));
+    assert!(ticket.is_relayed);
+    accept_after(&fixture, &[], ticket);
+    assert_eq!(stored(&fixture), ["channel-direct: Ticket 5", "subject: Order 7"]);
+    assert!(fixture.host.state().links[0].1.is_verified);
+}
+
+#[test]
+fn automatic_replies_and_bulk_mail_become_notes() {
+    let fixture = fixture();
+    for (id, header) in (1..).zip(["Auto-Submitted: auto-replied", "X-QQ-Auto-Reply: true", "Precedence: bulk"]) {
+        let arrival = accept_after(&fixture, &[], email(&format!("{header}\r\n"), id, "Away"));
+        let Arrival::Ignored(LeftOut { session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
+        assert_eq!(seq, Some(u64::from(id)));
+    }
+    let is_note = |text: &String| text.starts_with("note: A message was left out") && text.ends_with("Order 7\n\nAway");
+    assert_eq!(stored(&fixture).into_iter().filter(is_note).count(), 3);
+    assert_eq!(fixture.host.state().links.len(), 1);
+}
+
+#[test]
+fn own_emails_and_reports_are_left_out_without_a_session() {
+    let fixture = fixture();
+    let mut notification = with_headers("From: chat@desk.example\nX-Auto-Response-Suppress: All");
+    notification.ignore_notification_from("chat@desk.example");
+    for email in
+        [with_headers(&format!("From: {MAILBOX}")), with_headers("From: mailer-daemon@mx.example"), notification]
+    {
+        assert!(matches!(accept_after(&fixture, &[], email), Arrival::Ignored(LeftOut { session: None, .. })));
+    }
+    assert!(matches!(accept_after(&fixture, &[], with_headers("From: nobody")), Arrival::Refused(_, 400)));
+    assert!(fixture.host.state().links.is_empty());
+}
+
+#[test]
+fn the_subject_is_filtered_in_the_attribute_and_the_thread() {
+    let fixture = fixture();
+    fixture.host.state().filter = Some(|text| Ok(text.replace('7', "*")));
+    accept_after(&fixture, &[], email(PASS, 1, "Hello"));
+    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order *"]);
+    assert_eq!(fixture.host.state().links[0].1.thread, "Order *\n1@example.org");
+}
+
+#[test]
+fn a_rejected_email_is_left_out_without_its_subject() {
+    let fixture = fixture();
+    fixture.host.state().filter = Some(|_| Err(Error::new(422, "blocked content")));
+    assert!(matches!(accept_after(&fixture, &[], email(PASS, 1, "Hello")), Arrival::Refused(_, 422)));
+    assert_eq!(stored(&fixture), ["note: A message was refused: blocked content."]);
+    assert_eq!(fixture.host.state().links[0].1.thread, "");
+}
+
+#[test]
+fn an_erased_email_that_is_delivered_again_restores_nothing() {
+    let fixture = fixture();
+    accept_after(&fixture, &[], email(PASS, 1, "Hello\n-- \nAda"));
+    fixture.host.state().is_erased = true;
+    fixture.host.state().links.clear();
+    fixture.host.state().files.clear();
+    fixture.host.state().responder = None;
+    let arrival = ready(accept(&fixture.host, &fixture.account, email(PASS, 1, "Hello\n-- \nAda"), MAILBOX));
+    assert!(matches!(arrival, Ok(Arrival::Message(_, Stored { dup: true, .. }))));
+    let state = fixture.host.state();
+    assert!(state.links.is_empty() && state.files.is_empty());
+}
+
+#[test]
+fn an_email_does_not_wait_for_the_archive() {
+    let fixture = fixture();
+    fixture.host.state().is_archived = true;
+    fixture.host.state().responder = Some(Box::new(|call| {
+        matches!(call, ShardCall::History { .. }).then(|| Err(Error::new(503, "the archive is unavailable")))
+    }));
+    for _ in 0..2 {
+        ready(accept(&fixture.host, &fixture.account, email(PASS, 1, "Hello"), MAILBOX)).unwrap();
+    }
+    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7"]);
+}

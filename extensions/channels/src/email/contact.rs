@@ -1,0 +1,70 @@
+//! Finds the customer behind an email that a group or a contact form may have sent for them.
+//! Invariant: a group's address is never a contact, so its members are not merged into one customer.
+
+use super::headers::{address, one_line};
+use super::mime::Part;
+use super::reply::is_separator;
+use super::reply_address::Signed;
+use mail_parser::Address;
+
+/// Headers with the address of the group that passed the email on. Source: RFC 2369, Google Groups and Mailman.
+const GROUP_HEADERS: [&str; 3] = ["List-Post", "Mailing-List", "X-BeenThere"];
+const ORIGINAL_SENDER: &str = "X-Original-Sender";
+/// How many addresses of one header are examined.
+const ADDRESSES_MAX: usize = 16;
+
+/// Somebody to whom replies can go.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Contact {
+    /// In lower case.
+    pub address: String,
+    /// May be empty.
+    pub name: String,
+}
+
+/// The possible contacts, best first: a group's original sender, `Reply-To` (RFC 5322, section 3.6.2), and `From`.
+pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
+    let mut group = addresses_in(email, &GROUP_HEADERS);
+    let original = addresses_in(email, &[ORIGINAL_SENDER]).into_iter().find(|sender| !group.contains(sender));
+    if is_from_group(email) {
+        group.extend(contacts(email.headers.to()).into_iter().map(|to| to.address));
+    }
+    let mut named = contacts(email.headers.reply_to());
+    named.extend(contacts(email.headers.from()).into_iter().take(1));
+    let original = original.map(|address| {
+        let name = named.iter().find(|known| known.address == address).map(|known| known.name.clone());
+        Contact { address, name: name.unwrap_or_default() }
+    });
+    named.retain(|contact| !group.contains(&contact.address) && Signed::parse(&contact.address).is_none());
+    original.into_iter().chain(named).collect()
+}
+
+pub(super) fn is_from_group(email: &Part<'_>) -> bool {
+    email.fields().any(|(name, value)| {
+        let is = |known: &str| name.eq_ignore_ascii_case(known);
+        let is_list = is("Precedence") && value.trim().eq_ignore_ascii_case("list");
+        is_list || is(ORIGINAL_SENDER) || is("List-Id") || GROUP_HEADERS.into_iter().any(is)
+    })
+}
+
+fn contacts(header: Option<&Address<'_>>) -> Vec<Contact> {
+    let Some(header) = header else { return Vec::new() };
+    let all = header.iter().take(ADDRESSES_MAX).filter_map(|one| {
+        Some(Contact { address: normalized(one.address()?)?, name: one_line(one.name().unwrap_or_default()) })
+    });
+    all.collect()
+}
+
+fn addresses_in(email: &Part<'_>, headers: &[&str]) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, value) in email.fields() {
+        if headers.iter().any(|known| name.eq_ignore_ascii_case(known)) && found.len() < ADDRESSES_MAX {
+            found.extend(value.split(is_separator).filter_map(normalized).take(ADDRESSES_MAX));
+        }
+    }
+    found
+}
+
+fn normalized(text: &str) -> Option<String> {
+    address(text).map(|address| address.to_string().to_ascii_lowercase())
+}

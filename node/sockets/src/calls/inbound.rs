@@ -1,0 +1,74 @@
+//! Looks up a message from a platform or a mail server at the leader of its session, before anything is stored.
+//! Invariant: the result includes everything that was acknowledged before the call.
+
+use super::ask::{UNSUPPORTED_TEXT, ask, leader_of};
+use super::client::ClusterClient;
+use super::sessions;
+use super::shards::{led, read_as_leader};
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::SessionId;
+use proto::log::command::Target;
+use proto::model::channel::InboundState;
+use serde::{Deserialize, Serialize};
+use std::time::{Duration, Instant};
+
+/// How long a lookup waits for a new leader, and the time between its attempts.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Requests what a session knows about the message with this cid.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct InboundRequest {
+    pub session: SessionId,
+    pub cid: String,
+}
+
+impl PeerRequest for InboundRequest {
+    const NAME: &str = "inbound";
+    type Response = InboundState;
+}
+
+/// Sends the request to the leader of the session's shard, wherever that is.
+/// # Errors
+/// The shard has no leader.
+pub async fn find(client: &ClusterClient, request: &InboundRequest) -> Result<InboundState, Problem> {
+    let started = Instant::now();
+    loop {
+        match find_once(client, request).await {
+            Err(problem) if problem.status == 503 && started.elapsed() < LEADER_TIMEOUT => {
+                tokio::time::sleep(PAUSE).await;
+            }
+            found => return found,
+        }
+    }
+}
+
+/// Answers the request.
+/// # Errors
+/// This node does not lead the session's shard.
+pub async fn inspect(node: &ClusterNode, request: InboundRequest) -> Result<InboundState, Problem> {
+    let shard = led(node, Target::Session(request.session), "session")?;
+    read_as_leader(&shard, "session", |state, rows| state.inbound_state(rows, request.session, &request.cid)).await
+}
+
+async fn find_once(client: &ClusterClient, request: &InboundRequest) -> Result<InboundState, Problem> {
+    let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(request.session)))?;
+    match ask(client, leader, request).await {
+        Err(problem) if problem.detail == UNSUPPORTED_TEXT => {}
+        found => return found,
+    }
+    // During an upgrade, an older leader describes only the sender. It still drops a duplicate when it is sent.
+    match sessions::of(client, request.session).await {
+        Ok(view) => Ok(InboundState {
+            is_linked: view.link.is_some(),
+            is_identified: view.identified,
+            blocked_until_ms: view.blocked_until_ms,
+            unarchived: view.head,
+            ..InboundState::default()
+        }),
+        Err(problem) if problem.status == 404 => Ok(InboundState::default()),
+        Err(problem) => Err(problem),
+    }
+}
