@@ -20,6 +20,7 @@ use crate::session::message::{SendContent, Sender};
 use crate::site::audit::Entries;
 use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
+use crate::state::erased::Erased;
 use crate::state::keys;
 use crate::state::rows::{
     self, AgentTimeRow, AuditChainRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, TimerRow, VersionRow, WebhookRow,
@@ -89,6 +90,7 @@ pub(crate) struct Work {
     pub journal: Journal,
     pub outbox: Outbox,
     pub feed: Feed,
+    pub erased: Erased,
     /// The report counts of the current command.
     pub tallies: Tallies,
     pub slas: Slas,
@@ -176,6 +178,7 @@ impl Shard {
                 journal: Journal::new(header.state_hash),
                 outbox: Outbox::load(&header.outbox)?,
                 feed: Feed::load(rows, header.feed)?,
+                erased: Erased::default(),
                 tallies: Tallies::default(),
                 slas: sla::load(rows)?,
                 first_new_hour: 0,
@@ -447,6 +450,7 @@ impl Shard {
             }
             Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
+            Mail::Erased { session, is_urgent, .. } => self.work.erased.add_session(session, is_urgent),
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

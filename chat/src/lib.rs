@@ -14,6 +14,7 @@ mod desk;
 pub mod fuzzing;
 pub mod host_names;
 mod inbox;
+pub mod lifecycle;
 pub mod limits;
 #[cfg(feature = "next")]
 mod next_version;
@@ -49,6 +50,7 @@ pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;
 pub use site::resources::{check_personal_limits, resource_owner};
 pub use state::backup_rows::without_secrets;
+pub use state::kinds::{Kind as RowKind, item_lifecycle};
 pub use state::reads::{AgentView, BotView, CursorView, DeskView, OpenView, SeatView, SessionView};
 pub use state::restore::{HighestIds, Reconciled, Reconciliation, read_header};
 pub use state::rows::{Changes, Rows, RowsError};

@@ -55,6 +55,15 @@ pub struct Compaction {
     pub flush_entries_min: u64,
     /// Log entries kept behind the flushed state, even if no member needs them. Default 2,000.
     pub logs_kept: u64,
+    /// The length of a day, from which the deadlines for erased content follow. Tests make it shorter.
+    pub day: Duration,
+}
+
+impl Compaction {
+    /// How long erasures are collected before their content is removed from the disk: 20 minutes.
+    pub fn scrub_every(&self) -> Duration {
+        (self.day / 72).max(Duration::from_millis(500))
+    }
 }
 
 impl Default for Compaction {
@@ -64,6 +73,7 @@ impl Default for Compaction {
             flush_every: Duration::from_secs(30),
             flush_entries_min: 512,
             logs_kept: 2_000,
+            day: Duration::from_secs(86_400),
         }
     }
 }

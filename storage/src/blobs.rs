@@ -28,6 +28,9 @@ pub(crate) struct BlobPolicy {
 }
 
 impl BlobPolicy {
+    /// Compactions move every value that they find back into tables.
+    pub(crate) const COLLECT_ALL: BlobPolicy = BlobPolicy { writes_blobs: false, gc_age_cutoff: 1.0 };
+
     pub(crate) fn choose(is_peak: bool, files: BlobFiles) -> BlobPolicy {
         let is_wasteful = files.garbage_bytes as f64 > files.bytes as f64 * GARBAGE_SHARE_MAX;
         let collects = files.count > 0 && (is_wasteful || !is_peak);

@@ -137,4 +137,22 @@ pub trait Engine: View + 'static {
     /// Frees the disk space of the large ranges that were deleted since the last call. May take minutes.
     /// Regular compactions would do that only after enough new writes.
     fn reclaim_space(&self) {}
+
+    /// A number that increases with every write.
+    fn sequence(&self) -> u64 {
+        0
+    }
+
+    /// Whether a view is open that was created before this [`Engine::sequence`].
+    fn has_view_before(&self, _sequence: u64) -> bool {
+        false
+    }
+
+    /// Removes deleted and overwritten rows from all files: those of the log, and the state rows with these prefixes.
+    /// Rows that an open view can read are kept. May take minutes.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn scrub(&self, _state_prefixes: &[Vec<u8>]) -> Result<(), StorageError> {
+        Ok(())
+    }
 }

@@ -7,6 +7,7 @@
 //! | log | replica u32, index u64 |
 //! | meta | replica u32, tag u8 |
 //! | state | replica u32, generation u32, row key (empty: the header) |
+//! | state | `u32::MAX`, a scrub mark (see `scrub.rs`) |
 
 use proto::ids::ReplicaId;
 

@@ -2,9 +2,12 @@
 //! Invariant: there are three column families, whatever the number of shards, and all Raft writes reach the write-ahead
 //! log through the log writer's thread.
 
+mod scrub;
+
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -42,6 +45,8 @@ pub struct RocksEngine {
     load: WriteLoad,
     /// The current policy of each family.
     blobs: Mutex<[BlobPolicy; 3]>,
+    /// True while a scrub empties the blob files.
+    collects_all_blobs: AtomicBool,
     deleted: Mutex<Vec<DeletedRange>>,
 }
 
@@ -97,6 +102,7 @@ impl RocksEngine {
             options,
             load: WriteLoad::new(),
             blobs: Mutex::default(),
+            collects_all_blobs: AtomicBool::new(false),
             deleted: Mutex::default(),
         }
     }
@@ -121,6 +127,21 @@ impl RocksEngine {
     fn set_options(&self, family: Family, options: &[(&str, String)]) -> Result<(), StorageError> {
         let options: Vec<_> = options.iter().map(|(name, value)| (*name, value.as_str())).collect();
         self.db.set_options_cf(self.handle(family), &options).map_err(|error| from_rocks("change options", &error))
+    }
+
+    fn update_blob_policies(&self) -> Result<(), StorageError> {
+        let mut current = self.blobs.lock();
+        for family in [Family::Log, Family::State] {
+            let policy = match self.collects_all_blobs.load(Ordering::Relaxed) {
+                true => BlobPolicy::COLLECT_ALL,
+                false => BlobPolicy::choose(self.load.is_peak(), self.blob_files(family)),
+            };
+            if policy != current[family as usize] {
+                self.set_options(family, &policy.as_options())?;
+                current[family as usize] = policy;
+            }
+        }
+        Ok(())
     }
 
     /// The bytes of a range in tables, and in blob files.
@@ -261,15 +282,7 @@ impl Engine for RocksEngine {
             self.set_options(Family::State, &[compression.as_option()])?;
             self.set_options(Family::Log, &log_buffers(&self.options, self.load.is_peak()))?;
         }
-        let mut current = self.blobs.lock();
-        for family in [Family::Log, Family::State] {
-            let policy = BlobPolicy::choose(self.load.is_peak(), self.blob_files(family));
-            if policy != current[family as usize] {
-                self.set_options(family, &policy.as_options())?;
-                current[family as usize] = policy;
-            }
-        }
-        Ok(())
+        self.update_blob_policies()
     }
 
     fn view(&self) -> Arc<dyn View> {
@@ -295,6 +308,19 @@ impl Engine for RocksEngine {
 
     fn reclaim_space(&self) {
         self.compact_deleted(RECLAIMED_BYTES_MIN);
+    }
+
+    fn sequence(&self) -> u64 {
+        self.db.latest_sequence_number()
+    }
+
+    fn has_view_before(&self, sequence: u64) -> bool {
+        // The property is 0 if there is no view.
+        (1..sequence).contains(&self.property(Family::State, "rocksdb.oldest-snapshot-sequence"))
+    }
+
+    fn scrub(&self, state_prefixes: &[Vec<u8>]) -> Result<(), StorageError> {
+        self.scrub_files(state_prefixes, scrub::WHOLE_BYTES_MAX)
     }
 }
 

@@ -21,6 +21,7 @@ use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::keys::{STATE_PREFIX_LEN, Tag, meta_key, prefix_end, state_end, state_generation, state_prefix};
 use crate::row_format::{decode_state_pointer, encode_state_pointer};
+use crate::scrub::{Erasure, mark_dropped, put_mark};
 use crate::snapshot::{StateSnapshot, decode_chunk};
 
 /// Longest row key, in bytes. The shortest has one byte.
@@ -81,6 +82,7 @@ impl StateTable {
         let mut batch = Batch::new();
         batch.delete_range(Family::State, &state_prefix(replica, 0), &state_end(replica));
         batch.delete(Family::Meta, &meta_key(replica, Tag::StatePointer));
+        mark_dropped(&mut batch, engine, replica, &replica.0.to_be_bytes());
         engine.write(batch, Durability::Synced)
     }
 
@@ -153,6 +155,18 @@ impl StateTable {
     /// # Errors
     /// `Invalid` for a key or value beyond its limit; `NoSpace`, `Io`.
     pub fn checkpoint(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>, header: Vec<u8>) -> Result<(), StorageError> {
+        self.checkpoint_erasing(rows, header, &[])
+    }
+
+    /// Like [`StateTable::checkpoint`]. Each erasure comes with the key prefixes that [`crate::Scrub`] must cover.
+    /// # Errors
+    /// Those of [`StateTable::checkpoint`].
+    pub fn checkpoint_erasing(
+        &self,
+        rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+        header: Vec<u8>,
+        erasures: &[(Erasure, Vec<Vec<u8>>)],
+    ) -> Result<(), StorageError> {
         let generation = self.generation.read();
         let key_bytes: usize = rows.iter().map(|(key, _)| STATE_PREFIX_LEN + key.len()).sum();
         let mut batch = Batch::with_capacity(rows.len() + 1, STATE_PREFIX_LEN + key_bytes);
@@ -160,6 +174,9 @@ impl StateTable {
         batch.put_owned(Family::State, &key, header);
         if Mutant::IndexApartFromState.is_on() {
             self.engine.write(std::mem::take(&mut batch), Durability::Buffered)?;
+        }
+        for (erasure, prefixes) in erasures.iter().filter(|(_, prefixes)| !prefixes.is_empty()) {
+            put_mark(&mut batch, &*self.engine, (self.replica, key.as_slice()), *erasure, prefixes);
         }
         for (row_key, value) in rows {
             check_row(&row_key, value.as_deref().unwrap_or_default())?;
@@ -274,6 +291,7 @@ fn delete_others(engine: &dyn Engine, replica: ReplicaId, current: u32) -> Resul
             tracing::info!(%replica, generation, "deleting the rows of an unfinished or replaced snapshot");
             let mut batch = Batch::new();
             batch.delete_range(Family::State, &from, &to);
+            mark_dropped(&mut batch, engine, replica, &replica.0.to_be_bytes());
             engine.write(batch, Durability::Buffered)?;
         }
     }
@@ -285,6 +303,7 @@ fn delete_generation(engine: &dyn Engine, replica: ReplicaId, generation: u32) -
     let prefix = state_prefix(replica, generation);
     let mut batch = Batch::new();
     batch.delete_range(Family::State, &prefix, &prefix_end(&prefix));
+    mark_dropped(&mut batch, engine, replica, &prefix);
     engine.write(batch, Durability::Buffered)
 }
 

@@ -260,6 +260,7 @@ impl Shard {
             }
             ArchiveChange::BeginFile { file, objects } => self.archive_begin_file(rows, id, file, objects),
             ArchiveChange::FileMoved { file, objects } => self.archive_file_moved(rows, id, file, objects),
+            ArchiveChange::ConfirmUsed { object } => self.confirm_used(rows, id, &object),
         }
     }
 
@@ -342,6 +343,7 @@ impl Shard {
         let (site, upto) = (session.site, range.first - 1);
         let (old_object, files) = split_range(session.log.archived.change(), at, range.clone());
         session.erased = session.erased.max(upto);
+        work.erased.add_session(id, false);
         work.journal.note_session(Note::Archive, id, &[3, range.first, range.last]);
         let event = session.log.append(work.clock_ms, EventBody::Erased { upto });
         work.event(site, id, event);

@@ -60,6 +60,15 @@ impl Shard {
         Ok(Reply::Done)
     }
 
+    /// Replies `Done` if the object is referenced or is being written.
+    pub(crate) fn confirm_used(&self, rows: &dyn Rows, id: SessionId, name: &str) -> Result<Reply, ApplyError> {
+        let holds_events = self.archived(rows, id)?.iter().flat_map(|range| &range.object).any(|one| one.name == name);
+        let files = self.attachments.find(rows, id, |row| row.objects.iter().any(|one| one.name == name))?;
+        let is_being_written = self.object(rows, id, name)?.is_some_and(|known| !known.is_dropped);
+        let is_used = holds_events || !files.is_empty() || is_being_written;
+        Ok(if is_used { Reply::Done } else { Reply::Rejected(Rejection::Changed) })
+    }
+
     /// Marks an object for deletion, because it is no longer referenced.
     pub(crate) fn drop_object(&mut self, id: SessionId, name: String) {
         drop_object(&mut self.objects, &mut self.work, id, name);

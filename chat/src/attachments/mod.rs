@@ -4,11 +4,13 @@
 //! deleted attachment leaves no data behind.
 
 pub(crate) mod archived;
+pub(crate) mod erased;
 mod row;
 
 use crate::apply::{Shard, Work};
 use crate::archive::orphans::{Objects, drop_object};
 use crate::attachments::archived::LocalFileKey;
+use crate::attachments::erased::UPLOADS_ERASED_SINCE;
 use crate::limits::{
     ATTACHMENT_DAY_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_SITE_FILES_MAX,
     ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX,
@@ -156,6 +158,10 @@ impl Attachments {
         let (len, hash) = (bytes.len(), xxh3_64(&bytes));
         let before = self.row(rows, key)?;
         let is_new = before.is_none();
+        // An erasure has deleted the earlier chunks.
+        if is_new && (variant, number) != (Variant::Whole, 0) && work.version >= UPLOADS_ERASED_SINCE {
+            return Ok(Reply::Rejected(Rejection::AttachmentInvalid));
+        }
         let created_at_ms = work.clock_ms;
         let mut row = before.unwrap_or_else(|| AttachmentRow::new(site, by, created_at_ms));
         if let Some(known) = row.pieces.iter().find(|piece| (piece.variant, piece.number) == (variant, number)) {
@@ -293,6 +299,7 @@ impl Attachments {
             self.delete_chunks(work.tick, key, &row);
         }
         note(work, key, &[3]);
+        work.erased.add_session(key.0, false);
         for object in row.objects {
             drop_object(objects, work, key.0, object.name);
         }
@@ -387,7 +394,10 @@ impl Shard {
         bytes: Vec<u8>,
     ) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
-        let Some(site) = session::hold(&mut self.sessions, rows, key.0, work.tick)?.map(|session| session.site) else {
+        // The node may still have been receiving the file when the visitor was erased.
+        let needs_visitor = by == Party::Visitor && work.version >= UPLOADS_ERASED_SINCE;
+        let session = session::hold(&mut self.sessions, rows, key.0, work.tick)?;
+        let Some(site) = session.filter(|one| !(needs_visitor && one.is_forgotten())).map(|one| one.site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         self.attachments.store_chunk(rows, work, &mut self.timers, key, UploadedChunk { site, by, position, bytes })

@@ -97,6 +97,10 @@ impl Shard {
         site: SiteId,
         rules: SiteRules,
     ) -> Result<Reply, ApplyError> {
+        // Erasing a site ends with this step.
+        if rules == SiteRules::default() {
+            self.work.erased.add_site(site);
+        }
         let mut ctx = self.desk_context(rows, site)?;
         if let Some(field) = invalid_site_field(&rules) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));

@@ -4,6 +4,7 @@
 
 use crate::apply::Shard;
 use crate::archive::files_of;
+use crate::attachments::erased::UPLOADS_ERASED_SINCE;
 use crate::limits::ERASE_EVENTS_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session;
@@ -11,14 +12,55 @@ use crate::session::history::{self, HistoryRange};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::SessionId;
-use proto::log::command::EventBody;
+use proto::log::command::{EventBody, Mail};
 use proto::model::desk::About;
 use std::collections::BTreeMap;
 
+/// The first version with `Mail::Erased`.
+const DESK_NOTIFIED_SINCE: u16 = 5;
+
+impl session::Session {
+    /// Whether the visitor was erased and has not returned, so that nothing identifies them.
+    pub(crate) fn is_forgotten(&self) -> bool {
+        let has_details = !self.attributes.is_empty() || !self.about.facts.is_empty() || self.link.get().is_some();
+        (self.erased > 0 || self.log.head() == 0) && self.tokens.is_empty() && !has_details
+    }
+}
+
 impl Shard {
-    /// Erases the events up to `upto`, at most `ERASE_EVENTS_MAX` per call. Repeat the call until `Reply::Sent` returns
-    /// the last seq to erase. With `forget`, the first call also erases the visitor's details.
+    /// Applies `Command::Erase`. With `forget`, someone has asked for it, so the content must leave the disk soon.
     pub(crate) fn erase(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        upto: u64,
+        forget: bool,
+    ) -> Result<Reply, ApplyError> {
+        let reply = self.erase_content(rows, id, upto, forget)?;
+        if forget && matches!(reply, Reply::Sent { .. }) {
+            self.mark_details_erased(rows, id, true)?;
+        }
+        Ok(reply)
+    }
+
+    /// Has the old versions of a visitor's details scrubbed, in this shard and in the shard of the desk.
+    pub(super) fn mark_details_erased(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        is_urgent: bool,
+    ) -> Result<(), ApplyError> {
+        self.work.erased.add_session(id, is_urgent);
+        let routed_by = self.with_session(rows, id, |session| (session.conversations > 0).then_some(session.site))?;
+        if let Some(site) = routed_by.flatten().filter(|_| self.work.version >= DESK_NOTIFIED_SINCE) {
+            self.work.mail(Mail::Erased { site, session: id, is_urgent });
+        }
+        Ok(())
+    }
+
+    /// Erases the events up to `upto`, at most `ERASE_EVENTS_MAX` per call. Repeat the call until `Reply::Sent` returns
+    /// the last seq to erase. With `forget`, the first call also erases the visitor's details and unsent uploads.
+    pub(super) fn erase_content(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -76,6 +118,10 @@ impl Shard {
             work.event(session.site, id, event);
         }
         drop(guard);
+        work.erased.add_session(id, false);
+        if forget && work.version >= UPLOADS_ERASED_SINCE {
+            files.extend(self.attachments.find(rows, id, |row| row.seq.is_none_or(|seq| seq <= last))?);
+        }
         for file in files {
             self.attachments.remove(rows, work, &mut self.timers, &mut self.objects, (id, file))?;
         }

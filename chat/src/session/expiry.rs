@@ -157,6 +157,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         self.work.journal.note_session(Note::Expiry, id, &[before_ms, kind as u64]);
+        self.mark_details_erased(rows, id, false)?;
         if matches!(kind, ExpiryKind::Customer | ExpiryKind::EmptySession) {
             self.forget_inactive(rows, id, kind)?;
         }
@@ -180,7 +181,7 @@ impl Shard {
     fn forget_inactive(&mut self, rows: &dyn Rows, id: SessionId, kind: ExpiryKind) -> Result<(), ApplyError> {
         let links = self.with_session(rows, id, |session| (session.merged.clone(), session.merged_into))?;
         let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
-        self.erase(rows, id, u64::MAX, true)?;
+        self.erase_content(rows, id, u64::MAX, true)?;
         if let Some(mut guard) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
             let session = guard.change();
             let (merged, merged_into) = links.unwrap_or_default();

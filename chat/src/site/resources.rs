@@ -2,6 +2,7 @@
 //! Invariant: the number and size of a site's resources of one kind are limited.
 
 use crate::apply::Shard;
+use crate::lifecycle::Erase;
 use crate::limits::{
     ALL_PERSONAL_RESOURCES_MAX, BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX, KNOWLEDGE_MAX, PERSONAL_RESOURCES_MAX,
     RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PAGE_BYTES,
@@ -10,6 +11,7 @@ use crate::limits::{
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::MemorySize;
 use crate::state::keys;
+use crate::state::kinds::item_lifecycle;
 use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId};
@@ -127,6 +129,9 @@ impl Shard {
             u64::from(site.0),
             &proto::codec::encode_bare(&(kind, key.2, &item)),
         );
+        if item.is_none() && item_lifecycle(kind).erase != Erase::Never {
+            self.work.erased.add_site(site);
+        }
         let tick = self.work.tick;
         self.resource_usage.put((site, kind), tick, ResourceUsageRow { items: count, bytes });
         self.items.put(key, tick, item.map(|item| ItemRow { item }));

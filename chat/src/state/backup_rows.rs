@@ -1,8 +1,10 @@
 //! Removes the secrets from a shard's rows before they go into a backup.
 //! Invariant: no row in a backup lets its reader sign a push notification, a reply address or a link.
 
+use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
 use crate::state::keys;
+use crate::state::kinds::{Kind, item_lifecycle};
 use crate::state::rows::EmailKeyRow;
 use proto::model::resources::ItemKind;
 use std::borrow::Cow;
@@ -11,11 +13,10 @@ use std::borrow::Cow;
 /// # Errors
 /// `ApplyError` if the row cannot be read.
 pub fn without_secrets<'a>(key: &[u8], value: &'a [u8]) -> Result<Option<Cow<'a, [u8]>>, ApplyError> {
-    // Subscriptions are left out with the site's private key, because a browser accepts no other key.
-    let (site, kind) = (keys::site_of(key), ItemKind::PushSubscription);
-    if key.get(5) == Some(&(kind as u8))
-        && (key.starts_with(&keys::items(site, kind)) || key.starts_with(&keys::resource_usage(site, kind)))
-    {
+    let Some(kind) = Kind::of(key) else { return Ok(Some(Cow::Borrowed(value))) };
+    let is_resource = matches!(kind, Kind::Item | Kind::ResourceUsage);
+    let item = ItemKind::ALL.into_iter().find(|item| is_resource && key.get(5) == Some(&(*item as u8)));
+    if item.map_or(kind.lifecycle(), item_lifecycle).restore == Restore::Omitted {
         return Ok(None);
     }
     if key.starts_with(keys::EMAIL_PREFERENCES) {

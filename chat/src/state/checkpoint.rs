@@ -22,11 +22,15 @@ impl Shard {
         self.contact_index.save(&mut out);
         let version = self.work.version;
         self.sessions.begin_checkpoint(|id, session| {
+            if session.log.amended.firsts().next().is_some() {
+                self.work.erased.add_session(id, false);
+            }
             session.save(id, &mut out);
             if version >= index::VERSION {
                 session.save_index(id, version, &mut out);
             }
         });
+        self.work.erased.begin_checkpoint();
         self.agents.begin_checkpoint(|id, agent| agent.save(id, &mut out));
         self.desks.begin_checkpoint(|site, desk| desk.save(site, &mut out));
         self.requests.begin_checkpoint(|(site, session), request| {
@@ -71,6 +75,12 @@ impl Shard {
         out
     }
 
+    /// The key prefixes under which the current checkpoint erases content. Urgent erasures are those that someone
+    /// requested. The others are expired, recalled and edited content.
+    pub fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>> {
+        self.work.erased.prefixes(is_urgent)
+    }
+
     /// Ends a checkpoint. `written` is true if its rows can be read. Otherwise it failed, and the next checkpoint
     /// includes its changes again.
     /// # Panics
@@ -99,6 +109,7 @@ impl Shard {
         self.work.slas.end_checkpoint(written, |_| ());
         self.work.outbox.saved(written);
         self.work.feed.saved(written);
+        self.work.erased.end_checkpoint(written);
     }
 
     /// Evicts the least recently used objects until the cache is an eighth below `bytes_max`, so that this expensive

@@ -6,19 +6,20 @@ use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
 use crate::delivery::email::EmailKey;
 use crate::reports::rollup::RollupKey;
+use crate::state::kinds::Kind;
 use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
 use proto::log::command::Party;
 use proto::model::resources::ItemKind;
 use proto::peer::report::ReportKind;
 
-pub(crate) const HEADER: &[u8] = b"H";
+pub(crate) const HEADER: &[u8] = &[Kind::Header as u8];
 
 /// The active version: `VersionRow`; absent at version 1.
-pub(crate) const VERSION: &[u8] = b"V";
+pub(crate) const VERSION: &[u8] = &[Kind::Version as u8];
 
-fn key(kind: u8, parts: &[&[u8]]) -> Vec<u8> {
+fn key(kind: Kind, parts: &[&[u8]]) -> Vec<u8> {
     let mut out = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
-    out.push(kind);
+    out.push(kind as u8);
     parts.iter().for_each(|part| out.extend_from_slice(part));
     out
 }
@@ -47,88 +48,96 @@ fn party_bytes(party: Party) -> ([u8; 9], usize) {
 
 /// Entries `256 * block + 1 ..= 256 * block + 256` of the feed: `FeedBlockRow`.
 pub(crate) fn feed(block: u64) -> Vec<u8> {
-    key(b'F', &[&block.to_be_bytes()])
+    key(Kind::Feed, &[&block.to_be_bytes()])
 }
 
 /// How far the shard has delivered its events to a webhook: `WebhookRow`.
 pub(crate) fn webhook(webhook: WebhookId) -> Vec<u8> {
-    key(b'B', &[&webhook.0.to_be_bytes()])
+    key(Kind::Webhook, &[&webhook.0.to_be_bytes()])
 }
 
 /// The prefix of all webhooks' rows.
-pub(crate) const WEBHOOKS: &[u8] = b"B";
+pub(crate) const WEBHOOKS: &[u8] = &[Kind::Webhook as u8];
 
 /// A resource of a site: `ItemRow`.
 pub(crate) fn item((site, kind, name): (SiteId, ItemKind, u128)) -> Vec<u8> {
-    key(b'I', &[&site.0.to_be_bytes(), &[kind as u8], &name.to_be_bytes()])
+    key(Kind::Item, &[&site.0.to_be_bytes(), &[kind as u8], &name.to_be_bytes()])
 }
 
 /// The prefix of all resources of one kind.
 pub(crate) fn items(site: SiteId, kind: ItemKind) -> Vec<u8> {
-    key(b'I', &[&site.0.to_be_bytes(), &[kind as u8]])
+    key(Kind::Item, &[&site.0.to_be_bytes(), &[kind as u8]])
 }
 
 /// The number and size of a site's resources of one kind: `ResourceUsageRow`.
 pub(crate) fn resource_usage(site: SiteId, kind: ItemKind) -> Vec<u8> {
-    key(b'J', &[&site.0.to_be_bytes(), &[kind as u8]])
+    key(Kind::ResourceUsage, &[&site.0.to_be_bytes(), &[kind as u8]])
 }
 
 /// The head of a site's audit chain: `AuditChainRow`.
 pub(crate) fn chain(site: SiteId) -> Vec<u8> {
-    key(b'U', &[&site.0.to_be_bytes()])
+    key(Kind::AuditChain, &[&site.0.to_be_bytes()])
 }
 
 /// An entry of a site's audit chain: `AuditRow`.
 pub(crate) fn audit(site: SiteId, seq: u64) -> Vec<u8> {
-    key(b'X', &[&site.0.to_be_bytes(), &seq.to_be_bytes()])
+    key(Kind::Audit, &[&site.0.to_be_bytes(), &seq.to_be_bytes()])
 }
 
 /// A visitor's experiments: `ExperimentsRow`.
 pub(crate) fn experiments(session: SessionId) -> Vec<u8> {
-    key(b'x', &[&session.0.to_be_bytes()])
+    key(Kind::Experiments, &[&session.0.to_be_bytes()])
 }
 
 /// When a session was last used: `LastUseRow`. Absent unless the session has data that can expire.
 pub(crate) fn last_use(session: SessionId) -> Vec<u8> {
-    key(b'u', &[&session.0.to_be_bytes()])
+    key(Kind::LastUse, &[&session.0.to_be_bytes()])
 }
 
 /// A visitor's verified identity: `IdentityRow`.
 pub(crate) fn identity(session: SessionId) -> Vec<u8> {
-    key(b'w', &[&session.0.to_be_bytes()])
+    key(Kind::Identity, &[&session.0.to_be_bytes()])
 }
 
 /// An attachment: `AttachmentRow`.
 pub(crate) fn attachment((session, id): AttachmentKey) -> Vec<u8> {
-    key(b'M', &[&session.0.to_be_bytes(), &id.0.to_be_bytes()])
+    key(Kind::Attachment, &[&session.0.to_be_bytes(), &id.0.to_be_bytes()])
+}
+
+/// The prefix of a session's attachments.
+pub(crate) fn attachments(session: SessionId) -> Vec<u8> {
+    key(Kind::Attachment, &[&session.0.to_be_bytes()])
 }
 
 /// A chunk of an attachment's file: `ChunkRow`.
 pub(crate) fn attachment_chunk((session, id, variant, number): ChunkKey) -> Vec<u8> {
-    key(b'N', &[&session.0.to_be_bytes(), &id.0.to_be_bytes(), &[variant as u8], &number.to_be_bytes()])
+    key(Kind::Chunk, &[&session.0.to_be_bytes(), &id.0.to_be_bytes(), &[variant as u8], &number.to_be_bytes()])
 }
 
 /// A session's daily upload totals: `DailyUsageRow`.
 pub(crate) fn attachment_day(session: SessionId) -> Vec<u8> {
-    key(b'Z', &[&session.0.to_be_bytes()])
+    key(Kind::AttachmentDay, &[&session.0.to_be_bytes()])
 }
 
 /// How many attachments of a site the shard holds: `UsageRow`.
 pub(crate) fn attachment_usage(site: SiteId) -> Vec<u8> {
-    key(b'Y', &[&site.0.to_be_bytes()])
+    key(Kind::AttachmentUsage, &[&site.0.to_be_bytes()])
 }
 
 /// The prefix of all sites' usage rows.
-pub(crate) const ATTACHMENT_USAGES: &[u8] = b"Y";
+pub(crate) const ATTACHMENT_USAGES: &[u8] = &[Kind::AttachmentUsage as u8];
 
 /// A sent file of a site that is not in the archive yet, by time: `StoredFileRow`.
 pub(crate) fn local_file((site, sent_ms, session, id): LocalFileKey) -> Vec<u8> {
-    key(b'n', &[&site.0.to_be_bytes(), &sent_ms.to_be_bytes(), &session.0.to_be_bytes(), &id.0.to_be_bytes()])
+    key(
+        Kind::LocalFile,
+        &[&site.0.to_be_bytes(), &sent_ms.to_be_bytes(), &session.0.to_be_bytes(), &id.0.to_be_bytes()],
+    )
 }
 
 /// The prefix of a site's `local_file` keys.
 pub(crate) fn local_files(site: SiteId) -> Vec<u8> {
-    key(b'n', &[&site.0.to_be_bytes()])
+    key(Kind::LocalFile, &[&site.0.to_be_bytes()])
 }
 
 /// Parses the time, session and attachment from a `local_file` key.
@@ -141,12 +150,12 @@ pub(crate) fn read_local_file(key: &[u8]) -> Option<(u64, AttachmentKey)> {
 
 /// The statistics of one hour: `RollupRow`.
 pub(crate) fn rollup(RollupKey { site, kind, hour, id }: RollupKey) -> Vec<u8> {
-    key(b'a', &[&site.0.to_be_bytes(), &[kind as u8], &hour.to_be_bytes(), &id.to_be_bytes()])
+    key(Kind::Rollup, &[&site.0.to_be_bytes(), &[kind as u8], &hour.to_be_bytes(), &id.to_be_bytes()])
 }
 
 /// The prefix of a site's statistics of one kind.
 pub(crate) fn rollups(site: SiteId, kind: ReportKind) -> Vec<u8> {
-    key(b'a', &[&site.0.to_be_bytes(), &[kind as u8]])
+    key(Kind::Rollup, &[&site.0.to_be_bytes(), &[kind as u8]])
 }
 
 /// Parses the hour and ID from the end of a rollup key.
@@ -157,63 +166,63 @@ pub(crate) fn last_hour(key: &[u8]) -> Option<(u32, u128)> {
 
 /// An agent's current state, for the report of their time: `AgentTimeRow`.
 pub(crate) fn agent_time(agent: AgentId) -> Vec<u8> {
-    key(b'b', &[&agent.0.to_be_bytes()])
+    key(Kind::AgentTime, &[&agent.0.to_be_bytes()])
 }
 
 /// The prefix of all `agent_time` keys.
-pub(crate) const AGENT_TIMES: &[u8] = b"b";
+pub(crate) const AGENT_TIMES: &[u8] = &[Kind::AgentTime as u8];
 
 /// Counters of a session's last conversation, for reports: `StatsRow`.
 pub(crate) fn stats(session: SessionId) -> Vec<u8> {
-    key(b'c', &[&session.0.to_be_bytes()])
+    key(Kind::Stats, &[&session.0.to_be_bytes()])
 }
 
 /// The mark of a visitor who left while waiting: `DepartureRow`.
 pub(crate) fn departure(session: SessionId) -> Vec<u8> {
-    key(b'v', &[&session.0.to_be_bytes()])
+    key(Kind::Departure, &[&session.0.to_be_bytes()])
 }
 
 /// A site's SLA: `SlaRow`.
 pub(crate) fn sla(site: SiteId) -> Vec<u8> {
-    key(b's', &[&site.0.to_be_bytes()])
+    key(Kind::Sla, &[&site.0.to_be_bytes()])
 }
 
 /// The prefix of all sites' SLAs.
-pub(crate) const SLAS: &[u8] = b"s";
+pub(crate) const SLAS: &[u8] = &[Kind::Sla as u8];
 
 /// The prefix of the inbox lists of all sites.
-pub(crate) const INBOXES: &[u8] = b"i";
+pub(crate) const INBOXES: &[u8] = &[Kind::Inbox as u8];
 
 /// The bot of a session's open conversation: `BotRow`.
 pub(crate) fn bot(session: SessionId) -> Vec<u8> {
-    key(b'd', &[&session.0.to_be_bytes()])
+    key(Kind::Bot, &[&session.0.to_be_bytes()])
 }
 
 /// A session's link to a messaging platform: `ChannelRow`.
 pub(crate) fn channel(session: SessionId) -> Vec<u8> {
-    key(b'm', &[&session.0.to_be_bytes()])
+    key(Kind::Channel, &[&session.0.to_be_bytes()])
 }
 
 /// Prompts and invitations to a session's visitor: `OutreachRow`.
 pub(crate) fn outreach(session: SessionId) -> Vec<u8> {
-    key(b'e', &[&session.0.to_be_bytes()])
+    key(Kind::Outreach, &[&session.0.to_be_bytes()])
 }
 
 /// The ranges of a session that are in the archive: `ArchivedRow`.
 pub(crate) fn archived(session: SessionId) -> Vec<u8> {
-    key(b'g', &[&session.0.to_be_bytes()])
+    key(Kind::Archived, &[&session.0.to_be_bytes()])
 }
 
 /// The prefix of all `archived` keys.
-pub(crate) const ARCHIVED: &[u8] = b"g";
+pub(crate) const ARCHIVED: &[u8] = &[Kind::Archived as u8];
 
 /// An archive object that may exist but is not referenced: `ObjectRow`.
 pub(crate) fn object((session, name): (SessionId, u128)) -> Vec<u8> {
-    key(b'h', &[&session.0.to_be_bytes(), &name.to_be_bytes()])
+    key(Kind::Object, &[&session.0.to_be_bytes(), &name.to_be_bytes()])
 }
 
 /// The prefix of all `object` keys.
-pub(crate) const OBJECTS: &[u8] = b"h";
+pub(crate) const OBJECTS: &[u8] = &[Kind::Object as u8];
 
 /// Parses the session and the name hash from an `object` key.
 pub(crate) fn read_object(key: &[u8]) -> Option<(SessionId, u128)> {
@@ -222,34 +231,34 @@ pub(crate) fn read_object(key: &[u8]) -> Option<(SessionId, u128)> {
 }
 /// A pending email: `EmailRow`.
 pub(crate) fn email((session, kind, number): EmailKey) -> Vec<u8> {
-    key(b'k', &[&session.0.to_be_bytes(), &[kind as u8], &number.to_be_bytes()])
+    key(Kind::Email, &[&session.0.to_be_bytes(), &[kind as u8], &number.to_be_bytes()])
 }
 
 /// The prefix of all emails.
-pub(crate) const EMAILS: &[u8] = b"k";
+pub(crate) const EMAILS: &[u8] = &[Kind::Email as u8];
 
 /// The prefix of the email settings of all visitors.
-pub(crate) const EMAIL_PREFERENCES: &[u8] = b"l";
+pub(crate) const EMAIL_PREFERENCES: &[u8] = &[Kind::EmailPreferences as u8];
 
 /// When legacy signatures, which have no expiry date, stop being valid: `LegacyEmailRow`.
-pub(crate) const EMAIL_LEGACY: &[u8] = b"m\x01";
+pub(crate) const EMAIL_LEGACY: &[u8] = &[Kind::Channel as u8, 1];
 
 /// A visitor's email settings: `EmailPreferencesRow` or `EmailKeyRow`.
 pub(crate) fn email_preferences(session: SessionId) -> Vec<u8> {
-    key(b'l', &[&session.0.to_be_bytes()])
+    key(Kind::EmailPreferences, &[&session.0.to_be_bytes()])
 }
 
 /// How far the feed was searched for events to email: `EmailProgressRow`.
-pub(crate) const EMAIL_PROGRESS: &[u8] = b"m";
+pub(crate) const EMAIL_PROGRESS: &[u8] = &[Kind::Channel as u8];
 
 /// An open conversation in the lists of a site: `InboxRow`.
 pub(crate) fn inbox_open(site: SiteId, session: SessionId) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[0], &session.0.to_be_bytes()])
+    key(Kind::Inbox, &[&site.0.to_be_bytes(), &[0], &session.0.to_be_bytes()])
 }
 
 /// The prefix of a site's open conversations.
 pub(crate) fn inbox_open_all(site: SiteId) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[0]])
+    key(Kind::Inbox, &[&site.0.to_be_bytes(), &[0]])
 }
 
 /// The sections of a site's lists that are ordered by time.
@@ -262,26 +271,26 @@ pub(crate) enum Dated {
 
 /// A session in a dated section, newest first: `InboxRow`.
 pub(crate) fn inbox_dated(site: SiteId, section: Dated, last_ms: u64, session: SessionId) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[section as u8], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
+    key(Kind::Inbox, &[&site.0.to_be_bytes(), &[section as u8], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
 }
 
 /// The prefix of the section.
 pub(crate) fn inbox_dated_all(site: SiteId, section: Dated) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[section as u8]])
+    key(Kind::Inbox, &[&site.0.to_be_bytes(), &[section as u8]])
 }
 
 /// A session: `SessionRow`.
 pub(crate) fn session(session: SessionId) -> Vec<u8> {
-    key(b'S', &[&session.0.to_be_bytes()])
+    key(Kind::Session, &[&session.0.to_be_bytes()])
 }
 
 /// A block of consecutive events that begins with `first_seq`: `BlockRow`.
 pub(crate) fn block(session: SessionId, first_seq: u64) -> Vec<u8> {
-    key(b'E', &[&session.0.to_be_bytes(), &first_seq.to_be_bytes()])
+    key(Kind::Block, &[&session.0.to_be_bytes(), &first_seq.to_be_bytes()])
 }
 
 /// The prefix of all sessions' blocks.
-pub(crate) const BLOCKS: &[u8] = b"E";
+pub(crate) const BLOCKS: &[u8] = &[Kind::Block as u8];
 
 /// Parses the session from a `block` key.
 pub(crate) fn block_session(key: &[u8]) -> Option<SessionId> {
@@ -290,95 +299,95 @@ pub(crate) fn block_session(key: &[u8]) -> Option<SessionId> {
 
 /// All blocks of a session.
 pub(crate) fn blocks(session: SessionId) -> Vec<u8> {
-    key(b'E', &[&session.0.to_be_bytes()])
+    key(Kind::Block, &[&session.0.to_be_bytes()])
 }
 
 /// A device that sent in the session: `DeviceRow`.
 pub(crate) fn device(session: SessionId, party: Party, device: &str) -> Vec<u8> {
     let (bytes, len) = party_bytes(party);
-    key(b'D', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes()])
+    key(Kind::Device, &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes()])
 }
 
 /// The replies to a device's sends `32 * page + 1 ..= 32 * page + 32`: `PageRow`. Device names contain no NUL.
 pub(crate) fn page(session: SessionId, party: Party, device: &str, page: u64) -> Vec<u8> {
     let (bytes, len) = party_bytes(party);
-    key(b'P', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], &page.to_be_bytes()])
+    key(Kind::Page, &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], &page.to_be_bytes()])
 }
 
 /// The reply to an unnumbered send: `SentRow`. Device names contain no NUL.
 pub(crate) fn cid(session: SessionId, party: Party, device: &str, cid: &str) -> Vec<u8> {
     let (bytes, len) = party_bytes(party);
-    key(b'C', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], cid.as_bytes()])
+    key(Kind::Cid, &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], cid.as_bytes()])
 }
 
 /// An agent's logins, and whether they may have a seat: `AgentAccessRow`. Absent until version 2 has written one.
 pub(crate) fn agent_access(agent: AgentId) -> Vec<u8> {
-    key(b'y', &[&agent.0.to_be_bytes()])
+    key(Kind::AgentAccess, &[&agent.0.to_be_bytes()])
 }
 
 /// An agent: `AgentRow`.
 pub(crate) fn agent(agent: AgentId) -> Vec<u8> {
-    key(b'A', &[&agent.0.to_be_bytes()])
+    key(Kind::Agent, &[&agent.0.to_be_bytes()])
 }
 
 /// The prefix of all agents' rows.
-pub(crate) const AGENTS: &[u8] = b"A";
+pub(crate) const AGENTS: &[u8] = &[Kind::Agent as u8];
 
 /// A seat of a site: `SeatRow`.
 pub(crate) fn seat(site: SiteId, agent: AgentId) -> Vec<u8> {
-    key(b'R', &[&site.0.to_be_bytes(), &agent.0.to_be_bytes()])
+    key(Kind::Seat, &[&site.0.to_be_bytes(), &agent.0.to_be_bytes()])
 }
 
 /// All seats of a site.
 pub(crate) fn seats(site: SiteId) -> Vec<u8> {
-    key(b'R', &[&site.0.to_be_bytes()])
+    key(Kind::Seat, &[&site.0.to_be_bytes()])
 }
 
 /// A team of a site: `TeamRow`.
 pub(crate) fn team(site: SiteId, team: TeamId) -> Vec<u8> {
-    key(b'G', &[&site.0.to_be_bytes(), &team.0.to_be_bytes()])
+    key(Kind::Team, &[&site.0.to_be_bytes(), &team.0.to_be_bytes()])
 }
 
 /// All teams of a site.
 pub(crate) fn teams(site: SiteId) -> Vec<u8> {
-    key(b'G', &[&site.0.to_be_bytes()])
+    key(Kind::Team, &[&site.0.to_be_bytes()])
 }
 
 /// A lane of a site's queue: `LaneRow`.
 pub(crate) fn lane_row(site: SiteId, lane: u32) -> Vec<u8> {
-    key(b'L', &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
+    key(Kind::Lane, &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
 }
 
 /// All lanes of a site.
 pub(crate) fn lanes(site: SiteId) -> Vec<u8> {
-    key(b'L', &[&site.0.to_be_bytes()])
+    key(Kind::Lane, &[&site.0.to_be_bytes()])
 }
 
 /// The prefix of all seats' rows.
-pub(crate) const SEATS: &[u8] = b"R";
+pub(crate) const SEATS: &[u8] = &[Kind::Seat as u8];
 
 /// A site's rules and counters: `DeskRow`.
 pub(crate) fn desk(site: SiteId) -> Vec<u8> {
-    key(b'K', &[&site.0.to_be_bytes()])
+    key(Kind::Desk, &[&site.0.to_be_bytes()])
 }
 
 /// A conversation in the queue: `QueuedRow`.
 pub(crate) fn queued(site: SiteId, lane: u32, ticket: u64) -> Vec<u8> {
-    key(b'Q', &[&site.0.to_be_bytes(), &lane.to_be_bytes(), &ticket.to_be_bytes()])
+    key(Kind::Queued, &[&site.0.to_be_bytes(), &lane.to_be_bytes(), &ticket.to_be_bytes()])
 }
 
 /// The prefix of a lane's conversations, in the order of tickets.
 pub(crate) fn lane(site: SiteId, lane: u32) -> Vec<u8> {
-    key(b'Q', &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
+    key(Kind::Queued, &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
 }
 
 /// A timer of a desk or a session: `TimerRow`.
 pub(crate) fn timer(due_ms: u64, site: SiteId, session: SessionId) -> Vec<u8> {
-    key(b'T', &[&due_ms.to_be_bytes(), &site.0.to_be_bytes(), &session.0.to_be_bytes()])
+    key(Kind::Timer, &[&due_ms.to_be_bytes(), &site.0.to_be_bytes(), &session.0.to_be_bytes()])
 }
 
 /// The prefix of all timers, which are sorted by time.
-pub(crate) const TIMERS: &[u8] = b"T";
+pub(crate) const TIMERS: &[u8] = &[Kind::Timer as u8];
 
 /// Parses the time, site and session from a `timer` key.
 pub(crate) fn read_timer(key: &[u8]) -> Option<(u64, SiteId, SessionId)> {
@@ -390,29 +399,25 @@ pub(crate) fn read_timer(key: &[u8]) -> Option<(u64, SiteId, SessionId)> {
 
 /// A conversation at the desk: `RequestRow`.
 pub(crate) fn request(site: SiteId, session: SessionId) -> Vec<u8> {
-    key(b'W', &[&site.0.to_be_bytes(), &session.0.to_be_bytes()])
+    key(Kind::Request, &[&site.0.to_be_bytes(), &session.0.to_be_bytes()])
 }
 
 /// A pending mail for shard `to`: `Mail`.
 pub(crate) fn mail(to: ShardId, seq: u64) -> Vec<u8> {
-    key(b'O', &[&to.0.to_be_bytes(), &seq.to_be_bytes()])
+    key(Kind::Outbox, &[&to.0.to_be_bytes(), &seq.to_be_bytes()])
 }
 
 /// The prefix of all pending mails for shard `to`.
 pub(crate) fn mails(to: ShardId) -> Vec<u8> {
-    key(b'O', &[&to.0.to_be_bytes()])
+    key(Kind::Outbox, &[&to.0.to_be_bytes()])
 }
 
 /// The prefix of all sessions' rows.
-pub(crate) const SESSIONS: &[u8] = b"S";
+pub(crate) const SESSIONS: &[u8] = &[Kind::Session as u8];
 /// The prefix of all desks' rows.
-pub(crate) const DESKS: &[u8] = b"K";
-/// The prefix of all queues' rows.
-pub(crate) const QUEUES: &[u8] = b"Q";
+pub(crate) const DESKS: &[u8] = &[Kind::Desk as u8];
 /// The prefix of all `RequestRow`s.
-pub(crate) const REQUESTS: &[u8] = b"W";
-/// The prefix of all mails.
-pub(crate) const OUTBOX: &[u8] = b"O";
+pub(crate) const REQUESTS: &[u8] = &[Kind::Request as u8];
 
 /// Parses the session from the end of a key.
 pub(crate) fn last_session(key: &[u8]) -> Option<SessionId> {

@@ -3,7 +3,9 @@
 pub(crate) mod backup_rows;
 pub(crate) mod cache;
 pub(crate) mod checkpoint;
+pub(crate) mod erased;
 pub(crate) mod keys;
+pub(crate) mod kinds;
 pub(crate) mod reads;
 pub(crate) mod restore;
 pub(crate) mod rows;

@@ -10,12 +10,14 @@
 use crate::agent;
 use crate::attachments::ATTACHMENT_SITE;
 use crate::desk::Desk;
+use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::bot::BotState;
 use crate::session::channel::PARKED_MS;
 use crate::session::event_log::Log;
 use crate::state::keys;
+use crate::state::kinds::Kind;
 use crate::state::rows::{
     self, AgentRow, Changes, EmailKeyRow, HeaderRow, QueuedRow, RequestRow, RequestStateRow, RequirementsRow, Rows,
     TimerRow, VersionRow,
@@ -199,15 +201,14 @@ impl Reconciliation {
     ) -> Result<(Changes, Reconciled), ApplyError> {
         let mut out = BTreeMap::new();
         let mut summary = Reconciled::default();
-        // Agent time that was still accruing at the backup is not counted.
-        for kind in [keys::QUEUES, keys::REQUESTS, keys::TIMERS, keys::OUTBOX, keys::AGENT_TIMES] {
-            each(rows, kind, &mut |key, value| {
+        for &kind in Kind::ALL.iter().filter(|kind| kind.lifecycle().restore == Restore::Rebuilt) {
+            each(rows, &[kind as u8], &mut |key, value| {
                 // Keep the timers of uploads and channels, because they cannot be rebuilt from other rows.
                 let keep = |(due_ms, site, _)| site == ATTACHMENT_SITE || due_ms == PARKED_MS;
-                if kind == keys::TIMERS && keys::read_timer(key).is_some_and(keep) {
+                if kind == Kind::Timer && keys::read_timer(key).is_some_and(keep) {
                     return Ok(());
                 }
-                if kind == keys::OUTBOX {
+                if kind == Kind::Outbox {
                     summary.mails += 1;
                     is_recoverable_from_rows(&rows::decode("mail", value)?);
                 }
@@ -371,6 +372,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Review { .. } => {}
         // The session learns its team with the assignment.
         Mail::Routed { .. } => {}
+        // The new cluster starts with empty logs.
+        Mail::Erased { .. } => {}
     }
 }
 

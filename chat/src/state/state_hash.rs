@@ -206,6 +206,7 @@ impl Journal {
             | Mail::Prompted { .. }
             | Mail::Review { .. }
             | Mail::Routed { .. }
+            | Mail::Erased { .. }
             | Mail::Encrypted { .. } => {
                 self.visitor_mail(mail);
             }
@@ -235,7 +236,7 @@ impl Journal {
                 self.text(trigger.as_bytes());
                 self.bytes.push(u8::from(*answered));
             }
-            Mail::Review { .. } | Mail::Routed { .. } | Mail::Encrypted { .. } => {
+            Mail::Review { .. } | Mail::Routed { .. } | Mail::Encrypted { .. } | Mail::Erased { .. } => {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));
             }

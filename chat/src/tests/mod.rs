@@ -16,6 +16,7 @@ mod dry_run;
 mod emails;
 mod encrypted;
 mod erase;
+mod erased_rows;
 mod experiments;
 mod expiry;
 mod feed;

@@ -38,6 +38,9 @@ impl Rows for TestRows {
 
 impl TestRows {
     pub(crate) fn write(&mut self, changes: Changes) {
+        for (key, _) in &changes {
+            assert!(crate::RowKind::of(key).is_some(), "declare the kind of the row {key:?} in state/kinds.rs");
+        }
         crate::fuzzing::write(&mut self.map, changes);
     }
 

@@ -1,11 +1,12 @@
 //! The rules for the admin API: tokens, settings and idempotency keys. Pure and deterministic.
 //! Invariant: every map has a maximum size, and stored answers to writes are deleted after a day.
 
+use super::kinds::Kind;
 use super::rows::{ApiTokenRow, IdempotencyRow, SettingRow};
 use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use super::versions::SITE_SHARES_SINCE;
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, IdempotencyState, IdempotentResponse, TokenHash};
 use proto::peer::MetaReply;
 use std::cmp::Reverse;
@@ -26,6 +27,8 @@ const IDEMPOTENCY_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
 const IDEMPOTENCY_LOCK_MS: u64 = 60_000;
 /// Longest answer that is stored, in bytes.
 pub const IDEMPOTENCY_BODY_BYTES_MAX: usize = 8 << 10;
+/// From this version on, closing a site empties its stored responses.
+const RESPONSES_CLEARED_SINCE: u16 = 5;
 
 impl MetaState {
     /// The value of a setting; `None` when it was never set.
@@ -54,7 +57,7 @@ impl MetaState {
             return refused("the token limit has been reached: revoke unused tokens");
         }
         self.api_tokens.insert(token, row);
-        self.changed(b'P', &token);
+        self.changed(Kind::ApiToken, &token);
         MetaReply::Done
     }
 
@@ -63,7 +66,7 @@ impl MetaState {
             self.api_tokens.iter().filter(|(_, row)| row.name == name).map(|(hash, _)| *hash).collect();
         for hash in found {
             self.api_tokens.remove(&hash);
-            self.changed(b'P', &hash);
+            self.changed(Kind::ApiToken, &hash);
         }
         MetaReply::Done
     }
@@ -75,7 +78,7 @@ impl MetaState {
         if too_long || is_new && self.settings.len() >= SETTINGS_MAX {
             return refused("a setting must be at most 256 bytes, and the cluster can have at most 256 settings");
         }
-        self.changed(b'G', name.as_bytes());
+        self.changed(Kind::Setting, name.as_bytes());
         match value {
             Some(value) => drop(self.settings.insert(name, SettingRow { value })),
             None => drop(self.settings.remove(&name)),
@@ -114,10 +117,10 @@ impl MetaState {
                 return refused("too many requests with an idempotency key are in progress");
             };
             self.idempotency_keys.remove(&oldest);
-            self.changed(b'O', &oldest);
+            self.changed(Kind::Idempotency, &oldest);
         }
         self.idempotency_keys.insert(key, IdempotencyRow { request, holder, at_ms: now_ms, answer: None });
-        self.changed(b'O', &key);
+        self.changed(Kind::Idempotency, &key);
         MetaReply::Idempotency(IdempotencyState::New)
     }
 
@@ -160,8 +163,24 @@ impl MetaState {
             Some(answer) => row.answer = Some(answer),
             None => drop(self.idempotency_keys.remove(&key)),
         }
-        self.changed(b'O', &key);
+        self.changed(Kind::Idempotency, &key);
         MetaReply::Done
+    }
+
+    /// Empties the bodies of a site's stored responses, so that none outlives its erasure. The keys are kept, so that a
+    /// retry still runs only once.
+    pub(super) fn clear_stored_responses(&mut self, site: SiteId) {
+        if self.version() < RESPONSES_CLEARED_SINCE {
+            return;
+        }
+        let mut cleared = Vec::new();
+        for (key, row) in self.idempotency_keys.iter_mut().filter(|(key, _)| key.starts_with(&site.0.to_be_bytes())) {
+            if let Some(body) = row.answer.as_mut().and_then(|answer| answer.body.as_mut()) {
+                body.clear();
+                cleared.push(*key);
+            }
+        }
+        cleared.iter().for_each(|key| self.changed(Kind::Idempotency, key));
     }
 
     fn remove_expired_keys(&mut self, now_ms: u64) {
@@ -170,7 +189,7 @@ impl MetaState {
             self.idempotency_keys.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
         for key in expired {
             self.idempotency_keys.remove(&key);
-            self.changed(b'O', &key);
+            self.changed(Kind::Idempotency, &key);
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Changes agents' accounts: passwords, roles, suspension, and links to set a password. Pure and deterministic.
 //! Invariant: nobody can change an agent with a higher role. Roles are checked when the command is applied.
 
+use super::kinds::Kind;
 use super::rows::{AccountRow, AgentRow};
 use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
@@ -89,7 +90,7 @@ impl MetaState {
         let agent = AgentId(cluster.next_agent);
         cluster.next_agent += 1;
         self.insert_agent(agent, AgentRow { site, name, password, role });
-        self.dirty.insert(vec![b'C']);
+        self.changed(Kind::Cluster, &[]);
         self.dirty.insert(agent_key(agent));
         MetaReply::Agent { agent }
     }
@@ -184,7 +185,7 @@ impl MetaState {
             AccountChange::Link { link, until_ms } => account.link = Some((link, until_ms)),
         }
         self.dirty.insert(agent_key(agent));
-        self.changed(b'a', &agent.0.to_be_bytes());
+        self.changed(Kind::Account, &agent.0.to_be_bytes());
     }
 
     /// Reapplies the suspensions and removals that happened after this state was saved. Returns the agents' names.
@@ -255,7 +256,7 @@ impl MetaState {
     pub(super) fn password_changed(&mut self, agent: AgentId) {
         if self.version() >= 2 {
             self.accounts.entry(agent).or_default().generation += 1;
-            self.changed(b'a', &agent.0.to_be_bytes());
+            self.changed(Kind::Account, &agent.0.to_be_bytes());
         }
     }
 

@@ -1,6 +1,7 @@
 //! Stores the cluster's ACME state, using compare-and-swap on its revision.
 //! Invariant: only a writer that has seen the latest state can replace it.
 
+use super::kinds::Kind;
 use super::rows::AcmeRow;
 use super::state::{MetaState, refused};
 use proto::peer::MetaReply;
@@ -19,14 +20,14 @@ impl MetaState {
             return refused("the ACME state must be at most 256 KiB");
         }
         self.acme = Some(row);
-        self.changed(b'h', &[]);
+        self.changed(Kind::Acme, &[]);
         MetaReply::Done
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::state::SECRET_KINDS;
+    use super::super::kinds::is_backed_up;
     use super::super::state::tests::cluster;
     use super::*;
     use proto::log::command::{MetaCommand, SecretBytes};
@@ -52,7 +53,7 @@ mod tests {
         put(&mut state, 1, "keys");
         let changes = state.take_changes();
         let [(key, Some(row))] = &changes[..] else { panic!("{changes:?}") };
-        assert!(SECRET_KINDS.contains(&key[0]) && state.rows().contains(&changes[0]));
+        assert!(!is_backed_up(&key[..]) && state.rows().contains(&changes[0]));
         let mut loaded = MetaState::default();
         loaded.load(key, row).unwrap();
         assert_eq!(loaded.acme, state.acme);

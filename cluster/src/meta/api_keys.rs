@@ -1,6 +1,7 @@
 //! The rules for the keys with which other systems use a site's API.
 //! Invariant: a key never moves to another site.
 
+use super::kinds::Kind;
 use super::rows::ApiKeyRow;
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
@@ -44,7 +45,7 @@ impl MetaState {
             return refused("the API key limit has been reached: revoke unused keys");
         }
         self.api_keys.insert(key, row);
-        self.changed(b'Y', &key);
+        self.changed(Kind::ApiKey, &key);
         MetaReply::Done
     }
 
@@ -52,7 +53,7 @@ impl MetaState {
         let found = self.api_keys.iter().find(|(_, row)| row.site == site && row.name == name);
         if let Some(key) = found.map(|(key, _)| *key) {
             self.api_keys.remove(&key);
-            self.changed(b'Y', &key);
+            self.changed(Kind::ApiKey, &key);
         }
         MetaReply::Done
     }

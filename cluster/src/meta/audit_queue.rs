@@ -1,6 +1,7 @@
 //! Holds audit entries while the shard of their chain is unavailable, so that administration continues.
 //! Invariant: a full queue refuses new actions before it refuses the results of those that have begun.
 
+use super::kinds::Kind;
 use super::rows::QueuedAuditRow;
 use super::state::{MetaState, refused};
 use super::stored::{audit_queue_id, site_key};
@@ -59,7 +60,7 @@ impl MetaState {
         }
         let key = (chain, queued.next_back().map_or(0, |((_, last), _)| last.saturating_add(1)));
         self.audit_queue.insert(key, QueuedAuditRow { at_ms: now_ms, act });
-        self.changed(b'Q', &audit_queue_id(key));
+        self.changed(Kind::QueuedAudit, &audit_queue_id(key));
         MetaReply::Done
     }
 
@@ -67,7 +68,7 @@ impl MetaState {
         let mut queued = self.audit_queue.range((chain, 0)..=(chain, u64::MAX));
         if let Some((&key, _)) = queued.find(|(_, row)| (row.act.act, row.act.phase) == (act, phase)) {
             self.audit_queue.remove(&key);
-            self.changed(b'Q', &audit_queue_id(key));
+            self.changed(Kind::QueuedAudit, &audit_queue_id(key));
         }
         MetaReply::Done
     }

@@ -1,6 +1,7 @@
 //! The rules for connectors: a site's bots and external services.
 //! Invariant: a secret exists only while its connector does.
 
+use super::kinds::Kind;
 use super::rows::{ConnectorRow, ConnectorSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
@@ -80,14 +81,14 @@ impl MetaState {
 
     fn connector_changed(&mut self, key: &ConnectorKey) {
         let id = super::stored::connector_id(key);
-        self.changed(b'c', &id);
-        self.changed(b's', &id);
+        self.changed(Kind::Connector, &id);
+        self.changed(Kind::ConnectorSecret, &id);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::state::SECRET_KINDS;
+    use super::super::kinds::is_backed_up;
     use super::super::state::tests::cluster;
     use super::*;
     use proto::log::command::MetaCommand;
@@ -114,7 +115,7 @@ mod tests {
             reloaded
         };
         assert_eq!(reload(&|_| true).connector_secrets[&key("main")].secret.0, b"sk-1");
-        let restored = reload(&|kind| !SECRET_KINDS.contains(&kind));
+        let restored = reload(&|kind| is_backed_up(&[kind]));
         assert_eq!((restored.connectors.len(), restored.connector_secrets.len()), (1, 0));
         state.apply(2, MetaCommand::RemoveConnector { key: key("main") });
         assert!(state.connectors.is_empty() && state.connector_secrets.is_empty());

@@ -3,9 +3,12 @@
 //! Invariant: the list is bounded. Above the limit, the oldest IDs are removed; by then they are stored with the
 //! backups.
 
+use super::kinds::Kind;
 use super::rows::ErasureRow;
 use super::state::MetaState;
 use proto::ids::SessionId;
+use proto::log::command::{AccountChange, MetaCommand, SiteChange};
+use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 
 /// Maximum number of recorded erasures.
@@ -30,16 +33,32 @@ impl MetaState {
         }
     }
 
+    /// Whether the command removes an account, an integration or the settings of a closed site. Their old rows must
+    /// then be removed from the disk.
+    pub(super) fn is_erasure(&self, command: &MetaCommand) -> bool {
+        match command {
+            MetaCommand::ChangeAccount { change: AccountChange::Removed, .. }
+            | MetaCommand::RemoveWebhook { .. }
+            | MetaCommand::RemoveConnector { .. }
+            | MetaCommand::RevokeApiKey { .. }
+            | MetaCommand::ConfigureSite { change: SiteChange::Closed { closed: true }, .. } => true,
+            MetaCommand::ConfigureSite { site, .. } | MetaCommand::PutSignIn { owner: SignInOwner::Site(site), .. } => {
+                self.is_closed(*site)
+            }
+            _ => false,
+        }
+    }
+
     pub(super) fn record_erasures(&mut self, now_ms: u64, sessions: Vec<SessionId>) -> MetaReply {
         for session in sessions {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });
-            self.changed(b'e', &session.0.to_be_bytes());
+            self.changed(Kind::Erasure, &session.0.to_be_bytes());
         }
         while self.erasures.len() > ERASURES_MAX {
             let oldest = self.erasures.iter().min_by_key(|(id, row)| (row.at_ms, **id)).map(|(id, _)| *id);
             let Some(oldest) = oldest else { break };
             self.erasures.remove(&oldest);
-            self.changed(b'e', &oldest.0.to_be_bytes());
+            self.changed(Kind::Erasure, &oldest.0.to_be_bytes());
         }
         MetaReply::Done
     }
@@ -48,7 +67,6 @@ impl MetaState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proto::log::command::MetaCommand;
 
     #[test]
     fn oldest_erasures_are_dropped_and_the_rest_is_stored() {
@@ -65,5 +83,25 @@ mod tests {
             reloaded.load(&key, &row.unwrap()).unwrap();
         }
         assert_eq!(reloaded.erasures, state.erasures);
+    }
+
+    #[test]
+    fn closing_a_site_empties_its_stored_responses_from_version_5() {
+        use proto::ids::SiteId;
+        use proto::log::command::{IdempotencyState, IdempotentResponse};
+        for (version, site, left) in [(4, 1, "text"), (5, 1, ""), (5, 2, "text")] {
+            let mut state = super::super::restore::tests::founded();
+            state.cluster.as_mut().unwrap().version = version;
+            let mut key = [0; 32];
+            key[3] = site;
+            let response = |body: &str| IdempotentResponse { status: 200, body: Some(body.to_owned()) };
+            let begin = MetaCommand::BeginIdempotent { key, request: [1; 32], holder: 1 };
+            state.apply(1, begin.clone());
+            state.apply(1, MetaCommand::EndIdempotent { key, holder: 1, answer: Some(response("text")) });
+            let close = MetaCommand::ConfigureSite { site: SiteId(1), change: SiteChange::Closed { closed: true } };
+            assert!(state.is_erasure(&close) && !state.is_erasure(&begin));
+            state.apply(2, close);
+            assert_eq!(state.apply(3, begin), MetaReply::Idempotency(IdempotencyState::Completed(response(left))));
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! to do it.
 //! Invariant: only a reset replaces a site's signing key or removes a site key.
 
+use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
 use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
@@ -30,7 +31,7 @@ impl MetaState {
         }
         if self.keyrings.contains_key(&site) || !row.keyring.keys.is_empty() {
             self.keyrings.insert(site, row);
-            self.changed(b'q', &site.0.to_be_bytes());
+            self.changed(Kind::Keyring, &site.0.to_be_bytes());
         }
         MetaReply::Done
     }
@@ -39,7 +40,7 @@ impl MetaState {
         let Some(site) = self.agents.get(&agent).map(|row| row.site) else { return };
         let Some(row) = self.keyrings.get_mut(&site) else { return };
         remove_devices(&mut row.keyring, |device| device.agent == agent);
-        self.changed(b'q', &site.0.to_be_bytes());
+        self.changed(Kind::Keyring, &site.0.to_be_bytes());
     }
 }
 

@@ -8,11 +8,12 @@ use crate::raft::{Halt, Machine};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use proto::codec;
-use proto::log::command::MetaBatch;
+use proto::log::command::{MetaBatch, MetaCommand};
 use proto::peer::LogPoint;
 use proto::version::{Versions, version_text};
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use storage::StateTable;
 use tokio::sync::watch;
 
@@ -21,6 +22,9 @@ pub struct MetaMachine {
     table: Arc<StateTable>,
     state: Mutex<MetaState>,
     checkpoint_keys: Mutex<Vec<Vec<u8>>>,
+    /// Whether content was erased since the last checkpoint began, and whether the current checkpoint writes that.
+    has_erased: AtomicBool,
+    checkpoint_erases: AtomicBool,
     changed: watch::Sender<u64>,
 }
 
@@ -33,6 +37,8 @@ impl MetaMachine {
             table,
             state: Mutex::new(state),
             checkpoint_keys: Mutex::default(),
+            has_erased: AtomicBool::new(false),
+            checkpoint_erases: AtomicBool::new(false),
             changed: watch::channel(0).0,
         }))
     }
@@ -77,7 +83,11 @@ impl Machine for MetaMachine {
         let batch: MetaBatch =
             codec::decode(body).map_err(|error| Halt(format!("entry {} of meta: {error}", at.index)))?;
         let mut state = self.state.lock();
-        let replies = batch.commands.into_iter().map(|command| state.apply(batch.now_ms, command)).collect();
+        let apply = |command: MetaCommand| {
+            self.has_erased.fetch_or(state.is_erasure(&command), Ordering::Relaxed);
+            state.apply(batch.now_ms, command)
+        };
+        let replies = batch.commands.into_iter().map(apply).collect();
         check_version(&state)?;
         Ok(Applied::Meta(replies))
     }
@@ -89,12 +99,19 @@ impl Machine for MetaMachine {
     fn begin_checkpoint(&self) -> RowChanges {
         let changes = self.state.lock().take_changes();
         *self.checkpoint_keys.lock() = changes.iter().map(|(key, _)| key.clone()).collect();
+        self.checkpoint_erases.store(self.has_erased.swap(false, Ordering::Relaxed), Ordering::Relaxed);
         changes
+    }
+
+    /// The state is small, so all of it is scrubbed.
+    fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>> {
+        if is_urgent && self.checkpoint_erases.load(Ordering::Relaxed) { vec![Vec::new()] } else { Vec::new() }
     }
 
     fn end_checkpoint(&self, written: bool) {
         let keys = std::mem::take(&mut *self.checkpoint_keys.lock());
         if !written {
+            self.has_erased.fetch_or(self.checkpoint_erases.load(Ordering::Relaxed), Ordering::Relaxed);
             self.state.lock().mark_dirty(keys.into_iter());
         }
     }

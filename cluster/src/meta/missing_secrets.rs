@@ -93,7 +93,7 @@ impl MetaState {
 mod tests {
     use super::super::restore::tests::{founded, params};
     use super::*;
-    use crate::meta::{IdentityKeysRow, NewClusterParams, SECRET_KINDS};
+    use crate::meta::{IdentityKeysRow, NewClusterParams, is_backed_up};
     use proto::log::command::SecretBytes;
     use proto::model::connector::ConnectorKey;
 
@@ -117,7 +117,7 @@ mod tests {
 
     fn restore(from: &MetaState, has_list: bool) -> MetaState {
         let rows = from.rows().into_iter().map(|(key, row)| (key, row.unwrap()));
-        let rows = rows.filter(|(key, _)| !SECRET_KINDS.contains(&key[0]));
+        let rows = rows.filter(|(key, _)| is_backed_up(key));
         let mut state = MetaState::default();
         for (key, value) in rows.chain(has_list.then(|| from.omitted_secrets_row())) {
             state.load(&key, &value).unwrap();

@@ -10,6 +10,7 @@ pub(crate) mod audit_queue;
 mod connectors;
 mod erasures;
 mod keyrings;
+mod kinds;
 mod machine;
 mod missing_secrets;
 mod names;
@@ -33,6 +34,7 @@ mod webhooks;
 
 pub use access::IDEMPOTENCY_BODY_BYTES_MAX;
 pub use audit_queue::prepend_queued_audit;
+pub use kinds::{Kind as MetaRowKind, is_backed_up};
 pub use machine::MetaMachine;
 pub use outgoing_ids::OutgoingIds;
 pub use plan::{
@@ -52,4 +54,4 @@ pub use rows::{
 };
 pub use rows::{BackupLocationsRow, VisitorAccessRow};
 pub use sign_in::SIGN_IN_CONFLICT;
-pub use state::{MetaState, SECRET_KINDS, is_valid_name};
+pub use state::{MetaState, is_valid_name};

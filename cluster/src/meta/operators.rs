@@ -1,6 +1,7 @@
 //! Changes the credentials that a cluster is founded with: the operators' password and the founder's token.
 //! Invariant: every node refuses a replaced founder's token, even if it is still in a data directory.
 
+use super::kinds::Kind;
 use super::rows::FounderRow;
 use super::state::MetaState;
 use proto::ids::NodeId;
@@ -14,7 +15,7 @@ impl MetaState {
     pub(super) fn set_operator_password(&mut self, password: String) -> MetaReply {
         let Some(cluster) = &mut self.cluster else { return super::state::refused("the cluster is not set up yet") };
         cluster.admin_password = password;
-        self.changed(b'C', &[]);
+        self.changed(Kind::Cluster, &[]);
         MetaReply::Done
     }
 
@@ -31,8 +32,8 @@ impl MetaState {
         row.void.push(before);
         let surplus = row.void.len().saturating_sub(REVOKED_TOKENS_MAX);
         row.void.drain(..surplus);
-        self.changed(b'C', &[]);
-        self.changed(b'f', &[]);
+        self.changed(Kind::Cluster, &[]);
+        self.changed(Kind::Founder, &[]);
         MetaReply::Done
     }
 

@@ -1,6 +1,7 @@
 //! The rules for plug-in modules, which are stored by their hash.
 //! Invariant: every plug-in has a connector and a complete module.
 
+use super::kinds::Kind;
 use super::rows::{ModuleChunkRow, PluginRow};
 use super::state::{MetaState, refused};
 use super::stored::{chunk_id, connector_id};
@@ -43,7 +44,7 @@ impl MetaState {
             self.delete_unused_chunks(|module, _| *module == oldest);
         }
         self.module_chunks.insert(id, ModuleChunkRow { stored_ms: now_ms, bytes });
-        self.changed(b'M', &chunk_id(&id));
+        self.changed(Kind::ModuleChunk, &chunk_id(&id));
         MetaReply::Done
     }
 
@@ -68,7 +69,7 @@ impl MetaState {
                 let (MetaReply::Done, Some(cluster)) = (&reply, &mut self.cluster) else { return reply };
                 let id = WebhookId(cluster.next_webhook);
                 cluster.next_webhook += 1;
-                self.changed(b'C', &[]);
+                self.changed(Kind::Cluster, &[]);
                 id
             }
         };
@@ -99,7 +100,7 @@ impl MetaState {
             Some(row) => self.plugins.insert(key.clone(), row),
             None => self.plugins.remove(key),
         };
-        self.changed(b'w', &connector_id(key));
+        self.changed(Kind::Plugin, &connector_id(key));
         if let Some(old) = old {
             self.delete_unused_chunks(|module, _| *module == old.module);
         }
@@ -114,7 +115,7 @@ impl MetaState {
         let unused =
             self.module_chunks.extract_if(.., |(module, _), row| !used.contains(module) && is_due(module, row));
         for (id, _) in unused.collect::<Vec<_>>() {
-            self.changed(b'M', &chunk_id(&id));
+            self.changed(Kind::ModuleChunk, &chunk_id(&id));
         }
     }
 }

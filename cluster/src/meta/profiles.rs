@@ -1,6 +1,7 @@
 //! Stores an agent's public profile: a display name and a picture.
 //! Invariant: visitors see only the display name, never a login name.
 
+use super::kinds::Kind;
 use super::rows::AgentProfileRow;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
@@ -33,7 +34,7 @@ impl MetaState {
             return refused("no such agent");
         }
         change(self.profiles.entry(agent).or_default());
-        self.changed(b'p', &agent.0.to_be_bytes());
+        self.changed(Kind::Profile, &agent.0.to_be_bytes());
         MetaReply::Done
     }
 

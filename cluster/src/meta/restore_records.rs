@@ -2,6 +2,7 @@
 //! next to the backups, so that a restore can repeat them.
 //! Invariant: locations and visitors are bounded. Above the limit, the oldest ones are removed.
 
+use super::kinds::Kind;
 use super::rows::{BackupLocationsRow, ErasureRow, VisitorAccessRow};
 use super::state::{MetaState, refused};
 use proto::ids::{NodeId, SessionId, SiteId};
@@ -52,7 +53,7 @@ impl MetaState {
             RestoreRecord::SiteErased { site } if !self.sites.contains_key(&site) => return refused("no such site"),
             RestoreRecord::SiteErased { site } => {
                 self.erased_sites.insert(site, ErasureRow { at_ms: now_ms });
-                self.changed(b'E', &site.0.to_be_bytes());
+                self.changed(Kind::ErasedSite, &site.0.to_be_bytes());
             }
             RestoreRecord::SignedOut { session } => {
                 self.change_visitor_access(now_ms, session, |row| row.signed_out_ms = now_ms);
@@ -71,19 +72,19 @@ impl MetaState {
         let surplus = locations.len().saturating_sub(BACKUP_LOCATIONS_MAX);
         locations.drain(..surplus);
         self.backup_locations = Some(BackupLocationsRow { locations });
-        self.changed(b'B', &[]);
+        self.changed(Kind::BackupLocations, &[]);
     }
 
     fn change_visitor_access(&mut self, now_ms: u64, session: SessionId, change: impl FnOnce(&mut VisitorAccessRow)) {
         let row = self.visitor_access.entry(session).or_default();
         row.at_ms = now_ms;
         change(row);
-        self.changed(b'z', &session.0.to_be_bytes());
+        self.changed(Kind::VisitorAccess, &session.0.to_be_bytes());
         if self.visitor_access.len() > VISITORS_MAX
             && let Some(oldest) = self.visitor_access.iter().min_by_key(|(_, row)| row.at_ms).map(|(id, _)| *id)
         {
             self.visitor_access.remove(&oldest);
-            self.changed(b'z', &oldest.0.to_be_bytes());
+            self.changed(Kind::VisitorAccess, &oldest.0.to_be_bytes());
         }
     }
 }

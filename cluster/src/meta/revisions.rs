@@ -1,6 +1,7 @@
 //! Counts the changes of settings, so that a client can write only if nothing has changed since it read.
 //! Invariant: from version 4 on, every change raises the revision, whichever API made it.
 
+use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use proto::ids::SiteId;
 use proto::log::command::ConfigChange;
@@ -27,7 +28,7 @@ impl MetaState {
         if reply == MetaReply::Done && self.version() >= 4 {
             let row = self.revisions.entry(site).or_default();
             row.revision = row.revision.saturating_add(1);
-            self.changed(b'v', &site.0.to_be_bytes());
+            self.changed(Kind::Revision, &site.0.to_be_bytes());
         }
         reply
     }

@@ -1,6 +1,7 @@
 //! The rules for sign-in records.
 //! Invariant: only a writer that has seen the latest record can replace it.
 
+use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use super::stored::sign_in_id;
 use proto::ids::{AgentId, SiteId};
@@ -101,14 +102,14 @@ impl MetaState {
     }
 
     fn sign_in_changed(&mut self, owner: SignInOwner) {
-        self.changed(b'u', &sign_in_id(owner));
-        self.changed(b'U', &sign_in_id(owner));
+        self.changed(Kind::SignIn, &sign_in_id(owner));
+        self.changed(Kind::SignInSecret, &sign_in_id(owner));
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::state::SECRET_KINDS;
+    use super::super::kinds::is_backed_up;
     use super::super::state::tests::cluster;
     use super::*;
     use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
@@ -174,7 +175,7 @@ mod tests {
         let (mut whole, mut restored) = (MetaState::default(), MetaState::default());
         for (key, row) in state.rows() {
             whole.load(&key, row.as_ref().unwrap()).unwrap();
-            if !SECRET_KINDS.contains(&key[0]) {
+            if is_backed_up(&key[..]) {
                 restored.load(&key, &row.unwrap()).unwrap();
             }
         }

@@ -2,6 +2,7 @@
 //! emails.
 //! Invariant: at most two identity keys are valid at a time, so that a new key can replace an old one without a gap.
 
+use super::kinds::Kind;
 use super::rows::{LoginRules, SiteEmailRow, SiteRulesRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
@@ -67,7 +68,7 @@ impl MetaState {
             let kinds = &mut self.site_expiries.entry(site).or_default().kinds;
             kinds.retain(|(known, _)| *known != kind);
             kinds.extend(on.then_some((kind, now_ms)));
-            self.changed(b'x', &site.0.to_be_bytes());
+            self.changed(Kind::SiteExpiry, &site.0.to_be_bytes());
         }
         MetaReply::Done
     }
@@ -91,7 +92,7 @@ impl MetaState {
         };
         let is_shorter = effective_days(days) < effective_days(longest);
         rules.retention_cut = is_shorter.then_some((now_ms, longest));
-        self.changed(b'r', &site.0.to_be_bytes());
+        self.changed(Kind::SiteRules, &site.0.to_be_bytes());
     }
 
     pub(super) fn configure_site(&mut self, now_ms: u64, site: SiteId, change: SiteChange) -> MetaReply {
@@ -112,7 +113,12 @@ impl MetaState {
                 let logins = Some(LoginRules { idle_days, age_days });
                 return self.change_site_rules(site, |rules| rules.logins = logins);
             }
-            SiteChange::Closed { closed } => return self.change_site_rules(site, |rules| rules.closed = closed),
+            SiteChange::Closed { closed } => {
+                if closed {
+                    self.clear_stored_responses(site);
+                }
+                return self.change_site_rules(site, |rules| rules.closed = closed);
+            }
             SiteChange::KeepLogins { keep } => return self.change_site_rules(site, |rules| rules.keeps_logins = keep),
             SiteChange::Retention { days } | SiteChange::Archive { days } if days > RETENTION_DAYS_MAX => {
                 return refused("retention and archive periods must be 1 to 36500 days, or 0 for no limit");
@@ -130,13 +136,13 @@ impl MetaState {
             SiteChange::AgentName { agent, name } => return self.set_agent_name(site, agent, name),
             SiteChange::AgentPicture { agent, picture } => return self.set_agent_picture(site, agent, picture),
         }
-        self.changed(b'F', &site.0.to_be_bytes());
+        self.changed(Kind::SiteConfig, &site.0.to_be_bytes());
         MetaReply::Done
     }
 
     fn change_site_rules(&mut self, site: SiteId, change: impl FnOnce(&mut SiteRulesRow)) -> MetaReply {
         change(self.site_rules.entry(site).or_default());
-        self.changed(b'r', &site.0.to_be_bytes());
+        self.changed(Kind::SiteRules, &site.0.to_be_bytes());
         MetaReply::Done
     }
 
@@ -149,7 +155,7 @@ impl MetaState {
             return refused("the email delay must be at most one week");
         }
         self.site_emails.insert(site, SiteEmailRow { rules });
-        self.changed(b'm', &site.0.to_be_bytes());
+        self.changed(Kind::SiteEmail, &site.0.to_be_bytes());
         MetaReply::Done
     }
 
@@ -171,7 +177,7 @@ impl MetaState {
             }
             (None, Some(secret)) => keys.push((name, secret)),
         }
-        self.changed(b'I', &site.0.to_be_bytes());
+        self.changed(Kind::IdentityKeys, &site.0.to_be_bytes());
         MetaReply::Done
     }
 }

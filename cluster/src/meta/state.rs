@@ -1,6 +1,7 @@
 //! The rules of the meta group: pure, deterministic and without I/O.
 //! Invariant: a refused command changes nothing.
 
+use super::kinds::Kind;
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
 use super::revisions::CLUSTER_SETTINGS;
@@ -34,10 +35,6 @@ const SITES_MAX: usize = 10_000;
 const NAME_BYTES_MAX: usize = 64;
 /// The site that a new cluster starts with.
 const FIRST_SITE: &str = "demo";
-
-/// Row kinds (the first bytes of their keys) that contain unencrypted secrets. Backups omit them, and a restored
-/// cluster creates its own, so that a copy of a cluster cannot impersonate the original.
-pub const SECRET_KINDS: &[u8] = b"KXIshU";
 
 /// The whole state of the meta group. It is small enough to stay in memory.
 #[derive(Debug, Default, Clone)]
@@ -253,7 +250,7 @@ impl MetaState {
         cluster.next_node += 1;
         row.spent = Some((request, node));
         self.dirty.insert(token_key(&token));
-        self.dirty.insert(vec![b'C']);
+        self.changed(Kind::Cluster, &[]);
         self.put_node(node, address);
         MetaReply::Node { node, shards }
     }
@@ -357,7 +354,7 @@ impl MetaState {
         let cluster = self.cluster.as_mut().expect("callers checked that the cluster exists");
         let replica = ReplicaId(cluster.next_replica);
         cluster.next_replica += 1;
-        self.dirty.insert(vec![b'C']);
+        self.changed(Kind::Cluster, &[]);
         self.replicas.insert(replica, ReplicaRow { shard, node, founder, retired: false, leaving: false });
         self.dirty.insert(replica_key(replica));
         replica
@@ -419,7 +416,7 @@ impl MetaState {
         let site = SiteId(cluster.next_site);
         cluster.next_site += 1;
         self.insert_site(site, SiteRow { name: name.to_string() });
-        self.dirty.insert(vec![b'C']);
+        self.changed(Kind::Cluster, &[]);
         self.dirty.insert(site_key(site));
         MetaReply::Site { site }
     }
@@ -444,7 +441,7 @@ impl MetaState {
         if before.is_some_and(|before| before.password != self.agents[&agent].password) {
             self.password_changed(agent);
         }
-        self.dirty.insert(vec![b'C']);
+        self.changed(Kind::Cluster, &[]);
         self.dirty.insert(agent_key(agent));
         MetaReply::Agent { agent }
     }

@@ -1,6 +1,7 @@
 //! Converts the meta state to rows and back.
 //! Invariant: a row that this version does not know stops the replica.
 
+use super::kinds::Kind;
 use super::rows::{ClusterRow, NUMBER_MAX, NodeRowV1, ReplicaRowV1, VersionsRow};
 use super::state::MetaState;
 use crate::raft::Halt;
@@ -18,7 +19,7 @@ impl MetaState {
         keys.into_iter().map(|key| (self.row(&key), key)).map(|(row, key)| (key, row)).collect()
     }
 
-    pub(super) fn changed(&mut self, kind: u8, id: &[u8]) {
+    pub(super) fn changed(&mut self, kind: Kind, id: &[u8]) {
         self.dirty.insert(key(kind, id));
     }
 
@@ -35,91 +36,98 @@ impl MetaState {
             row.map(codec::encode)
         }
         let number = |bytes: &[u8]| bytes.try_into().map(u32::from_be_bytes).ok();
-        let (kind, id) = key.split_first()?;
+        let (kind, id) = (Kind::of(key)?, key.get(1..)?);
         match kind {
-            b'C' => put(self.cluster.as_ref()),
-            b'N' => put(self.nodes.get(&NodeId(number(id)?))),
-            b'R' => put(self.replicas.get(&ReplicaId(number(id)?))),
-            b'T' => put(self.tokens.get::<TokenHash>(id.try_into().ok()?)),
-            b'S' => put(self.sites.get(&SiteId(number(id)?))),
-            b'A' => put(self.agents.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
-            b'a' => put(self.accounts.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
-            b'K' => put(self.authorities.get(&number(id)?)),
-            b'H' => put(self.trust.get(&NodeId(number(id)?))),
-            b'V' => put(self
+            Kind::Cluster => put(self.cluster.as_ref()),
+            Kind::Node => put(self.nodes.get(&NodeId(number(id)?))),
+            Kind::Replica => put(self.replicas.get(&ReplicaId(number(id)?))),
+            Kind::JoinToken => put(self.tokens.get::<TokenHash>(id.try_into().ok()?)),
+            Kind::Site => put(self.sites.get(&SiteId(number(id)?))),
+            Kind::Agent => put(self.agents.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
+            Kind::Account => put(self.accounts.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
+            Kind::Authority => put(self.authorities.get(&number(id)?)),
+            Kind::Trust => put(self.trust.get(&NodeId(number(id)?))),
+            Kind::Versions => put(self
                 .versions
                 .get(&NodeId(number(id)?))
                 .map(|versions| VersionsRow { versions: *versions })
                 .as_ref()),
-            b'L' => put(self.lineage.as_ref()),
-            b'h' => put(self.acme.as_ref()),
-            b'f' => put(self.founder.as_ref()),
-            b'e' => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
-            b'E' => put(self.erased_sites.get(&SiteId(number(id)?))),
-            b'z' => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
-            b'B' => put(self.backup_locations.as_ref()),
-            b'P' => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
-            b'G' => put(self.settings.get(std::str::from_utf8(id).ok()?)),
-            b'O' => put(self.idempotency_keys.get::<TokenHash>(id.try_into().ok()?)),
-            b'F' => put(self.site_configs.get(&SiteId(number(id)?))),
-            b'r' => put(self.site_rules.get(&SiteId(number(id)?))),
-            b'x' => put(self.site_expiries.get(&SiteId(number(id)?))),
-            b'I' => put(self.identity_keys.get(&SiteId(number(id)?))),
-            b'm' => put(self.site_emails.get(&SiteId(number(id)?))),
-            b'p' => put(self.profiles.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
-            b'Y' => put(self.api_keys.get::<TokenHash>(id.try_into().ok()?)),
-            b'W' => put(self.webhooks.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
-            b'X' => put(self.webhook_secrets.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
-            b'c' => put(self.connectors.get(&connector_key(id)?)),
-            b's' => put(self.connector_secrets.get(&connector_key(id)?)),
-            b'w' => put(self.plugins.get(&connector_key(id)?)),
-            b'M' => put(self.module_chunks.get(&chunk_key(id)?)),
-            b'q' => put(self.keyrings.get(&SiteId(number(id)?))),
-            b'v' => put(self.revisions.get(&SiteId(number(id)?))),
-            b'Q' => put(self.audit_queue.get(&audit_queue_key(id)?)),
-            b'u' => put(self.sign_ins.get(&sign_in_owner(id)?)),
-            b'U' => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
-            _ => None,
+            Kind::Lineage => put(self.lineage.as_ref()),
+            Kind::Acme => put(self.acme.as_ref()),
+            Kind::Founder => put(self.founder.as_ref()),
+            Kind::Erasure => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
+            Kind::ErasedSite => put(self.erased_sites.get(&SiteId(number(id)?))),
+            Kind::VisitorAccess => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
+            Kind::BackupLocations => put(self.backup_locations.as_ref()),
+            Kind::ApiToken => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
+            Kind::Setting => put(self.settings.get(std::str::from_utf8(id).ok()?)),
+            Kind::Idempotency => put(self.idempotency_keys.get::<TokenHash>(id.try_into().ok()?)),
+            Kind::SiteConfig => put(self.site_configs.get(&SiteId(number(id)?))),
+            Kind::SiteRules => put(self.site_rules.get(&SiteId(number(id)?))),
+            Kind::SiteExpiry => put(self.site_expiries.get(&SiteId(number(id)?))),
+            Kind::IdentityKeys => put(self.identity_keys.get(&SiteId(number(id)?))),
+            Kind::SiteEmail => put(self.site_emails.get(&SiteId(number(id)?))),
+            Kind::Profile => put(self.profiles.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
+            Kind::ApiKey => put(self.api_keys.get::<TokenHash>(id.try_into().ok()?)),
+            Kind::Webhook => put(self.webhooks.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
+            Kind::WebhookSecret => put(self.webhook_secrets.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
+            Kind::Connector => put(self.connectors.get(&connector_key(id)?)),
+            Kind::ConnectorSecret => put(self.connector_secrets.get(&connector_key(id)?)),
+            Kind::Plugin => put(self.plugins.get(&connector_key(id)?)),
+            Kind::ModuleChunk => put(self.module_chunks.get(&chunk_key(id)?)),
+            Kind::Keyring => put(self.keyrings.get(&SiteId(number(id)?))),
+            Kind::Revision => put(self.revisions.get(&SiteId(number(id)?))),
+            Kind::QueuedAudit => put(self.audit_queue.get(&audit_queue_key(id)?)),
+            Kind::SignIn => put(self.sign_ins.get(&sign_in_owner(id)?)),
+            Kind::SignInSecret => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
         }
     }
 
     /// Returns the whole state as rows.
     pub fn rows(&self) -> RowChanges {
-        let singletons = [vec![b'C'], vec![b'L'], vec![b'f'], vec![b'h']].into_iter();
+        let singletons =
+            [Kind::Cluster, Kind::Lineage, Kind::Founder, Kind::Acme].map(|kind| key(kind, &[])).into_iter();
         let nodes = self.nodes.keys().copied().map(node_key);
         let replicas = self.replicas.keys().copied().map(replica_key);
         let accounts = self.sites.keys().copied().map(site_key).chain(self.agents.keys().copied().map(agent_key));
         let per_node = |kind, id: &NodeId| key(kind, &id.0.to_be_bytes());
-        let trust = self.trust.keys().map(|id| per_node(b'H', id));
-        let versions = self.versions.keys().map(|id| per_node(b'V', id));
-        let authorities = self.authorities.keys().map(|number| key(b'K', &number.to_be_bytes()));
-        let tokens = self.api_tokens.keys().map(|hash| key(b'P', hash));
-        let settings = self.settings.keys().map(|name| key(b'G', name.as_bytes()));
-        let idempotency_keys = self.idempotency_keys.keys().map(|hash| key(b'O', hash));
-        let webhooks = self.webhooks.keys().map(|id| key(b'W', &id.0.to_be_bytes()));
-        let secrets = self.webhook_secrets.keys().map(|id| key(b'X', &id.0.to_be_bytes()));
-        let api_keys = self.api_keys.keys().map(|hash| key(b'Y', hash));
+        let trust = self.trust.keys().map(|id| per_node(Kind::Trust, id));
+        let versions = self.versions.keys().map(|id| per_node(Kind::Versions, id));
+        let authorities = self.authorities.keys().map(|number| key(Kind::Authority, &number.to_be_bytes()));
+        let tokens = self.api_tokens.keys().map(|hash| key(Kind::ApiToken, hash));
+        let settings = self.settings.keys().map(|name| key(Kind::Setting, name.as_bytes()));
+        let idempotency_keys = self.idempotency_keys.keys().map(|hash| key(Kind::Idempotency, hash));
+        let webhooks = self.webhooks.keys().map(|id| key(Kind::Webhook, &id.0.to_be_bytes()));
+        let secrets = self.webhook_secrets.keys().map(|id| key(Kind::WebhookSecret, &id.0.to_be_bytes()));
+        let api_keys = self.api_keys.keys().map(|hash| key(Kind::ApiKey, hash));
         let per_site = |kind, id: &SiteId| key(kind, &id.0.to_be_bytes());
-        let configs = self.site_configs.keys().map(|id| per_site(b'F', id));
-        let rules = self.site_rules.keys().map(|id| per_site(b'r', id));
-        let identity = self.identity_keys.keys().map(|id| per_site(b'I', id));
-        let emails = self.site_emails.keys().map(|id| per_site(b'm', id));
-        let erasures = self.erasures.keys().map(|id| key(b'e', &id.0.to_be_bytes()));
-        let erasures = erasures.chain(self.erased_sites.keys().map(|id| per_site(b'E', id))).chain([vec![b'B']]);
-        let erasures = erasures.chain(self.visitor_access.keys().map(|id| key(b'z', &id.0.to_be_bytes())));
-        let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
+        let configs = self.site_configs.keys().map(|id| per_site(Kind::SiteConfig, id));
+        let rules = self.site_rules.keys().map(|id| per_site(Kind::SiteRules, id));
+        let identity = self.identity_keys.keys().map(|id| per_site(Kind::IdentityKeys, id));
+        let emails = self.site_emails.keys().map(|id| per_site(Kind::SiteEmail, id));
+        let erasures = self.erasures.keys().map(|id| key(Kind::Erasure, &id.0.to_be_bytes()));
+        let erasures = erasures
+            .chain(self.erased_sites.keys().map(|id| per_site(Kind::ErasedSite, id)))
+            .chain([key(Kind::BackupLocations, &[])]);
+        let erasures =
+            erasures.chain(self.visitor_access.keys().map(|id| key(Kind::VisitorAccess, &id.0.to_be_bytes())));
+        let profiles = self.profiles.keys().map(|id| key(Kind::Profile, &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
-        let connectors =
-            self.connectors.keys().flat_map(|id| [b'c', b's', b'w'].map(|kind| key(kind, &connector_id(id))));
-        let sign_ins = self.sign_ins.keys().flat_map(|id| [b'u', b'U'].map(|kind| key(kind, &sign_in_id(*id))));
-        let chunks = self.module_chunks.keys().map(|id| key(b'M', &chunk_id(id)));
-        let revisions = self.revisions.keys().map(|id| per_site(b'v', id));
+        let connectors = self.connectors.keys().flat_map(|id| {
+            [Kind::Connector, Kind::ConnectorSecret, Kind::Plugin].map(|kind| key(kind, &connector_id(id)))
+        });
+        let sign_ins = self
+            .sign_ins
+            .keys()
+            .flat_map(|id| [Kind::SignIn, Kind::SignInSecret].map(|kind| key(kind, &sign_in_id(*id))));
+        let chunks = self.module_chunks.keys().map(|id| key(Kind::ModuleChunk, &chunk_id(id)));
+        let revisions = self.revisions.keys().map(|id| per_site(Kind::Revision, id));
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
-        let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(b'q', id)));
-        let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(b'Q', &audit_queue_id(*id))));
-        let tokens = tokens.chain(self.site_expiries.keys().map(|id| per_site(b'x', id)));
+        let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(Kind::Keyring, id)));
+        let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(Kind::QueuedAudit, &audit_queue_id(*id))));
+        let tokens = tokens.chain(self.site_expiries.keys().map(|id| per_site(Kind::SiteExpiry, id)));
         let admin_keys = tokens.chain(settings).chain(idempotency_keys).chain(webhooks).chain(secrets);
-        let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
+        let accounts = accounts.chain(self.accounts.keys().map(|id| key(Kind::Account, &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
         let keys = singletons.chain(nodes).chain(replicas).chain(self.tokens.keys().map(token_key)).chain(accounts);
         keys.filter_map(|key| Some((self.row(&key)?, key))).map(|(row, key)| (key, Some(row))).collect()
@@ -139,64 +147,67 @@ impl MetaState {
         let unknown = || Halt(format!("unknown meta row {key:?}"));
         let is_in_range = |number: &u32| *number <= NUMBER_MAX;
         let number = |id: &[u8]| id.try_into().map(u32::from_be_bytes).ok().filter(is_in_range).ok_or_else(unknown);
-        let (kind, id) = key.split_first().ok_or_else(unknown)?;
+        let (kind, id) = Kind::of(key).zip(key.get(1..)).ok_or_else(unknown)?;
         match kind {
-            b'C' => self.cluster = Some(get::<ClusterRow>(value)?.checked()?),
-            b'N' => drop(self.nodes.insert(NodeId(number(id)?), get_either::<NodeRowV1, _>(value)?)),
-            b'R' => drop(self.replicas.insert(ReplicaId(number(id)?), get_either::<ReplicaRowV1, _>(value)?)),
-            b'T' => drop(self.tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
-            b'K' => drop(self.authorities.insert(number(id)?, get(value)?)),
-            b'V' => drop(self.versions.insert(NodeId(number(id)?), get::<VersionsRow>(value)?.versions)),
-            b'H' => drop(self.trust.insert(NodeId(number(id)?), get(value)?)),
-            b'S' => self.insert_site(SiteId(number(id)?), get(value)?),
-            b'A' => {
+            Kind::Cluster => self.cluster = Some(get::<ClusterRow>(value)?.checked()?),
+            Kind::Node => drop(self.nodes.insert(NodeId(number(id)?), get_either::<NodeRowV1, _>(value)?)),
+            Kind::Replica => drop(self.replicas.insert(ReplicaId(number(id)?), get_either::<ReplicaRowV1, _>(value)?)),
+            Kind::JoinToken => drop(self.tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
+            Kind::Authority => drop(self.authorities.insert(number(id)?, get(value)?)),
+            Kind::Versions => drop(self.versions.insert(NodeId(number(id)?), get::<VersionsRow>(value)?.versions)),
+            Kind::Trust => drop(self.trust.insert(NodeId(number(id)?), get(value)?)),
+            Kind::Site => self.insert_site(SiteId(number(id)?), get(value)?),
+            Kind::Agent => {
                 let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
                 self.insert_agent(AgentId(id), get(value)?);
             }
-            b'a' => {
+            Kind::Account => {
                 let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
                 self.accounts.insert(AgentId(id), get(value)?);
             }
-            b'r' => drop(self.site_rules.insert(SiteId(number(id)?), get(value)?)),
-            b'p' => {
+            Kind::SiteRules => drop(self.site_rules.insert(SiteId(number(id)?), get(value)?)),
+            Kind::Profile => {
                 let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
                 self.profiles.insert(AgentId(id), get(value)?);
             }
-            b'L' => self.lineage = Some(get(value)?),
-            b'h' => self.acme = Some(get(value)?),
-            b'f' => self.founder = Some(get(value)?),
-            b'e' => drop(self.erasures.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
-            b'E' => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
-            b'z' => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
-            b'B' => self.backup_locations = Some(get(value)?),
-            b'P' => drop(self.api_tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
-            b'G' => {
+            Kind::Lineage => self.lineage = Some(get(value)?),
+            Kind::Acme => self.acme = Some(get(value)?),
+            Kind::Founder => self.founder = Some(get(value)?),
+            Kind::Erasure => drop(self.erasures.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::ErasedSite => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
+            Kind::VisitorAccess => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::BackupLocations => self.backup_locations = Some(get(value)?),
+            Kind::ApiToken => drop(self.api_tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
+            Kind::Setting => {
                 let name = std::str::from_utf8(id).map_err(|_| unknown())?;
                 self.settings.insert(name.to_owned(), get(value)?);
             }
-            b'O' => drop(self.idempotency_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
-            b'F' => drop(self.site_configs.insert(SiteId(number(id)?), get(value)?)),
-            b'x' => drop(self.site_expiries.insert(SiteId(number(id)?), get(value)?)),
-            b'I' => drop(self.identity_keys.insert(SiteId(number(id)?), get(value)?)),
-            b'm' => drop(self.site_emails.insert(SiteId(number(id)?), get(value)?)),
-            b'Y' => drop(self.api_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
-            b'W' | b'X' => {
+            Kind::Idempotency => drop(self.idempotency_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
+            Kind::SiteConfig => drop(self.site_configs.insert(SiteId(number(id)?), get(value)?)),
+            Kind::SiteExpiry => drop(self.site_expiries.insert(SiteId(number(id)?), get(value)?)),
+            Kind::IdentityKeys => drop(self.identity_keys.insert(SiteId(number(id)?), get(value)?)),
+            Kind::SiteEmail => drop(self.site_emails.insert(SiteId(number(id)?), get(value)?)),
+            Kind::ApiKey => drop(self.api_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
+            Kind::Webhook | Kind::WebhookSecret => {
                 let id = WebhookId(u64::from_be_bytes(id.try_into().map_err(|_| unknown())?));
                 match kind {
-                    b'W' => drop(self.webhooks.insert(id, get(value)?)),
+                    Kind::Webhook => drop(self.webhooks.insert(id, get(value)?)),
                     _ => drop(self.webhook_secrets.insert(id, get(value)?)),
                 }
             }
-            b'c' => drop(self.connectors.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
-            b's' => drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
-            b'w' => drop(self.plugins.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
-            b'M' => drop(self.module_chunks.insert(chunk_key(id).ok_or_else(unknown)?, get(value)?)),
-            b'q' => drop(self.keyrings.insert(SiteId(number(id)?), get(value)?)),
-            b'v' => drop(self.revisions.insert(SiteId(number(id)?), get(value)?)),
-            b'Q' => drop(self.audit_queue.insert(audit_queue_key(id).ok_or_else(unknown)?, get(value)?)),
-            b'u' => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
-            b'U' => drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
-            _ => return Err(unknown()),
+            Kind::Connector => drop(self.connectors.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::ConnectorSecret => {
+                drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?))
+            }
+            Kind::Plugin => drop(self.plugins.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::ModuleChunk => drop(self.module_chunks.insert(chunk_key(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::Keyring => drop(self.keyrings.insert(SiteId(number(id)?), get(value)?)),
+            Kind::Revision => drop(self.revisions.insert(SiteId(number(id)?), get(value)?)),
+            Kind::QueuedAudit => drop(self.audit_queue.insert(audit_queue_key(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::SignIn => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::SignInSecret => {
+                drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?))
+            }
         }
         Ok(())
     }
@@ -245,21 +256,21 @@ fn sign_in_owner(id: &[u8]) -> Option<SignInOwner> {
         _ => None,
     }
 }
-fn key(kind: u8, id: &[u8]) -> Vec<u8> {
-    [&[kind], id].concat()
+fn key(kind: Kind, id: &[u8]) -> Vec<u8> {
+    [&[kind as u8], id].concat()
 }
 pub(super) fn node_key(id: NodeId) -> Vec<u8> {
-    key(b'N', &id.0.to_be_bytes())
+    key(Kind::Node, &id.0.to_be_bytes())
 }
 pub(super) fn replica_key(id: ReplicaId) -> Vec<u8> {
-    key(b'R', &id.0.to_be_bytes())
+    key(Kind::Replica, &id.0.to_be_bytes())
 }
 pub(super) fn token_key(hash: &TokenHash) -> Vec<u8> {
-    key(b'T', hash)
+    key(Kind::JoinToken, hash)
 }
 pub(super) fn site_key(id: SiteId) -> Vec<u8> {
-    key(b'S', &id.0.to_be_bytes())
+    key(Kind::Site, &id.0.to_be_bytes())
 }
 pub(super) fn agent_key(id: AgentId) -> Vec<u8> {
-    key(b'A', &id.0.to_be_bytes())
+    key(Kind::Agent, &id.0.to_be_bytes())
 }

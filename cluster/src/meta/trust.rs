@@ -2,6 +2,7 @@
 //! node needs it.
 //! Invariant: the other members always trust a member's certificate.
 
+use super::kinds::Kind;
 use super::rows::{AuthorityRow, TrustRow};
 use super::state::{MetaState, refused};
 use crate::tls::Authority;
@@ -54,7 +55,7 @@ impl MetaState {
         }
         let number = self.newest_authority().map_or(1, |(newest, _)| newest + 1);
         self.authorities.insert(number, AuthorityRow { certificate, key: secret });
-        self.changed(b'K', &number.to_be_bytes());
+        self.changed(Kind::Authority, &number.to_be_bytes());
         MetaReply::Done
     }
 
@@ -66,7 +67,7 @@ impl MetaState {
         let older: Vec<u32> = self.authorities.range(..newest).map(|(number, _)| *number).collect();
         for number in older {
             self.authorities.remove(&number);
-            self.changed(b'K', &number.to_be_bytes());
+            self.changed(Kind::Authority, &number.to_be_bytes());
         }
         MetaReply::Done
     }
@@ -76,7 +77,7 @@ impl MetaState {
             return refused("no such node");
         }
         self.trust.insert(node, TrustRow { trusted_authority, issuing_authority });
-        self.changed(b'H', &node.0.to_be_bytes());
+        self.changed(Kind::Trust, &node.0.to_be_bytes());
         MetaReply::Done
     }
 }

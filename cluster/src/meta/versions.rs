@@ -1,6 +1,7 @@
 //! The rules for activating a new format version.
 //! Invariant: every member supports the active version, and it never decreases.
 
+use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use proto::ids::NodeId;
 use proto::peer::MetaReply;
@@ -40,7 +41,7 @@ impl MetaState {
             return refused("no such node");
         }
         self.versions.insert(node, versions);
-        self.changed(b'V', &node.0.to_be_bytes());
+        self.changed(Kind::Versions, &node.0.to_be_bytes());
         MetaReply::Done
     }
 
@@ -57,7 +58,7 @@ impl MetaState {
         }
         if let Some(row) = &mut self.cluster {
             row.version = version;
-            self.changed(b'C', &[]);
+            self.changed(Kind::Cluster, &[]);
         }
         MetaReply::Done
     }

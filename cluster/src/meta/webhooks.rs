@@ -1,6 +1,7 @@
 //! The rules for webhooks and the secrets that sign their deliveries. The shards track the delivery progress.
 //! Invariant: a webhook's number is never reused.
 
+use super::kinds::Kind;
 use super::rows::{WebhookRow, WebhookSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::{SiteId, WebhookId};
@@ -52,7 +53,7 @@ impl MetaState {
         }
         if let Some(webhook) = self.webhook_by_name(site, &name).map(|(id, _)| id) {
             self.webhooks.insert(webhook, WebhookRow { site, name, rules });
-            self.changed(b'W', &webhook.0.to_be_bytes());
+            self.changed(Kind::Webhook, &webhook.0.to_be_bytes());
             // If the creation is retried because its reply was lost, the secret equals the stored one.
             let is_new = self.webhook_secrets.get(&webhook).is_some_and(|row| row.secret == secret);
             return MetaReply::Webhook { webhook, is_new };
@@ -69,9 +70,9 @@ impl MetaState {
         cluster.next_webhook += 1;
         self.webhooks.insert(webhook, WebhookRow { site, name, rules });
         self.webhook_secrets.insert(webhook, WebhookSecretRow { secret, before: None });
-        self.changed(b'C', &[]);
-        self.changed(b'W', &webhook.0.to_be_bytes());
-        self.changed(b'X', &webhook.0.to_be_bytes());
+        self.changed(Kind::Cluster, &[]);
+        self.changed(Kind::Webhook, &webhook.0.to_be_bytes());
+        self.changed(Kind::WebhookSecret, &webhook.0.to_be_bytes());
         MetaReply::Webhook { webhook, is_new: true }
     }
 
@@ -90,15 +91,15 @@ impl MetaState {
         }
         let before = known.map(|row| (row.secret.clone(), before_until_ms));
         self.webhook_secrets.insert(webhook, WebhookSecretRow { secret, before });
-        self.changed(b'X', &webhook.0.to_be_bytes());
+        self.changed(Kind::WebhookSecret, &webhook.0.to_be_bytes());
         MetaReply::Done
     }
 
     pub(super) fn remove_webhook(&mut self, webhook: WebhookId) -> MetaReply {
         self.webhooks.remove(&webhook);
         self.webhook_secrets.remove(&webhook);
-        self.changed(b'W', &webhook.0.to_be_bytes());
-        self.changed(b'X', &webhook.0.to_be_bytes());
+        self.changed(Kind::Webhook, &webhook.0.to_be_bytes());
+        self.changed(Kind::WebhookSecret, &webhook.0.to_be_bytes());
         MetaReply::Done
     }
 }

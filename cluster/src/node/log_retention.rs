@@ -95,16 +95,21 @@ impl ClusterNode {
         (members, hold.is_released)
     }
 
-    /// A follower keeps what its leader keeps, because it may become the leader. Without a report, it keeps everything
-    /// while a member is down.
-    async fn index_to_keep_after(&self, group: &Group) -> u64 {
-        let reported = match group.leadership().leader {
+    /// Asks the group's leader for [`ClusterNode::log_needed_after`].
+    pub(super) async fn reported_need(&self, group: &Group) -> Option<u64> {
+        match group.leadership().leader {
             Some((_, node)) if node == self.me => self.log_needed_after(group.shard),
             Some((_, node)) => {
                 self.hooks.replica_report(node, group.shard).await.and_then(|report| report.log_needed_after)
             }
             None => None,
-        };
+        }
+    }
+
+    /// A follower keeps what its leader keeps, because it may become the leader. Without a report, it keeps everything
+    /// while a member is down.
+    async fn index_to_keep_after(&self, group: &Group) -> u64 {
+        let reported = self.reported_need(group).await;
         let (members, is_released) = self.other_members(group);
         let mut holds = self.holds.0.lock();
         let last = &mut holds.entry(group.replica).or_default().reported;

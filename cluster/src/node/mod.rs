@@ -21,6 +21,7 @@ mod meta_calls;
 mod quiet;
 mod readiness;
 mod reconciler;
+mod scrub;
 mod start;
 mod status;
 #[cfg(test)]

@@ -256,6 +256,7 @@ impl ClusterNode {
         self.maintenance.spawn(self.shutdown_on_panic(self.clone().checkpoint_loop()));
         self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
+        self.spawn(self.shutdown_on_panic(self.clone().scrub_loop()));
         self.spawn(self.clone().relay_audit_loop());
         self.maintenance.spawn(self.clone().advance_generation_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());

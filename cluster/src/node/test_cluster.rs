@@ -75,7 +75,8 @@ impl TestCluster {
         let (address, listener) = (self.address(number), self.listener(number));
         let machine = &mut self.machines[number - 1];
         let (checkpoint_every, flush_every) = (Duration::from_millis(80), Duration::from_millis(100));
-        let compaction = Compaction { checkpoint_every, flush_every, flush_entries_min: 8, logs_kept: 10 };
+        let compaction =
+            Compaction { checkpoint_every, flush_every, flush_entries_min: 8, logs_kept: 10, ..Compaction::default() };
         let config = NodeConfig { join: machine.join.clone(), ..config(machine.dir.path(), address, compaction) };
         let (engine, watermarks) = (machine.engine.clone(), Watermarks::in_memory(&machine.engine));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), Arc::new(|_| {}));

@@ -156,7 +156,11 @@ impl ShardBuilder {
 
     fn write_state(&mut self) -> Result<(), OfflineError> {
         let Some(state) = &mut self.state else { return Ok(()) };
-        let written = self.table.checkpoint(state.begin_checkpoint(), placeholder_header());
+        let rows = state.begin_checkpoint();
+        // The rows of the backup are already in the new database. The node scrubs them soon after it starts.
+        let erased = [state.erased_prefixes(true), state.erased_prefixes(false)].concat();
+        let erasures = [(storage::Erasure::default(), erased)];
+        let written = self.table.checkpoint_erasing(rows, placeholder_header(), &erasures);
         state.end_checkpoint(written.is_ok());
         state.evict(DIRTY_BYTES_MAX);
         Ok(written?)

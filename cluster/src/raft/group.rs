@@ -233,6 +233,11 @@ impl Group {
         self.raft.metrics().borrow_watched().snapshot.map(|id| id.index)
     }
 
+    /// The last index whose purge is on the disk.
+    pub fn purged_index(&self) -> Option<u64> {
+        self.raft.metrics().borrow_watched().purged.map(|id| id.index)
+    }
+
     /// The vote of the leader that this replica follows, if it has one.
     pub fn leader_vote(&self) -> Option<Vote> {
         let metrics = self.raft.server_metrics();

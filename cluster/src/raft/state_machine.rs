@@ -16,7 +16,7 @@ use proto::testing::mutants::Mutant;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use storage::{Engine, Installer, StateSnapshot, StateTable};
+use storage::{Engine, Erasure, Installer, StateSnapshot, StateTable};
 use tokio::sync::watch;
 
 /// The changed rows of one checkpoint; `None` deletes a row.
@@ -38,6 +38,8 @@ pub trait Machine: Send + Sync + 'static {
     fn round_done(&self);
     /// Returns the changes since the last checkpoint. Only one checkpoint runs at a time.
     fn begin_checkpoint(&self) -> RowChanges;
+    /// The key prefixes under which the current checkpoint erases content; see `chat::Shard::erased_prefixes`.
+    fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>>;
     /// Ends the checkpoint. `written`: its changes are in the table; otherwise the next checkpoint must include them
     /// again.
     fn end_checkpoint(&self, written: bool);
@@ -158,7 +160,10 @@ impl ReplicaCore {
             (self.machine.begin_checkpoint(), applied_row(applied.0.as_ref(), &applied.1), next)
         };
         FailPoint::BeforeCheckpoint.pass();
-        let written = self.table.checkpoint(rows, codec::encode(&row));
+        let at_ms = crate::shard::now_ms();
+        let erasures = [false, true]
+            .map(|can_wait| (Erasure { at_ms, log_end: next, can_wait }, self.machine.erased_prefixes(!can_wait)));
+        let written = self.table.checkpoint_erasing(rows, codec::encode(&row), &erasures);
         FailPoint::AfterCheckpoint.pass();
         self.machine.end_checkpoint(written.is_ok());
         if written.is_ok() {

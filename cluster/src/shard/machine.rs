@@ -191,6 +191,10 @@ impl Machine for ShardMachine {
         self.state.lock().begin_checkpoint()
     }
 
+    fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>> {
+        self.state.lock().erased_prefixes(is_urgent)
+    }
+
     fn end_checkpoint(&self, written: bool) {
         let mut state = self.state.lock();
         state.end_checkpoint(written);

@@ -32,8 +32,6 @@ const COMMIT_EVENTS_MAX: u64 = 20_000;
 const CHANGES_MAX: usize = 512;
 /// A writer without work is closed after this time, because it holds threads.
 const WRITER_IDLE: Duration = Duration::from_secs(30);
-/// Deleted documents are removed from the files after this time.
-const PURGE_AFTER: Duration = Duration::from_secs(600);
 /// The base and the longest pause after a failure. The n-th failure in a row pauses 2^n times the base.
 const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
 /// The delay before events are requested again from an unavailable archive.
@@ -61,6 +59,8 @@ pub struct ReplicaIndexer {
     retry_at: Option<Instant>,
     /// An index that is more events behind than this catches up from the histories.
     pub(super) feed_lag_max: u64,
+    /// Deleted documents are removed from the files after this time.
+    pub(super) purge_after: Duration,
 }
 
 impl ReplicaIndexer {
@@ -78,6 +78,7 @@ impl ReplicaIndexer {
             failures: 0,
             retry_at: None,
             feed_lag_max: FEED_ENTRIES_RETAINED,
+            purge_after: Duration::from_secs(600),
         }
     }
 
@@ -171,7 +172,7 @@ impl ReplicaIndexer {
                 self.open.insert(open)
             }
         };
-        let turn = open.turn(&self.shard, now);
+        let turn = open.turn(&self.shard, now, self.purge_after);
         self.searchable.head.store(open.head, Ordering::Release);
         self.searchable.known.store(open.known(), Ordering::Release);
         turn
@@ -259,7 +260,7 @@ impl OpenIndex {
         has_all && self.has_caught_up && self.writer.is_none() && self.has_deletions_since.is_none()
     }
 
-    fn turn(&mut self, shard: &Shard, now: Instant) -> Result<Turn, IndexError> {
+    fn turn(&mut self, shard: &Shard, now: Instant, purge_after: Duration) -> Result<Turn, IndexError> {
         let (length, slice) = self.worker.pace.turn();
         let is_behind = loop {
             let is_behind = self.step(shard, slice)?;
@@ -284,7 +285,7 @@ impl OpenIndex {
         if just_caught_up && std::mem::take(&mut self.is_far_behind) {
             tracing::info!(shard = %shard.id, "the search index has caught up");
         }
-        self.purge(now)?;
+        self.purge(now, purge_after)?;
         if self.writer.is_some() && !self.is_changed && now.duration_since(self.changed_at) >= WRITER_IDLE {
             let writer = self.writer.take();
             self.worker.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
@@ -305,8 +306,8 @@ impl OpenIndex {
     }
 
     /// Removes recalled and erased texts from the files, too.
-    fn purge(&mut self, now: Instant) -> Result<(), IndexError> {
-        if self.has_deletions_since.is_none_or(|since| now.duration_since(since) < PURGE_AFTER) {
+    fn purge(&mut self, now: Instant, after: Duration) -> Result<(), IndexError> {
+        if self.has_deletions_since.is_none_or(|since| now.duration_since(since) < after) {
             return Ok(());
         }
         let segments = self.index.segments_to_purge()?;

@@ -49,6 +49,8 @@ const SEARCHES_MAX: usize = 4;
 const ORPHAN_GRACE: Duration = Duration::from_secs(600);
 /// The interval between checks for such indexes.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+/// Deleted documents are removed from the files after this part of a day: 10 minutes.
+const PURGES_PER_DAY: u32 = 144;
 
 /// An index that lacks at most this many events is complete within seconds.
 const REBUILT_LAG_MAX: u64 = 1_000;
@@ -93,8 +95,9 @@ impl Indexes {
     }
 }
 
-/// Updates the indexes of this node's replicas one after the other, until the node stops.
-pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
+/// Updates the indexes of this node's replicas one after the other, until the node stops. `day` is the length of a day,
+/// which tests shorten.
+pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duration) {
     let Some(dir) = indexes.dir.clone() else { return };
     let worker = BackgroundThread::start();
     let mut indexers: BTreeMap<ShardId, ReplicaIndexer> = BTreeMap::new();
@@ -139,6 +142,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
             }
             let task = cluster::blocking(move || {
                 let mut indexer = indexer;
+                indexer.purge_after = day / PURGES_PER_DAY;
                 let began = Instant::now();
                 let turn = indexer.turn(began);
                 (indexer, turn, began.elapsed())

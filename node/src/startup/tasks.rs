@@ -83,7 +83,7 @@ pub fn start_with_hooks(
         hub.spawn(notices::poll_recipients(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));
-        hub.spawn(node_search::watch(handle(), indexes));
+        hub.spawn(node_search::watch(handle(), indexes, day));
         hooks
     }
 }

@@ -285,6 +285,7 @@ impl Command {
             | Command::RejectPlainText { .. }
             | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::PutSiteIfUnchanged { .. } => 2,
+            Command::Archive { change, .. } => change.version(),
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
             Command::Act { act: Act::Ask { .. }, .. } => 2,

@@ -58,6 +58,9 @@ pub enum Mail {
     Routed { session: SessionId, conversation: u64, team: TeamId },
     /// Follows `Merged` if the conversation that continues is end-to-end encrypted. Version 4.
     Encrypted { session: SessionId, from: SessionId },
+    /// Session to desk: the visitor's details were erased, so the routing requests that carried them must leave the
+    /// desk's log. `is_urgent` is false if they have expired. Since version 5.
+    Erased { site: SiteId, session: SessionId, is_urgent: bool },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -88,6 +91,7 @@ impl Mail {
             | Mail::AssignmentRejected { site, .. }
             | Mail::Prompted { site, .. }
             | Mail::Review { site, .. }
+            | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
             | Mail::Transferred { session, .. }

@@ -71,6 +71,22 @@ pub enum ArchiveChange {
     /// These objects hold the file and, if it has one, its thumbnail, and were read back successfully.
     /// The shard deletes its own copy. Refused if the file was erased or already moved.
     FileMoved { file: AttachmentId, objects: Vec<FileObject> },
+    /// Changes nothing. Refused unless the object is referenced or is being written. Since version 5.
+    ConfirmUsed { object: String },
+}
+
+/// The first version with [`ArchiveChange::ConfirmUsed`].
+pub const CONFIRM_USED_SINCE: u16 = 5;
+
+impl ArchiveChange {
+    /// The version that introduced the change.
+    pub fn version(&self) -> u16 {
+        if matches!(self, ArchiveChange::ConfirmUsed { .. }) {
+            CONFIRM_USED_SINCE
+        } else {
+            crate::version::VERSION_FIRST
+        }
+    }
 }
 
 crate::frozen!(ArchivedEvents = 142,);

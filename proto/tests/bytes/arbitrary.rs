@@ -147,6 +147,11 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         bots::mail(),
         report::mail(),
         Just(super::end_to_end::mail_sample().1),
+        (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {
+            site,
+            session,
+            is_urgent
+        }),
         (agent(), session(), conversation()).prop_map(|(agent, session, conversation)| Mail::Assigned {
             agent,
             session,

@@ -38,6 +38,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
             "archive file moved",
             archive(ArchiveChange::FileMoved { file: AttachmentId(300), objects: vec![file_object()] }),
         ),
+        ("archive confirm used", archive(ArchiveChange::ConfirmUsed { object: "c/1/s/1-2-h".into() })),
     ]
 }
 
@@ -66,6 +67,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         range().prop_map(|range| ArchiveChange::Truncated { range }),
         word().prop_map(|object| ArchiveChange::Dropped { object }),
         word().prop_map(|object| ArchiveChange::Deleted { object }),
+        word().prop_map(|object| ArchiveChange::ConfirmUsed { object }),
         (any::<u128>(), vec(word(), 0..3))
             .prop_map(|(file, objects)| ArchiveChange::BeginFile { file: AttachmentId(file), objects }),
         (any::<u128>(), vec(any_file_object(), 0..3))

@@ -233,6 +233,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         bots::mail_sample(),
         report::mail_sample(),
         super::end_to_end::mail_sample(),
+        ("erased", Mail::Erased { site, session, is_urgent: true }),
     ]
 }
 

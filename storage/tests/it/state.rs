@@ -28,14 +28,14 @@ fn keys(scan: impl FnOnce(storage::Visit<'_>) -> Result<(), StorageError>) -> Ve
     keys
 }
 
-/// The number of rows in the state family of the whole database, including headers.
+/// The number of rows in the state family of the whole database, including headers but not scrub marks.
 fn stored(engine: &dyn Engine) -> usize {
     let mut count = 0;
     let visit: storage::Visit<'_> = &mut |_, _| {
         count += 1;
         ControlFlow::Continue(())
     };
-    engine.scan(Family::State, &[], &[0xff; 20], visit).unwrap();
+    engine.scan(Family::State, &[], &[0xff; 4], visit).unwrap();
     count
 }
 

@@ -183,6 +183,7 @@ impl Machine {
                 flush_every: Duration::from_secs(2),
                 flush_entries_min: 32,
                 logs_kept: 40,
+                ..Compaction::default()
             },
             dead_after: Duration::from_secs(600),
             zone: self.zone().to_owned(),

@@ -45,6 +45,16 @@ async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Res
         let text = written.to_string();
         ensure!(written["session"] == session && !text.contains("Stored") && !text.contains(email), "{path}: {text}");
     }
+    for (path, body) in [
+        (format!("/v1/customers/{session}"), json!({ "phone": "34567" })),
+        (format!("{conversation}/attributes"), json!({ "visitor": { "phone": "45678" } })),
+    ] {
+        // The second request is a retry, whose response is read anew.
+        for _ in 0..2 {
+            let written = call_with_key(addr, &key, "PUT", &path, Some(&body), Some(&path)).await?;
+            ensure!(written.status == 200 && !written.text().contains("Stored"), "{path}: {}", written.text());
+        }
+    }
     let (path, body) = (format!("{conversation}/transcript/mail"), json!({ "to": "eve@example.com" }));
     let mailed = call_any(&cluster, &key, "POST", &path, Some(body)).await?;
     ensure!(mailed.status == 403, "{}", mailed.text());

@@ -4,7 +4,6 @@
 use super::send_body::NoteBody;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::content::labels;
-use crate::customers::redaction::conversation_for;
 use crate::names::Named;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -17,6 +16,7 @@ use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
+use node_services::http::redaction::conversation_for;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, closed, of, own};

@@ -1,7 +1,6 @@
 //! The routes for the attributes of visitors and conversations: which exist, their types, and their values.
 //! Invariant: a value matches the type that its attribute had when the value was set.
 
-use super::redaction::conversation_for;
 use crate::conversations::writes::{SessionWriter, WriteKind};
 use crate::customers;
 use crate::tenant::Tenant;
@@ -12,6 +11,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
+use node_services::http::redaction::conversation_for;
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
 use node_sockets::reads::customers::DETAILS;

@@ -3,7 +3,6 @@
 
 use super::details::{Detail, checked_detail, visitor_of};
 use super::find;
-use super::redaction::customer_for;
 use crate::customers::attributes::Definitions;
 use crate::gateway::session_of;
 use actix_web::http::StatusCode;
@@ -15,6 +14,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
+use node_services::http::redaction::customer_for;
 use node_sockets::calls::sessions::{SessionPath, SessionState, known, of};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::Customer;

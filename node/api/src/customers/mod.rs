@@ -7,7 +7,6 @@ mod changes;
 mod details;
 pub(crate) mod invitations;
 pub mod online;
-pub(crate) mod redaction;
 pub(crate) mod visitors;
 
 pub(super) use changes::change_details;

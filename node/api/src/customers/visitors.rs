@@ -1,7 +1,6 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
-use super::redaction::conversation_for;
 use crate::gateway::session_of;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -12,6 +11,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
+use node_services::http::redaction::conversation_for;
 use node_sockets::calls::meta::{propose, record_for_restore};
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
 use node_sockets::calls::shards::{call_session, call_shard, done};
@@ -244,7 +244,8 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
         erase_session(app, earlier.session, earlier.head).await?;
     }
     erase_session(app, view.session, view.head).await?;
-    Box::pin(node_services::channels::status::remove_left_out(app, view.site, view.session)).await
+    let account = view.link.as_ref().map(|link| link.account.as_str());
+    Box::pin(node_services::channels::status::forget(app, view.site, view.session, account)).await
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.

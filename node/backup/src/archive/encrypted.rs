@@ -4,13 +4,16 @@
 //!
 //! The log has the checksums of the plaintext, so an object can be encrypted in place, and older backups still find it.
 
+use super::mover::CHECK_INTERVAL;
 use super::{Archive, ArchiveError, cleanup};
 use crate::encryption::Encryption;
 use at_rest::{DataKey, HEADER_BYTES, Header, KeyId};
 use cluster::node::ClusterNode;
 use parking_lot::Mutex;
-use proto::ids::ShardId;
-use proto::model::archive::FileObject;
+use proto::ids::{SessionId, ShardId};
+use proto::log::command::Command;
+use proto::model::archive::{ArchiveChange, CONFIRM_USED_SINCE, FileObject};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
@@ -182,25 +185,49 @@ impl Archive {
     /// # Errors
     /// The archive is unavailable, or the object is damaged.
     pub async fn rewrite(&self, node: &ClusterNode, shard: ShardId, name: &str) -> Result<Option<usize>, ArchiveError> {
-        let _deleting = self.deleting.lock().await;
-        let epoch = || node.router.led().find(|led| led.id == shard).and_then(|led| led.serving());
-        let Some(start_epoch) = epoch() else { return Ok(None) };
+        let deleting = self.deleting.lock().await;
+        let Some(led) = node.router.led().find(|led| led.id == shard) else { return Ok(None) };
+        let Some(epoch) = led.serving() else { return Ok(None) };
         let stored = match self.get(name, OBJECT_BYTES_MAX).await {
             Err(ArchiveError::Missing) => return Ok(Some(0)),
             Err(ArchiveError::Damaged(reason)) => return Err(damaged(format!("{name}: {reason}"))),
             plain => self.encrypt(name, plain?).await?,
         };
-        if epoch() != Some(start_epoch) {
+        if led.serving() != Some(epoch) {
             return Ok(None);
         }
         let bytes = stored.len();
-        self.place()?.put(name, stored).await?;
-        if epoch() != Some(start_epoch) {
+        let written = self.place()?.put(name, stored).await;
+        drop(deleting);
+        // Another leader may have deleted the object before this write arrived. A write that failed may have arrived too.
+        if led.group.read_barrier().await.is_err() || led.serving() != Some(epoch) {
+            self.delete_if_unused(node, shard, name).await;
+        }
+        written?;
+        Ok(Some(bytes))
+    }
+
+    /// Asks the shard's leader whether the object is still used, and deletes it if not. Retries until both have worked.
+    pub(super) async fn delete_if_unused(&self, node: &ClusterNode, shard: ShardId, name: &str) {
+        let session = name.split('/').nth(2).and_then(|id| id.parse::<SessionId>().ok());
+        let Some(session) = session.filter(|_| node.version() >= CONFIRM_USED_SINCE) else {
             tracing::warn!(
                 object = name,
                 "the leader changed during a rewrite: if this session was just erased, delete the object"
             );
+            return;
+        };
+        loop {
+            let change = Box::new(ArchiveChange::ConfirmUsed { object: name.to_owned() });
+            match node.router.call(shard, ShardCall::Propose(Command::Archive { session, change })).await {
+                ShardReply::Refused(Refused::Changed) => match self.delete(name).await {
+                    Ok(()) => return,
+                    Err(error) => tracing::warn!(%shard, %error, "failed to delete an archive object"),
+                },
+                ShardReply::Done | ShardReply::Refused(Refused::UnknownSession) => return,
+                _ => {}
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
-        Ok(Some(bytes))
     }
 }

@@ -175,3 +175,27 @@ async fn object_is_reported_lost_only_while_still_referenced() {
     assert!(is_lost && found.is_some_and(|page| page.events.len() == events.len()));
     assert_eq!(node.lost(), 1, "the loss is reported once");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
+    let node = Node::start().await;
+    node.send_message("hello", Vec::new()).await;
+    node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
+    let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));
+    let events = page.unwrap().unwrap().events;
+    let name = format!("c/1/{SESSION}/1-2-0");
+    let object = ArchivedObject { name: name.clone(), sha256: [3; 32], bytes: 10, plain_bytes: 20 };
+    let range = ArchivedRange { object: Some(object), ..chat::archived_range(&events).unwrap() };
+    let change = |change| Command::Archive { session: SESSION, change: Box::new(change) };
+    for (command, is_kept) in [
+        (change(ArchiveChange::Begin { objects: vec![name.clone()] }), true),
+        (change(ArchiveChange::Moved { ranges: vec![range] }), true),
+        (Command::Erase { session: SESSION, upto: 9, forget: true }, false),
+        (change(ArchiveChange::Deleted { object: name.clone() }), false),
+    ] {
+        node.propose(command.clone()).await;
+        node.archive.put(&name, b"rewritten".to_vec()).await.unwrap();
+        tokio::time::timeout(DEADLINE, node.archive.delete_if_unused(&node.cluster, ONE, &name)).await.unwrap();
+        assert_eq!(node.archive.get(&name, 99).await.is_ok(), is_kept, "after {command:?}");
+    }
+}

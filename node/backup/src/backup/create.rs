@@ -9,7 +9,7 @@ use super::work::{Job, JobKind, Progress, mark, remove_marker};
 use super::{BackupError, BackupLocation};
 use crate::encryption::Encryption;
 use at_rest::{Cipher, Key};
-use cluster::meta::{MetaState, SECRET_KINDS};
+use cluster::meta::{MetaState, is_backed_up};
 use cluster::node::{BackupSnapshot, BackupSnapshotError, ClusterNode};
 use cluster::shard::now_ms;
 use futures_util::future::BoxFuture;
@@ -261,7 +261,7 @@ impl Packer {
         let mut failed = None;
         let read = storage::decode_chunk(page, &mut |key, value| {
             if self.shard == META_SHARD {
-                if !key.first().is_some_and(|kind| SECRET_KINDS.contains(kind)) {
+                if is_backed_up(key) {
                     self.meta_rows.insert(key.to_vec(), value.to_vec());
                 }
                 return Ok(());

@@ -175,6 +175,12 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_cluster_nodes_down", Unit::Count, "Nodes that this node is not connected to"),
     (Gauge, "chat_cluster_nodes_dead", Unit::Count, "Nodes considered dead, as last known to this node"),
     (Gauge, "chat_cluster_ready", Unit::Count, "1 if this node is ready and reaches every shard, otherwise 0"),
+    (
+        Gauge,
+        "chat_erasure_pending_seconds",
+        Unit::Seconds,
+        "Age of the oldest erasure that is still in this node's files",
+    ),
     (Gauge, "chat_log_held_bytes", Unit::Bytes, "Size of the logs that this node keeps for replicas that are behind"),
     (Counter, "chat_snapshots_started_total", Unit::Count, "Copies of a shard that this node has begun to receive"),
     (

@@ -1,6 +1,7 @@
 //! Stores a channel account's status for admins, and its cursor, as resources at the site's desk.
-//! Invariant: no item holds a visitor's details or text. The cursor and the list of left-out messages are written before
-//! a message is acknowledged, and the other items when possible.
+//! Invariant: only a platform's error texts can hold a visitor's details, and they are erased with the visitor. The
+//! cursor and the list of left-out messages are written before a message is acknowledged, and the other items when
+//! possible.
 
 use super::accounts::{self, LiveAccount};
 use crate::app::App;
@@ -156,15 +157,17 @@ pub async fn add_left_out(app: &App, account: &Account, left_out: LeftOut) -> Re
     write_many(app, account.site, KIND, changes).await
 }
 
-/// Removes an erased visitor from the lists of left-out messages.
+/// Removes an erased visitor from the lists of left-out and undelivered messages, and the last error of their account.
 /// # Errors
 /// The shard of the site's desk has no leader.
-pub async fn remove_left_out(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {
+pub async fn forget(app: &App, site: SiteId, session: SessionId, account: Option<&str>) -> Result<(), Problem> {
     if accounts::of_site(app, site).is_empty() {
         return Ok(());
     }
-    let suffix = format!("{LEFT_OUT}{session}");
-    remove_where(app, site, KIND, |name| name.ends_with(&suffix)).await
+    let (left_out, failed) = (format!("{LEFT_OUT}{session}"), format!("{FAILED}{session}."));
+    let error = account.map(|account| format!("{account}/error"));
+    let is_about = |name: &str| name.ends_with(&left_out) || name.contains(&failed) || error.as_deref() == Some(name);
+    remove_where(app, site, KIND, is_about).await
 }
 
 fn failure_name(account: &str, session: SessionId, seq: u64) -> String {

@@ -4,6 +4,7 @@
 //! Source: the IETF draft "The Idempotency-Key HTTP Header Field".
 
 use super::body::restore_body;
+use super::redaction::{conversation_for, customer_for};
 use super::route::{Content, Route};
 use crate::app::App;
 use crate::auth::access::Caller;
@@ -15,17 +16,20 @@ use actix_web::web::{Bytes, Data};
 use actix_web::{HttpMessage, HttpResponse, ResponseError};
 use cluster::meta::{IDEMPOTENCY_BODY_BYTES_MAX, MetaState};
 use node_base::http::problem::{Problem, too_large};
+use node_sockets::calls::ask::ask;
 use node_sockets::calls::meta::{propose, unexpected};
+use node_sockets::reads::customers::CustomerRequest;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
 use proto::peer::MetaReply;
 use sha2::{Digest, Sha256};
 
-/// Responses that describe a conversation and its visitor. Only their session ID is stored.
+/// Responses that describe a visitor. Only their session ID is stored.
 #[derive(Debug, Clone, Copy)]
 enum View {
     Site,
     Operator,
+    Customer,
 }
 
 impl View {
@@ -34,9 +38,18 @@ impl View {
         match shape.name.as_str() {
             "Conversation" => Some(View::Site),
             "SessionView" => Some(View::Operator),
+            "Customer" => Some(View::Customer),
             _ => None,
         }
     }
+}
+
+/// The name of the response type, if a route's successful responses are stored in full. Erasing a visitor does not
+/// remove them, so they must hold none of the visitor's data.
+pub fn stored_response<A>(route: &Route<A>) -> Option<&str> {
+    let Content::Json(shape) = &route.success.1 else { return None };
+    let is_stored = route.method.is_write() && !route.is_idempotent && !route.is_secret;
+    (is_stored && View::of(&route.success.1).is_none()).then_some(shape.name.as_str())
 }
 
 const HEADER: &str = "idempotency-key";
@@ -80,8 +93,9 @@ async fn execute_once<B: MessageBody + 'static>(
     let (key, holder) = match started {
         BeginOutcome::Go { key, holder } => (key, holder),
         BeginOutcome::Answered(answer) => {
+            let caller = request.extensions().get::<Caller>().cloned();
             let body = match view {
-                Some(view) => refresh_view(app, view, answer.body).await,
+                Some(view) => Box::pin(refresh_view(app, view, caller, answer.body)).await,
                 None => answer.body,
             };
             return Ok(request.into_response(replay_response(IdempotentResponse { body, ..answer })));
@@ -134,14 +148,20 @@ struct StoredViewId {
     session: SessionId,
 }
 
-/// The current view of the stored conversation, or only its id when it cannot be read.
-async fn refresh_view(app: &Data<App>, view: View, stored: Option<String>) -> Option<String> {
+/// The current view of the stored conversation or customer, or only its id when it cannot be read.
+async fn refresh_view(app: &Data<App>, view: View, caller: Option<Caller>, stored: Option<String>) -> Option<String> {
     let stored = stored?;
     let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
     let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
-    let text = match view {
-        View::Site => serde_json::to_string(&now.shown),
-        View::Operator => serde_json::to_string(&now),
+    let text = match (view, caller) {
+        (View::Operator, _) => serde_json::to_string(&now),
+        (View::Site, Some(caller)) => serde_json::to_string(&conversation_for(&caller, now.shown)),
+        (View::Customer, Some(caller)) => {
+            let request = CustomerRequest { site: now.site, session };
+            let Ok((customer, _)) = ask(app, now.leader, &request).await else { return Some(stored) };
+            serde_json::to_string(&customer_for(&caller, customer, Vec::new()))
+        }
+        (View::Site | View::Customer, None) => return Some(stored),
     };
     Some(text.unwrap_or(stored))
 }

@@ -11,6 +11,7 @@ pub mod json_errors;
 pub mod listener;
 pub mod openapi;
 pub mod query;
+pub mod redaction;
 pub mod registry;
 pub mod request_budget;
 pub mod route;

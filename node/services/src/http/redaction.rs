@@ -1,15 +1,14 @@
 //! Removes a customer's stored data from the response to a write, if the caller may not read it.
 //! Invariant: a response keeps all its fields, so that typed clients can still parse it.
 
-use super::details::Detail;
-use node_services::auth::access::Caller;
+use crate::auth::access::Caller;
 use node_sockets::calls::sessions::{AttributesView, Conversation, SessionState};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use std::collections::BTreeMap;
 
 /// Without the read scope, the result has only the IDs and the `sent` values.
-pub fn customer_for(caller: &Caller, customer: Customer, sent: Vec<Detail>) -> Customer {
+pub fn customer_for(caller: &Caller, customer: Customer, sent: Vec<(String, Option<String>)>) -> Customer {
     if caller.can_read_conversations() {
         return customer;
     }

@@ -1,0 +1,129 @@
+//! Tests of what an erasure leaves in the rows, and of the keys that checkpoints report for scrubbing.
+
+use super::attachments::{chunk, done, send, upload_small, with_session};
+use super::world::*;
+use crate::{Rejection, Reply};
+use proto::ids::AttachmentId;
+use proto::log::command::{Command, Mail, Party};
+use proto::model::action::Act;
+use proto::model::attachment::CHUNK_BYTES_MAX;
+use proto::model::resources::ItemKind;
+
+fn at_version(version: u16) -> World {
+    let mut world = with_session();
+    world.apply(Command::SetShardVersion { version });
+    world
+}
+
+fn erase(upto: u64, forget: bool) -> Command {
+    Command::Erase { session: session(1), upto, forget }
+}
+
+/// Writes a checkpoint, and returns the urgent prefixes and the others.
+fn checkpoint(world: &mut World, written: bool) -> [Vec<Vec<u8>>; 2] {
+    let changes = world.shard.begin_checkpoint();
+    let prefixes = [true, false].map(|is_urgent| world.shard.erased_prefixes(is_urgent));
+    if written {
+        world.rows.write(changes);
+    }
+    world.shard.end_checkpoint(written);
+    prefixes
+}
+
+/// The keys of the rows that contain `secret`.
+fn keys_with_secret(world: &World) -> Vec<Vec<u8>> {
+    let has_secret = |value: &[u8]| value.windows(6).any(|window| window == b"secret");
+    world.rows.map.iter().filter(|(_, value)| has_secret(value)).map(|(key, _)| key.clone()).collect()
+}
+
+#[test]
+fn erasing_a_visitor_deletes_their_unsent_uploads_from_version_5() {
+    for (version, is_evicted, files_left) in [(4, false, 3), (5, false, 1), (5, true, 1)] {
+        let mut world = at_version(version);
+        upload_small(&mut world, 1, 7, Party::Visitor);
+        world.apply(chunk(1, 8, Party::Visitor, 0, vec![1; 30]));
+        upload_small(&mut world, 2, 9, Party::Visitor);
+        if is_evicted {
+            world.checkpoint_and_evict();
+        }
+        world.apply(erase(0, true));
+        world.checkpoint_and_evict();
+        assert_eq!([world.rows.count(b'M'), world.rows.count(b'N')], [files_left; 2]);
+        assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap().0, files_left as u64);
+    }
+}
+
+#[test]
+fn an_upload_in_progress_cannot_finish_after_an_erasure() {
+    let mut world = at_version(5);
+    let agent = Party::Agent(proto::ids::AgentId(4));
+    assert_eq!(world.reply(chunk(1, 7, agent, 0, vec![1; CHUNK_BYTES_MAX])), Reply::Done);
+    world.apply(erase(0, true));
+    let invalid = Reply::Rejected(Rejection::AttachmentInvalid);
+    assert_eq!(world.reply(chunk(1, 7, agent, 1, vec![1; 9])), invalid);
+    assert_eq!(world.reply(done(1, 7, agent, CHUNK_BYTES_MAX as u64 + 9)), invalid);
+    assert_eq!(world.reply(chunk(1, 8, Party::Visitor, 0, vec![1; 9])), Reply::Rejected(Rejection::UnknownSession));
+    world.checkpoint();
+    assert_eq!([world.rows.count(b'M'), world.rows.count(b'N')], [0, 0]);
+}
+
+#[test]
+fn erasing_old_messages_keeps_the_files_of_later_ones() {
+    let mut world = at_version(5);
+    for (id, cid) in [(7, "old"), (8, "new")] {
+        upload_small(&mut world, 1, id, Party::Visitor);
+        world.apply(send(1, Party::Visitor, cid, cid, &[id]));
+        world.apply(close(1, Party::Visitor));
+    }
+    world.apply(erase(2, true));
+    let exists = |id| world.shard.attachment(&world.rows, session(1), AttachmentId(id)).unwrap().is_some();
+    assert_eq!([exists(7), exists(8)], [false, true]);
+}
+
+#[test]
+fn checkpoints_report_every_row_whose_content_was_erased() {
+    let (site, name, from) = (SITE, "hello".to_owned(), Party::Visitor);
+    let canned = |text| Command::PutResource { site, kind: ItemKind::Canned, name: name.clone(), text };
+    let act = Act::Recall { seq: 1 };
+    let recall = Command::Act { session: session(1), site: None, from, device: "d".into(), n: 0, cid: "r".into(), act };
+    let message = || send(1, from, "m", "secret", &[7]);
+    for (before, command, is_urgent) in [
+        (vec![message(), close(1, from)], erase(9, true), true),
+        (vec![message(), close(1, from)], erase(9, false), false),
+        (vec![message()], recall, false),
+        (vec![canned(Some("secret".to_owned()))], canned(None), true),
+    ] {
+        let mut world = at_version(5);
+        upload_small(&mut world, 1, 7, from);
+        for command in before {
+            world.apply(command);
+        }
+        assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty));
+        let keys = keys_with_secret(&world);
+        world.apply(command.clone());
+        let failed = checkpoint(&mut world, false);
+        let prefixes = checkpoint(&mut world, true);
+        assert_eq!(failed, prefixes, "a failed checkpoint is repeated");
+        let (own, other) = (&prefixes[usize::from(!is_urgent)], &prefixes[usize::from(is_urgent)]);
+        let is_covered = |key: &Vec<u8>| own.iter().any(|prefix| key.starts_with(prefix));
+        assert!(!keys.is_empty() && keys.iter().all(is_covered) && other.is_empty(), "{command:?}: {prefixes:?}");
+        assert!(keys_with_secret(&world).is_empty(), "{command:?}");
+        assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty));
+    }
+}
+
+#[test]
+fn the_desk_scrubs_the_routing_requests_of_an_erased_visitor() {
+    for (version, is_notified) in [(4, false), (5, true)] {
+        let mut world = at_version(version);
+        world.apply(say(1, Party::Visitor, 1, "hello"));
+        world.apply(close(1, Party::Visitor));
+        world.deliver_all();
+        world.apply(erase(9, true));
+        let mail = Mail::Erased { site: SITE, session: session(1), is_urgent: true };
+        assert_eq!(waiting_mails(&world, ONE).contains(&mail), is_notified);
+        world.checkpoint();
+        world.deliver_all();
+        assert_eq!(checkpoint(&mut world, true)[0].is_empty(), !is_notified);
+    }
+}

@@ -1,0 +1,126 @@
+//! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
+//! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds are
+//! `Compaction::scrub_every` apart, however many erasures there are.
+
+use super::ClusterNode;
+use crate::config::Compaction;
+use crate::raft::Group;
+use proto::ids::ReplicaId;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use storage::{Engine, Scrub, ScrubMark, StorageError};
+use tokio::time::Instant;
+
+/// How often the marks are read between two rounds.
+const CHECKS_PER_ROUND: u32 = 10;
+/// How long a round waits for a flush or a purge. The next round tries again.
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+impl ClusterNode {
+    pub(super) async fn scrub_loop(self: Arc<Self>) {
+        let period = self.compaction.scrub_every();
+        loop {
+            tokio::time::sleep(period / CHECKS_PER_ROUND).await;
+            let began = Instant::now();
+            match self.scrub_round(crate::shard::now_ms()).await {
+                Ok(false) => continue,
+                Ok(true) => {}
+                // This is not fatal, because a compaction needs more free space than messages do.
+                Err(error) => tracing::warn!(error, "failed to remove erased data from the disk"),
+            }
+            tokio::time::sleep_until(began + period).await;
+        }
+    }
+
+    /// Scrubs the erasures that are due. Returns false if there are none.
+    async fn scrub_round(&self, now_ms: u64) -> Result<bool, String> {
+        let marks = self.with_engine(ScrubMark::list).await?;
+        let requested = marks.iter().filter(|mark| !mark.erasure.can_wait && mark.erasure.log_end > 0);
+        let oldest = requested.map(|mark| age(mark, now_ms)).max().unwrap_or_default();
+        metrics::gauge!("chat_erasure_pending_seconds").set(oldest.as_secs_f64());
+        let due = due_marks(marks, now_ms, &self.compaction);
+        if due.is_empty() {
+            return Ok(false);
+        }
+        let running = self.running();
+        futures_util::future::join_all(running.iter().map(|one| self.purge_erased(&one.group, &due, now_ms))).await;
+        // This may take minutes, and must not keep a removed replica in memory.
+        drop(running);
+        let Some(scrub) = self.with_engine(|engine| Scrub::begin(engine, due)).await? else { return Ok(true) };
+        if wait_until(self.compaction.scrub_every(), || !scrub.is_blocked(self.engine())).await {
+            self.with_engine(move |engine| scrub.run(engine)).await?;
+            tracing::info!("removed erased data from the disk");
+        }
+        Ok(true)
+    }
+
+    /// Purges a replica's log up to its newest erasure that every member has, or that is a day old.
+    async fn purge_erased(&self, group: &Group, marks: &[ScrubMark], now_ms: u64) {
+        let own = marks.iter().filter(|mark| mark.replica == group.replica);
+        let erasures: Vec<(u64, Duration)> =
+            own.filter_map(|mark| Some((mark.erasure.log_end.checked_sub(1)?, age(mark, now_ms)))).collect();
+        let newest = erasures.iter().map(|(index, _)| *index).max();
+        if newest <= group.purged_index() {
+            return;
+        }
+        // The flush also makes the marks durable, so that a restart does not reset their age.
+        if group.flushed_index() < newest {
+            group.core.reuse_checkpoint();
+            // An error means that raft has stopped.
+            let _ = group.raft.trigger().snapshot().await;
+            wait_until(STEP_TIMEOUT, || group.flushed_index() >= newest).await;
+        }
+        // Without a report from the leader, any entry may be needed.
+        let needed_after = self.reported_need(group).await.unwrap_or(0);
+        let allowed = erasures.iter().filter(|(index, age)| *index <= needed_after || *age >= self.compaction.day);
+        let upto = allowed.map(|(index, _)| *index).max();
+        let Some(upto) = upto.filter(|upto| Some(*upto) > group.purged_index()) else { return };
+        if upto > needed_after {
+            tracing::warn!(shard = %group.shard, "cannot keep erased data in the log any longer: a replica that is behind will need a full copy");
+        }
+        let _ = group.raft.trigger().purge_log(upto).await;
+        wait_until(STEP_TIMEOUT, || group.purged_index() >= Some(upto)).await;
+    }
+
+    async fn with_engine<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&dyn Engine) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, String> {
+        let engine = self.engine.clone();
+        let done = crate::blocking(move || work(&*engine)).await;
+        done.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    }
+}
+
+/// A mark from the future counts as old too, so that a clock that was set back does not postpone it.
+fn age(mark: &ScrubMark, now_ms: u64) -> Duration {
+    Duration::from_millis(now_ms.abs_diff(mark.erasure.at_ms))
+}
+
+/// The marks that have waited long enough, and the newer ones of the same replica and urgency.
+fn due_marks(mut marks: Vec<ScrubMark>, now_ms: u64, config: &Compaction) -> Vec<ScrubMark> {
+    let batch = |mark: &ScrubMark| (mark.replica, mark.erasure.can_wait);
+    let delay = |mark: &ScrubMark| if mark.erasure.can_wait { config.day / 2 } else { config.scrub_every() };
+    let due: BTreeSet<(ReplicaId, bool)> =
+        marks.iter().filter(|mark| age(mark, now_ms) >= delay(mark)).map(batch).collect();
+    marks.retain(|mark| due.contains(&batch(mark)));
+    marks
+}
+
+/// Returns whether the condition was met in time.
+async fn wait_until(timeout: Duration, is_done: impl Fn() -> bool) -> bool {
+    let deadline = Instant::now() + timeout;
+    while !is_done() {
+        if Instant::now() >= deadline {
+            return false;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    true
+}
+
+#[cfg(test)]
+#[path = "scrub_tests.rs"]
+mod tests;

@@ -1,0 +1,149 @@
+//! Records which rows were erased, until their old versions are removed (scrubbed) from the database's files.
+//! Invariant: a mark is written in the same batch as the erasure, and is deleted only after the scrub. A restart
+//! therefore never forgets one.
+//!
+//! Marks are local to a node. They are in the state family under a prefix that no replica has, so snapshots, backups
+//! and earlier releases do not see them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+use proto::ids::ReplicaId;
+
+use crate::batch::Batch;
+use crate::engine::{Durability, Engine, Family};
+use crate::error::StorageError;
+use crate::keys::{log_end, log_index, log_key, prefix_end};
+
+/// A mark's key continues with the replica, the fields of [`Erasure`], and a number that makes it unique. Its value is
+/// a list of key prefixes, each after one byte for its length.
+const MARKS: [u8; 4] = [u8::MAX; 4];
+/// With more prefixes than this, a scrub covers whole replicas. It would rewrite almost all their files anyway.
+const PREFIXES_MAX: usize = 100_000;
+
+/// When rows were erased. The default is due at once, and needs no purge of the log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Erasure {
+    /// Milliseconds since 1970.
+    pub at_ms: u64,
+    /// The log entries before this index may hold the erased content.
+    pub log_end: u64,
+    /// Whether the scrub may wait for many hours, to cover more erasures.
+    pub can_wait: bool,
+}
+
+/// An erasure whose content may still be in files.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ScrubMark {
+    pub replica: ReplicaId,
+    pub erasure: Erasure,
+    key: Vec<u8>,
+}
+
+impl ScrubMark {
+    /// All marks of the node.
+    /// # Errors
+    /// `Io`, `Corrupt`.
+    pub fn list(engine: &dyn Engine) -> Result<Vec<ScrubMark>, StorageError> {
+        let mut marks = Vec::new();
+        engine.scan(Family::State, &MARKS, &prefix_end(&MARKS), &mut |key, _| {
+            marks.extend(ScrubMark::parse(key));
+            ControlFlow::Continue(())
+        })?;
+        Ok(marks)
+    }
+
+    fn parse(key: &[u8]) -> Option<ScrubMark> {
+        let (replica, rest) = key.get(MARKS.len()..)?.split_first_chunk::<4>()?;
+        let (at_ms, rest) = rest.split_first_chunk::<8>()?;
+        let (end, rest) = rest.split_first_chunk::<8>()?;
+        let can_wait = *rest.first()? == 1;
+        let erasure = Erasure { at_ms: u64::from_be_bytes(*at_ms), log_end: u64::from_be_bytes(*end), can_wait };
+        Some(ScrubMark { replica: ReplicaId(u32::from_be_bytes(*replica)), erasure, key: key.to_vec() })
+    }
+}
+
+/// One round that removes the content of many erasures together.
+pub struct Scrub {
+    marks: Vec<ScrubMark>,
+    /// Views from before this position can still read the erased content.
+    sequence: u64,
+}
+
+impl Scrub {
+    /// Takes those of the marks whose log entries were purged. Returns `None` if there are none.
+    /// # Errors
+    /// `Io`, `Corrupt`.
+    pub fn begin(engine: &dyn Engine, mut marks: Vec<ScrubMark>) -> Result<Option<Scrub>, StorageError> {
+        let mut first_entries: BTreeMap<ReplicaId, u64> = marks.iter().map(|mark| (mark.replica, u64::MAX)).collect();
+        for (replica, first) in &mut first_entries {
+            engine.scan(Family::Log, &log_key(*replica, 0), &log_end(*replica), &mut |key, _| {
+                *first = log_index(key).unwrap_or(0);
+                ControlFlow::Break(())
+            })?;
+        }
+        marks.retain(|mark| mark.erasure.log_end <= first_entries[&mark.replica]);
+        Ok((!marks.is_empty()).then(|| Scrub { marks, sequence: engine.sequence() }))
+    }
+
+    /// Whether a backup or a snapshot that is being sent still keeps the erased content.
+    pub fn is_blocked(&self, engine: &dyn Engine) -> bool {
+        engine.has_view_before(self.sequence)
+    }
+
+    /// Rewrites the files, and deletes the marks. Call it only when the scrub is not blocked. May take minutes.
+    /// # Errors
+    /// `NoSpace`, `Io`, `Corrupt`: the marks are kept.
+    pub fn run(&self, engine: &dyn Engine) -> Result<(), StorageError> {
+        let (mut prefixes, mut batch) = (BTreeSet::new(), Batch::new());
+        for mark in &self.marks {
+            batch.delete(Family::State, &mark.key);
+            if prefixes.len() >= PREFIXES_MAX {
+                prefixes.insert(mark.replica.0.to_be_bytes().to_vec());
+                continue;
+            }
+            let value = engine.get(Family::State, &mark.key)?.unwrap_or_default();
+            let mut rest = &value[..];
+            while let Some((len, tail)) = rest.split_first() {
+                let split = tail.split_at_checked(usize::from(*len));
+                let (prefix, tail) = split.ok_or_else(|| StorageError::corrupt("scrub mark"))?;
+                prefixes.insert(prefix.to_vec());
+                rest = tail;
+            }
+        }
+        let mut prefixes: Vec<Vec<u8>> = prefixes.into_iter().collect();
+        prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
+        engine.scrub(&prefixes)?;
+        // If a crash brings the marks back, the scrub is only repeated.
+        engine.write(batch, Durability::Buffered)
+    }
+}
+
+/// Adds a mark for the state keys that begin with `base` and one of `prefixes`.
+pub(crate) fn put_mark(
+    batch: &mut Batch,
+    engine: &dyn Engine,
+    (replica, base): (ReplicaId, &[u8]),
+    erasure: Erasure,
+    prefixes: &[Vec<u8>],
+) {
+    let mut key = MARKS.to_vec();
+    key.extend(replica.0.to_be_bytes());
+    key.extend(erasure.at_ms.to_be_bytes());
+    key.extend(erasure.log_end.to_be_bytes());
+    key.push(u8::from(erasure.can_wait));
+    key.extend(engine.sequence().to_be_bytes());
+    let mut value = Vec::new();
+    for prefix in prefixes {
+        // A shortened prefix covers more keys.
+        let len = u8::try_from(base.len() + prefix.len()).unwrap_or(u8::MAX);
+        value.push(len);
+        value.extend(base.iter().chain(prefix).take(usize::from(len)));
+    }
+    batch.put_owned(Family::State, &key, value);
+}
+
+/// Adds a mark for all rows of a replica under `base`. Later erasures do not cover rows that were dropped as a whole.
+pub(crate) fn mark_dropped(batch: &mut Batch, engine: &dyn Engine, replica: ReplicaId, base: &[u8]) {
+    put_mark(batch, engine, (replica, base), Erasure::default(), &[Vec::new()]);
+}
