@@ -10,8 +10,18 @@ pub const DOMAIN: &str = "chat.shop.example";
 /// Registers a passkey for [`DOMAIN`], through a proxy that serves `host`. `confirmed` is the response of
 /// `POST /v1/me/sign-in/confirm`.
 pub async fn register(addr: &str, host: &str, token: &str, confirmed: &Value) -> anyhow::Result<Answer> {
+    register_named(addr, host, token, confirmed, "Phone").await
+}
+
+pub async fn register_named(
+    addr: &str,
+    host: &str,
+    token: &str,
+    confirmed: &Value,
+    name: &str,
+) -> anyhow::Result<Answer> {
     let passkey = passkey(&confirmed["passkey_challenge"])?;
-    let body = json!({ "confirmation": confirmed["confirmation"], "name": "Phone", "passkey": passkey }).to_string();
+    let body = json!({ "confirmation": confirmed["confirmation"], "name": name, "passkey": passkey }).to_string();
     let bearer = format!("Bearer {token}");
     let headers =
         [("Authorization", bearer.as_str()), ("Content-Type", "application/json"), ("X-Forwarded-Host", host)];

@@ -34,6 +34,8 @@ mod guides;
 mod inbox;
 /// Hostile texts in every field.
 mod injection;
+/// What erasure, retention, restores and other operations do with each kind of data.
+mod lifecycle;
 /// Invalidation of password links.
 mod password_links;
 /// The example plug-ins, built with both SDKs.

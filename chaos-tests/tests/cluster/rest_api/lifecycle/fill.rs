@@ -1,0 +1,219 @@
+//! Puts a marker into every feature of the site `shop`. Invariant: every other system is a mock on loopback.
+
+use super::super::attachments::{id_of, uploaded};
+use super::super::channels::callbacks::Kind;
+use super::super::channels::mock::{Fault, Mock};
+use super::super::*;
+use crate::bots::plugins;
+use crate::bots::shop::{NODE_ARGS, Shop};
+use crate::passkeys;
+use crate::requests::push_subscription;
+use base64ct::{Base64UrlUnpadded, Encoding};
+use chaos_tests::http::Connection;
+use chaos_tests::receiver::{self, Receiver};
+use chaos_tests::smtp::SmtpServer;
+use cluster::shard::now_ms;
+use everdesk_client::encryption::{DeviceKey, KeyringApi, SigningKey, Suite};
+use ring::hmac;
+
+/// A site with all markers.
+pub struct Filled {
+    pub shop: Shop,
+    /// The ID of each visitor who has markers.
+    pub visitors: Vec<String>,
+    /// The token and path of the requests that show the markers.
+    pub reads: Vec<(String, String)>,
+    /// The path and body of a write that was sent with an idempotency key.
+    pub retry: (String, Value),
+    /// The session with an undelivered message.
+    pub undelivered: String,
+    receiver: Receiver,
+    platform: Mock,
+    _smtp: SmtpServer,
+}
+
+fn text(value: &Value) -> anyhow::Result<String> {
+    value.as_str().map(str::to_owned).with_context(|| format!("{value} is not a string"))
+}
+
+impl Filled {
+    /// Starts one node with days of two seconds.
+    pub async fn start(flags: &[&str]) -> anyhow::Result<Filled> {
+        let (_smtp, receiver) = (SmtpServer::start().await?, Receiver::start("127.0.0.1").await?);
+        let url = _smtp.url();
+        let mail = ["--smtp-url", url.as_str(), "--mail-from", "chat@shop.example"];
+        let tuning = ["--retention-day-s", "2", "--rate-limits", "off"];
+        let cluster = Cluster::start_with(1, &[&NODE_ARGS[..], &mail, &tuning, flags].concat()).await?;
+        admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+        let (shop, platform) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
+        let (visitors, reads, retry, undelivered) = Default::default();
+        let mut filled = Filled { shop, visitors, reads, retry, undelivered, receiver, platform, _smtp };
+        Box::pin(filled.settings()).await?;
+        Box::pin(filled.web_visitor()).await?;
+        Box::pin(filled.verified_visitor()).await?;
+        Box::pin(filled.channel_user()).await?;
+        Box::pin(filled.email_sender()).await?;
+        Box::pin(filled.bot()).await?;
+        Box::pin(filled.accounts()).await?;
+        filled.shop.wait_for("/v1/webhooks/crm", |webhook| webhook["dead"] == 1).await?;
+        for path in ["customers", "inbox?state=closed", "search?q=parcel", "channel-accounts", "audit"] {
+            filled.show(format!("/v1/{path}"));
+        }
+        Ok(filled)
+    }
+
+    fn show(&mut self, path: String) {
+        self.reads.push((self.shop.owner.token.clone(), path));
+    }
+
+    fn address(&self) -> String {
+        self.shop.cluster.node(1).client.clone()
+    }
+
+    /// Closes the session's conversation if it has one, and lists its visitor.
+    async fn add_visitor(&mut self, session: &str) -> anyhow::Result<()> {
+        let path = format!("/v1/conversations/{session}");
+        let conversation = self.shop.get(&path).await?;
+        if conversation["state"] != "closed" {
+            self.shop.post(&format!("{path}/close"), json!({})).await?;
+        }
+        let visitor = text(&conversation["visitor"])?;
+        self.show(format!("/v1/visitors/{visitor}/export"));
+        self.show(format!("{path}/events?limit=200"));
+        self.visitors.push(visitor);
+        Ok(())
+    }
+
+    async fn settings(&mut self) -> anyhow::Result<()> {
+        self.receiver.answer(|delivery, _| match delivery.body["event"]["text"] == "zqletterx" {
+            true => receiver::Answer::Status(422, String::new()),
+            false => receiver::Answer::Accept,
+        });
+        let url = format!("http://{}/zqwebhookx", self.receiver.address);
+        let module = plugins::module("global.get 0", &[json!({ "actions": [{ "note": "zqpluginx" }] })])?;
+        let stored = self.shop.upload("/v1/plugins/sync/module", &module).await?;
+        ensure!(stored.status == 200, "{}", stored.text());
+        self.shop.put("/v1/teams/t2", json!({ "name": "zqteamx" })).await?;
+        self.show("/v1/desk".to_owned());
+        for (path, body) in [
+            ("/v1/webhooks/crm", json!({ "url": url, "kinds": ["message"], "give_up_s": 1 })),
+            ("/v1/plugins/sync", json!({ "on": false, "secrets": { "KEY": "zqsecretx" } })),
+            ("/v1/mail", json!({ "on": true, "sender": "zqsenderx", "base_url": "https://chat.shop.example" })),
+        ] {
+            self.shop.put(path, body).await?;
+            self.show(path.to_owned());
+        }
+        // With a key, the response is stored too.
+        let (path, entry) = ("/v1/knowledge/Gifts", json!({ "questions": ["Do you wrap?"], "answer": "zqknowledgex" }));
+        let saved =
+            call_with_key(&self.address(), &self.shop.owner.token, "PUT", path, Some(&entry), Some("k")).await?;
+        ensure!(saved.status < 300, "{}", saved.text());
+        self.show(path.to_owned());
+        Ok(())
+    }
+
+    /// A visitor with a form answer, messages, a note, files, contact details, and an earlier session.
+    async fn web_visitor(&mut self) -> anyhow::Result<()> {
+        let (address, visitor) = (self.address(), self.shop.visitor_with(&[("topic", "zqformx")]).await?);
+        visitor.send("parcel zqmessagex").await?;
+        visitor.send("zqletterx").await?;
+        self.shop.post(&visitor.path("/events"), json!({ "note": { "text": "zqnotex" } })).await?;
+        for marker in ["zqfilex", "zqunsentx"] {
+            let path = format!("/v1/attachments?name={marker}.txt");
+            let file = uploaded(&address, &visitor.created.token, &path, "", marker.as_bytes()).await?;
+            self.reads.push((String::new(), text(&file["url"])?));
+            if marker == "zqfilex" {
+                visitor.person.client.send_files(visitor.session, "", vec![id_of(&file)?]).await?;
+            }
+        }
+        self.retry = (format!("/v1/customers/{}", visitor.session), json!({ "name": "zqcustomerx" }));
+        let (path, body) = &self.retry;
+        let saved = call_with_key(&address, &self.shop.owner.token, "PUT", path, Some(body), Some("retry")).await?;
+        ensure!(saved.status == 200, "{}", saved.text());
+
+        let earlier = self.shop.visitor().await?;
+        earlier.send("zqmergedx").await?;
+        earlier.close().await?;
+        self.shop.post(&format!("/v1/customers/{}/merge", earlier.session), json!({ "into": visitor.session })).await?;
+        self.show(earlier.path("/events"));
+        self.add_visitor(&visitor.session.to_string()).await
+    }
+
+    async fn verified_visitor(&mut self) -> anyhow::Result<()> {
+        let created = call_ok(&self.shop.cluster, &self.shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &Base64UrlUnpadded::decode_vec(&text(&created["secret"])?)?);
+        let claims =
+            json!({ "sub": "u1", "aud": "shop", "exp": now_ms() / 1_000 + 600, "jti": "1", "name": "zqidentityx" });
+        let parts = [json!({ "alg": "HS256" }), claims];
+        let signed = parts.map(|part| Base64UrlUnpadded::encode_string(part.to_string().as_bytes())).join(".");
+        let signature = Base64UrlUnpadded::encode_string(hmac::sign(&key, signed.as_bytes()).as_ref());
+        let body = json!({ "identity": { "token": format!("{signed}.{signature}") } });
+        let visitor = call_ok(&self.shop.cluster, "", "POST", "/v1/sites/shop/visitors", Some(body)).await?;
+        self.add_visitor(&text(&visitor["session"])?).await
+    }
+
+    /// A user of a platform, to whom a reply could not be delivered.
+    async fn channel_user(&mut self) -> anyhow::Result<()> {
+        self.shop.put("/v1/channel-accounts/api", self.platform.account()).await?;
+        let user = json!({ "id": "zqhandlex", "name": "zqhandlex" });
+        let body = json!({ "type": "message", "id": "m1", "user": user, "text": "zqchannelx" });
+        self.platform.sign(&body.to_string(), now_ms() / 1_000)?.deliver(&[self.address()], 0).await?;
+        let inbox = self.shop.wait_for("/v1/inbox?channel=api", |inbox| inbox["lines"][0].is_object()).await?;
+        let session = text(&inbox["lines"][0]["session"])?;
+        self.platform.state().faults.push_back(Fault::Refuse);
+        let key = create_key(&self.address(), &self.shop.owner.token, "replies", &["conversations:write"]).await?;
+        let path = format!("/v1/conversations/{session}/events");
+        call_ok(&self.shop.cluster, &key, "POST", &path, Some(json!({ "text": "Sorry" }))).await?;
+        self.shop.wait_for("/v1/channel-accounts", |list| list.to_string().contains(&session)).await?;
+        self.add_visitor(&session).await?;
+        self.undelivered = session;
+        Ok(())
+    }
+
+    async fn email_sender(&mut self) -> anyhow::Result<()> {
+        let account = json!({ "platform": "email", "fields": { "address": "support@shop.example" } });
+        self.shop.put("/v1/channel-accounts/support", account).await?;
+        let key = create_key(&self.address(), &self.shop.owner.token, "mail", &["mail:receive"]).await?;
+        let bearer = format!("Bearer {key}");
+        let headers = [("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
+        let email = b"From: zqaddressx@example.org\r\nTo: support@shop.example\r\nSubject: zqsubjectx\r\n\
+            Message-ID: <1@example.org>\r\n\r\nzqemailx\r\n";
+        let mut connection = Connection::open(&self.address()).await?;
+        let received = json_of(&connection.request("POST", "/v1/mail/inbound/mime", &headers, email).await?)?;
+        self.add_visitor(&text(&received["session"])?).await
+    }
+
+    /// A question in the review queue, and an experiment.
+    async fn bot(&mut self) -> anyhow::Result<()> {
+        self.shop.add_entries().await?;
+        self.shop.set_bot("helper", json!({})).await?;
+        let visitor = self.shop.visitor().await?;
+        self.shop.ask(&visitor, "Does zqreviewx shrink?").await?;
+        self.shop.post(&visitor.path("/takeover"), Value::Null).await?;
+        self.shop.post(&visitor.path("/events"), json!({ "text": "Only a little." })).await?;
+        visitor.close().await?;
+        self.shop.wait_for("/v1/reviews", |queue| queue.to_string().contains("zqreviewx")).await?;
+        self.show("/v1/reviews".to_owned());
+        let variants = json!([{ "name": "old", "percent": 0 }, { "name": "new", "percent": 100, "bot": "helper" }]);
+        self.shop.put("/v1/experiments/welcome", json!({ "goal": "zqgoalx", "variants": variants })).await?;
+        self.show("/v1/experiments".to_owned());
+        self.add_visitor(&visitor.session.to_string()).await
+    }
+
+    /// A passkey, a push subscription and a device for end-to-end encryption.
+    async fn accounts(&mut self) -> anyhow::Result<()> {
+        let (address, (_, tom)) = (self.address(), add_account(&self.shop.cluster, "shop", "tom", "agent").await?);
+        let password = Some(json!({ "password": PASSWORD }));
+        let confirmed = call_ok(&self.shop.cluster, &tom, "POST", "/v1/me/sign-in/confirm", password).await?;
+        let added = passkeys::register_named(&address, passkeys::DOMAIN, &tom, &confirmed, "zqfactorx").await?;
+        ensure!(added.status < 300, "{}", added.text());
+        self.reads.push((tom, "/v1/me/sign-in".to_owned()));
+
+        self.shop.put("/v1/me/push", push_subscription(&format!("http://{}/zqpushx", self.receiver.address))).await?;
+        let api = KeyringApi::new(&address, &self.shop.owner.token);
+        let keyring = api.add_key(&SigningKey::generate(Suite::P256).next_site_key(&api.get().await?)?).await?;
+        api.add_device("zqdevicex", &DeviceKey::generate(&keyring, self.shop.owner.id)?).await?;
+        self.show("/v1/end-to-end".to_owned());
+        Ok(())
+    }
+}
