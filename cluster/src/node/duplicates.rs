@@ -3,6 +3,7 @@
 //!
 //! While a node has a link, it regularly stores a higher generation and then announces it. A process that starts with
 //! a lower generation than its peers have stored runs from a copy or a disk snapshot.
+//! A snapshot that is too recent for this check is handled by `raft::log_floor`.
 //! Invariant: the check ends before any replica starts. If no peer is reachable then, one later refuses the link, and
 //! the node stops. A refused directory stays refused, so that an automatic restart cannot take the original's place.
 
@@ -81,7 +82,7 @@ impl ClusterNode {
         Ok(())
     }
 
-    /// Whether another process of a peer has announced a later generation than the one that `started` has.
+    /// Whether another process of a peer has announced a later generation than `started`.
     pub(super) fn is_older_copy(&self, node: NodeId, started: Incarnation) -> bool {
         let is_newer = |last: &Incarnation| {
             !last.is_same_process(started) && (1..last.generation()).contains(&started.generation())

@@ -87,8 +87,8 @@ impl ClusterNode {
             self.replicas_with_lost_log.lock().push((replica, shard, reason));
             return Ok(());
         }
-        let config =
-            GroupConfig { shard, replica, timings: self.timings.clone(), limits: self.snapshot_limits.clone() };
+        let (timings, limits) = (self.timings.clone(), self.snapshot_limits.clone());
+        let config = GroupConfig { shard, replica, timings, limits, from_snapshot: self.from_snapshot };
         let group = Group::start(config, log, core, self.transport.clone(), &self.tasks)
             .await
             .map_err(|error| StartError::Invalid(format!("{shard}: {error}")))?;

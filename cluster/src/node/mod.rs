@@ -118,6 +118,8 @@ pub struct ClusterNode {
     pub(crate) founded: AtomicBool,
     /// Snapshots of rows that backups are reading.
     pub(crate) backup_snapshots: backup_reads::BackupSnapshots,
+    /// See [`NodeConfig::from_snapshot`].
+    from_snapshot: bool,
     creating_meta: tokio::sync::Mutex<()>,
     snapshot_limits: Arc<SnapshotLimits>,
     holds: log_retention::LogHolds,

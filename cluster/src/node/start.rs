@@ -54,6 +54,8 @@ pub struct NodeConfig {
     pub dead_after: Duration,
     /// The location of this machine, e.g. its rack. Empty if unknown.
     pub zone: String,
+    /// The data directory may come from a disk snapshot, so replicas ask the other voters before they take part.
+    pub from_snapshot: bool,
     /// The operator's token, if a cluster is founded now.
     pub admin_token: TokenHash,
 }
@@ -389,6 +391,7 @@ fn assemble(
             desired_state: watch::channel(NodeState::Active).0,
             founded: AtomicBool::new(false),
             backup_snapshots: Default::default(),
+            from_snapshot: config.from_snapshot,
             creating_meta: Default::default(),
             snapshot_limits: Arc::default(),
             holds: Default::default(),

@@ -30,6 +30,8 @@ pub(crate) struct TestCluster {
     pub hooks: Arc<TestHooks>,
     /// Node n is at index n - 1.
     pub machines: Vec<Machine>,
+    /// Applies to the nodes that start from now on.
+    pub from_snapshot: bool,
     sessions: u128,
 }
 
@@ -77,7 +79,11 @@ impl TestCluster {
         let (checkpoint_every, flush_every) = (Duration::from_millis(80), Duration::from_millis(100));
         let compaction =
             Compaction { checkpoint_every, flush_every, flush_entries_min: 8, logs_kept: 10, ..Compaction::default() };
-        let config = NodeConfig { join: machine.join.clone(), ..config(machine.dir.path(), address, compaction) };
+        let config = NodeConfig {
+            join: machine.join.clone(),
+            from_snapshot: self.from_snapshot,
+            ..config(machine.dir.path(), address, compaction)
+        };
         let (engine, watermarks) = (machine.engine.clone(), Watermarks::in_memory(&machine.engine));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), Arc::new(|_| {}));
         let hooks = |_| self.hooks.clone() as Arc<dyn Hooks>;

@@ -87,6 +87,7 @@ pub(crate) fn config(data_dir: &Path, peer: String, compaction: Compaction) -> N
         compaction,
         dead_after: Duration::from_secs(300),
         zone: String::new(),
+        from_snapshot: false,
         admin_token: [0; 32],
     }
 }

@@ -2,6 +2,7 @@
 //! Invariant: `Leadership::serving` is set only after the leader has applied its own blank entry.
 
 use super::answers::ResponseTimes;
+use super::log_floor::{LogFloor, find_floor};
 use super::log_store::LogStore;
 use super::network::NetworkFactory;
 use super::progress::LAG_MAX;
@@ -34,6 +35,7 @@ pub struct GroupConfig {
     pub replica: ReplicaId,
     pub timings: RaftTimings,
     pub limits: Arc<SnapshotLimits>,
+    pub from_snapshot: bool,
 }
 
 /// Maximum number of quorum rounds for one read. A round is repeated if only answers to earlier calls arrived.
@@ -66,6 +68,7 @@ pub struct Group {
     pub log: Arc<RaftLog>,
     pub snapshots: Arc<SnapshotSender>,
     pub(super) limits: Arc<SnapshotLimits>,
+    pub(super) floor: Arc<LogFloor>,
     answers: Arc<ResponseTimes>,
     leadership: watch::Receiver<Leadership>,
 }
@@ -85,17 +88,27 @@ impl Group {
         let answers = Arc::new(ResponseTimes::default());
         let applied = core.clone();
         let followers = Followers::new(move || applied.applied_index());
-        let GroupConfig { shard, replica, limits, .. } = config;
+        let GroupConfig { shard, replica, limits, from_snapshot, .. } = config;
+        let floor = Arc::new(LogFloor::new(from_snapshot));
         let snapshots = Arc::new(SnapshotSender::new(shard, core.clone(), log.clone(), limits.clone()));
-        let networks =
-            NetworkFactory { shard, transport, answers: answers.clone(), followers, snapshots: snapshots.clone() };
+        let networks = NetworkFactory {
+            shard,
+            transport: transport.clone(),
+            floor: floor.clone(),
+            answers: answers.clone(),
+            followers,
+            snapshots: snapshots.clone(),
+        };
         let store = LogStore::new(log.clone());
         let machine = StateMachine::new(core.clone());
         let raft = Raft::new(u64::from(replica.0), raft_config, networks, store, machine)
             .await
             .map_err(|error| error.to_string())?;
         let (tx, leadership) = watch::channel(Leadership::default());
-        let group = Arc::new(Group { shard, replica, raft, core, log, snapshots, limits, answers, leadership });
+        let group = Arc::new(Group { shard, replica, raft, core, log, snapshots, limits, floor, answers, leadership });
+        if from_snapshot {
+            tasks.spawn(find_floor(group.clone(), transport));
+        }
         let follow = follow_leadership(group.raft.clone(), group.core.clone(), u64::from(replica.0), tx);
         tasks.spawn(crate::vital::vital(follow));
         Ok(group)
@@ -336,7 +349,13 @@ mod tests {
                 election_min: election_min * factor,
                 election_max: election_max * factor,
             };
-            let group = GroupConfig { shard: ShardId(0), replica: ReplicaId(1), timings, limits: Arc::default() };
+            let group = GroupConfig {
+                shard: ShardId(0),
+                replica: ReplicaId(1),
+                timings,
+                limits: Arc::default(),
+                from_snapshot: false,
+            };
             let config = raft_config(&group).validate().expect("openraft accepts the timings");
             let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum pauses its heartbeats");
             assert!(

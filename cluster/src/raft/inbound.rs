@@ -77,6 +77,7 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
             tracing::error!(shard = %group.shard, reason, "failed to decode an append request");
             AppendReply::Gone
         }
+        Ok(request) if !group.floor.admits_leader(&request.vote, request.leader_commit.as_ref()) => AppendReply::Gone,
         Ok(request) => {
             FailPoint::AppendReceived.pass();
             let committed = request.leader_commit;
@@ -119,6 +120,10 @@ pub async fn election(group: Arc<Group>, caller: Caller, message: Message, leade
 
 async fn vote_call(group: &Group, caller: &Caller, message: &Message) -> Result<(), String> {
     let call: VoteCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
+    if !group.floor.admits_candidate(call.last) {
+        // The call times out, as it does for a replica that is not running.
+        return Ok(());
+    }
     let request = wire::vote_request(&call);
     let response = if message.kind == MessageKind::Vote {
         group.raft.vote(request).await

@@ -4,6 +4,7 @@
 mod answers;
 pub mod group;
 pub mod inbound;
+mod log_floor;
 pub mod log_store;
 pub mod network;
 mod progress;

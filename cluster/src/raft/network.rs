@@ -2,6 +2,7 @@
 //! Invariant: the append calls of one stream are sent in order and answered in order.
 
 use super::answers::ResponseTimes;
+use super::log_floor::LogFloor;
 use super::snapshot_sender::SnapshotSender;
 use super::spare::{Follower, Followers};
 use super::types::{LogId, TypeConfig, Vote};
@@ -49,6 +50,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub struct NetworkFactory {
     pub shard: ShardId,
     pub transport: Arc<Transport>,
+    pub(super) floor: Arc<LogFloor>,
     pub answers: Arc<ResponseTimes>,
     pub followers: Arc<Followers>,
     pub snapshots: Arc<SnapshotSender>,
@@ -60,8 +62,8 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     async fn new_client(&mut self, replica: u64, node: &NodeId) -> Network {
         let (shard, transport, answers) = (self.shard, self.transport.clone(), self.answers.clone());
         let (node, append_timeout, accepted_link) = (*node, APPEND_TIMEOUT, Arc::default());
-        let (followers, snapshots) = (self.followers.clone(), self.snapshots.clone());
-        Network { shard, replica, node, transport, answers, followers, snapshots, append_timeout, accepted_link }
+        let (followers, snapshots, floor) = (self.followers.clone(), self.snapshots.clone(), self.floor.clone());
+        Network { shard, replica, node, transport, floor, answers, followers, snapshots, append_timeout, accepted_link }
     }
 
     async fn new_heartbeat_client(&mut self, replica: u64, node: &NodeId) -> Network {
@@ -76,6 +78,7 @@ pub struct Network {
     pub(super) replica: u64,
     node: NodeId,
     transport: Arc<Transport>,
+    floor: Arc<LogFloor>,
     answers: Arc<ResponseTimes>,
     followers: Arc<Followers>,
     snapshots: Arc<SnapshotSender>,
@@ -155,6 +158,9 @@ impl Network {
 
     async fn send_vote(&self, kind: MessageKind, request: &VoteRequest<TypeConfig>) -> Rpc<VoteResponse<TypeConfig>> {
         let call = wire::vote_call(request);
+        if !self.floor.admits_candidate(call.last) {
+            return Err(unreachable(Text("this replica may lack entries that it had confirmed".into())));
+        }
         FailPoint::BeforeVoteSent.pass();
         let answer = self.start(Lane::Control, kind, VOTE_TIMEOUT, |out| codec::encode_into(&call, out)).await?;
         let reply: VoteReply = decode(&answer)?;

@@ -71,13 +71,23 @@ async fn poll_voters(
     voters: &[(u64, NodeId)],
 ) -> Vec<(u64, Option<LogPoint>)> {
     let calls = voters.iter().map(|(id, node)| async move {
-        let pending = transport.peer(*node)?.start_call(Lane::Control, MessageKind::Lost, group.shard.0, |out| {
-            out.extend_from_slice(&(*id as u32).to_le_bytes());
-            codec::encode_into(&LeaderLostCall { term }, out);
-        });
-        let answer = pending.wait(POLL_TIMEOUT).await.ok()?;
-        let reply: LeaderLostReply = codec::decode(&answer).ok()?;
+        let reply = poll_voter(group, transport, term, (*id, *node), POLL_TIMEOUT).await?;
         reply.lost.then_some((*id, reply.last))
     });
     futures_util::future::join_all(calls).await.into_iter().flatten().collect()
+}
+
+/// Asks a voter whether it has lost the leader of `term`, and where its log ends.
+pub(crate) async fn poll_voter(
+    group: &Group,
+    transport: &Transport,
+    term: u64,
+    (id, node): (u64, NodeId),
+    within: Duration,
+) -> Option<LeaderLostReply> {
+    let pending = transport.peer(node)?.start_call(Lane::Control, MessageKind::Lost, group.shard.0, |out| {
+        out.extend_from_slice(&(id as u32).to_le_bytes());
+        codec::encode_into(&LeaderLostCall { term }, out);
+    });
+    codec::decode(&pending.wait(within).await.ok()?).ok()
 }

@@ -4,7 +4,7 @@
 mod archive;
 mod backpressure;
 mod command_queue;
-mod election;
+pub(crate) mod election;
 mod latency;
 mod machine;
 #[cfg(feature = "next")]

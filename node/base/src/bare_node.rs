@@ -29,6 +29,7 @@ pub async fn start(dir: &Path, hooks: impl FnOnce(Weak<ClusterNode>) -> Arc<dyn 
         compaction: Default::default(),
         dead_after: Duration::from_secs(300),
         zone: String::new(),
+        from_snapshot: false,
         admin_token: [0; 32],
     };
     let node = ClusterNode::start(config, None, listener.into(), hooks, || Ok(String::new()));

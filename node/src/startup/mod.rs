@@ -205,6 +205,7 @@ fn start_cluster(
         compaction: cluster::config::Compaction { day: services.aging.day, ..Default::default() },
         dead_after: Duration::from_secs(config.dead_after_s),
         zone: config.zone.clone(),
+        from_snapshot: config.from_snapshot,
         admin_token: token.hash(),
     };
     peers.set_nonblocking(true)?;

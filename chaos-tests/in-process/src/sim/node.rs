@@ -187,6 +187,7 @@ impl Machine {
             },
             dead_after: Duration::from_secs(600),
             zone: self.zone().to_owned(),
+            from_snapshot: false,
             admin_token: [0; 32],
         };
         let node = SimNode::start(config, storage, peers).await?;

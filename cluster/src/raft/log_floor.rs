@@ -1,0 +1,165 @@
+//! Keeps a replica whose disk may come from a snapshot from acting on what it has forgotten.
+//!
+//! A recent snapshot looks like a crash, but can lack entries and votes that the replica had confirmed. The floor is a
+//! log position at or above all of those. Without `--from-snapshot`, it is zero from the start.
+//! Invariant: a replica supports no candidate and no leader until it knows its floor, and none below it afterward.
+
+use super::Group;
+use super::types::{LogId, Vote, point};
+use crate::shard::election::poll_voter;
+use crate::transport::Transport;
+use parking_lot::Mutex;
+use proto::peer::LogPoint;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+const POLL_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A term and an index, which compare as Raft compares logs.
+type Position = (u64, u64);
+
+fn position(last: Option<LogPoint>) -> Position {
+    last.map_or((0, 0), |last| (last.term, last.index))
+}
+
+#[derive(Default)]
+pub(super) struct LogFloor {
+    floor: OnceLock<Position>,
+    /// The replica is not a voter according to its own log, so it has no voters to ask.
+    is_learner: AtomicBool,
+    /// The latest leader, and what it had committed when this replica first heard from it.
+    first_commit: Mutex<Option<(u64, Position)>>,
+}
+
+impl LogFloor {
+    pub fn new(from_snapshot: bool) -> LogFloor {
+        LogFloor { floor: if from_snapshot { OnceLock::new() } else { OnceLock::from((0, 0)) }, ..LogFloor::default() }
+    }
+
+    /// Whether a candidate whose log ends at `last` may get this replica's vote, or its own.
+    pub fn admits_candidate(&self, last: Option<LogPoint>) -> bool {
+        self.floor.get().is_some_and(|floor| position(last) >= *floor)
+    }
+
+    /// Whether this replica may answer a leader's append. A leader that commits entries without this replica has a
+    /// quorum of the others, so its log provides the floor even if a voter never answers.
+    pub fn admits_leader(&self, vote: &Vote, committed: Option<&LogId>) -> bool {
+        let term = vote.leader_id().term;
+        if let Some((floor_term, _)) = self.floor.get() {
+            return term >= *floor_term;
+        }
+        let committed = position(committed.map(point));
+        let mut first = self.first_commit.lock();
+        let has_advanced = match *first {
+            Some((first_term, first_commit)) if first_term == term => committed > first_commit,
+            _ => {
+                *first = Some((term, committed));
+                false
+            }
+        };
+        (has_advanced || self.is_learner.load(Ordering::Relaxed)) && self.floor.set(committed).is_ok()
+    }
+}
+
+/// Asks the other voters where their logs end, until all have answered or a leader has provided the floor.
+pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
+    let (me, floor) = (u64::from(group.replica.0), &group.floor);
+    let mut reported = Vec::new();
+    // The call fails once Raft has stopped. Before its first answer, the members may not be published yet.
+    while floor.floor.get().is_none() && group.raft.is_initialized().await.is_ok() {
+        let (voters, members) = group.members();
+        floor.is_learner.store(!voters.contains(&me), Ordering::Relaxed);
+        let others = members.iter().filter(|(id, _)| **id != me && voters.contains(id));
+        let polls = others.map(|(id, node)| async {
+            let reply = poll_voter(&group, &transport, 0, (*id, *node), POLL_TIMEOUT).await;
+            reply.map(|reply| position(reply.last)).ok_or(*node)
+        });
+        let answers = futures_util::future::join_all(polls).await;
+        let silent: Vec<_> = answers.iter().filter_map(|answer| answer.err()).collect();
+        if silent.is_empty() && voters.contains(&me) {
+            floor.floor.get_or_init(|| answers.into_iter().flatten().max().unwrap_or_default());
+            return;
+        }
+        if silent != reported {
+            tracing::warn!(shard = %group.shard, nodes = ?silent, "--from-snapshot: the replica waits for other nodes");
+            reported = silent;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_cluster::{SHARD, TestCluster};
+    use crate::node::test_node::until;
+    use crate::raft::types::log_id;
+
+    fn at(term: u64, index: u64) -> Option<LogPoint> {
+        Some(LogPoint { term, index })
+    }
+
+    #[test]
+    fn only_a_leader_that_commits_without_the_replica_provides_the_floor() {
+        let floor = LogFloor::new(true);
+        let admits =
+            |term, index| floor.admits_leader(&Vote::new_committed(term, 1), at(term, index).map(log_id).as_ref());
+        assert!(!admits(3, 10) && !admits(3, 10), "a leader that was replaced commits nothing");
+        assert!(!admits(4, 20) && !floor.admits_candidate(at(9, 99)));
+        assert!(admits(4, 21));
+        assert!(!admits(3, 10));
+        assert!(floor.admits_candidate(at(4, 21)) && !floor.admits_candidate(at(4, 20)));
+    }
+
+    /// Node 3 forgets entries that only it and node 1 had, and keeps its generation, as with a snapshot from its last
+    /// seconds. Returns the stopped cluster, and the index of the last of those entries.
+    async fn with_node_3_rolled_back() -> (TestCluster, u64) {
+        let mut cluster = TestCluster::start(3).await;
+        cluster.stop(2).await;
+        cluster.stop(3).await;
+        let copy = cluster.copy_machine(3);
+        cluster.run(3).await.unwrap();
+        cluster.write(20).await;
+        let acknowledged = cluster.group(3).unwrap().core.applied_index();
+        cluster.stop(1).await;
+        cluster.stop(3).await;
+        cluster.machines[2].engine = cluster.machines[copy - 1].engine.clone();
+        (cluster, acknowledged)
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_recent_snapshot_elects_no_leader_that_lacks_acknowledged_entries() {
+        let (mut cluster, acknowledged) = with_node_3_rolled_back().await;
+        cluster.from_snapshot = true;
+        cluster.run(3).await.unwrap();
+        cluster.from_snapshot = false;
+        cluster.run(2).await.unwrap();
+        let timeouts = 3 * crate::config::RaftTimings::default().election_max;
+        let elected = until("a leader", || cluster.leader(SHARD));
+        assert!(tokio::time::timeout(timeouts, elected).await.is_err(), "nodes 2 and 3 elected a leader");
+
+        cluster.run(1).await.unwrap();
+        let (_, leader) = until("a leader", || cluster.leader(SHARD)).await;
+        assert!(leader.core.applied_index() > acknowledged);
+        cluster.write(20).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn nodes_that_always_expect_a_snapshot_form_and_restart_a_cluster() {
+        let mut cluster = TestCluster::default();
+        cluster.from_snapshot = true;
+        for _ in 0..3 {
+            cluster.add().await;
+        }
+        until("all are in sync", || cluster.leader(SHARD).filter(|(_, group)| group.in_sync().len() == 3)).await;
+        for number in 1..=3 {
+            cluster.stop(number).await;
+        }
+        for number in 1..=3 {
+            cluster.run(number).await.unwrap();
+        }
+        cluster.write(20).await;
+    }
+}
