@@ -7,6 +7,9 @@ use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::channel::{ChannelChange, DEVICE};
 
+/// The device under which a session remembers the cids of the files that were queued for download.
+pub const DEVICE_QUEUED: &str = "queued";
+
 /// The plain text that a command would add to a session, and the fields that identify its send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Message<'a> {

@@ -1,7 +1,7 @@
 //! Reads the state of a shard, without changing or caching anything.
 //! Invariant: a read sees every applied command, whether its objects are in memory or in rows.
 
-use crate::admission::Message;
+use crate::admission::DEVICE_QUEUED;
 use crate::agent::{self, Agent};
 use crate::apply::Shard;
 use crate::desk::{Desk, Seat};
@@ -351,13 +351,6 @@ impl Shard {
         Ok(found.map(|sent| (sent.seq, sent.ts_ms)))
     }
 
-    /// Whether the session has already stored or refused this message.
-    /// # Errors
-    /// `ApplyError` when rows cannot be read.
-    pub fn has_answered(&self, rows: &dyn Rows, id: SessionId, message: &Message<'_>) -> Result<bool, ApplyError> {
-        Ok(self.find_reply(rows, id, (message.from, message.device), message.n, message.cid)?.is_some())
-    }
-
     /// Looks up a message that a platform or a mail server delivers. It never reads the archive.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
@@ -371,11 +364,15 @@ impl Shard {
             }
         }
         let was_left_out = self.find_reply(rows, id, (Party::Visitor, DEVICE_LEFT_OUT), 0, cid)?.is_some();
+        let was_queued = self.find_reply(rows, id, (Party::Visitor, DEVICE_QUEUED), 0, cid)?.is_some();
         let state = self.with_session(rows, id, |session| {
             // Only erasure removes a link.
             let is_linked = session.link.get().is_some();
+            // A file that has left the queue without becoming a message was erased, or is listed as left out.
+            let is_queued = session.link.get().is_some_and(|link| link.downloads.iter().any(|file| file.cid == cid));
+            let is_gone = was_left_out && !is_linked || was_queued && !is_queued;
             InboundState {
-                is_erased: earlier.as_ref().map_or(was_left_out && !is_linked, |(_, seq)| *seq <= session.erased),
+                is_erased: earlier.as_ref().map_or(is_gone, |(_, seq)| *seq <= session.erased),
                 earlier,
                 is_linked,
                 is_identified: session.is_identified(),

@@ -192,6 +192,20 @@ fn erased_and_left_out_messages_are_recognized_after_erasure() {
 }
 
 #[test]
+fn a_file_that_was_queued_at_erasure_stays_erased() {
+    let mut world = world();
+    world.apply(change(1, ChannelChange::QueueDownload(download())));
+    let (device, cid) = (admission::DEVICE_QUEUED.into(), "c".into());
+    world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
+    let is_erased = |world: &World| world.shard.inbound_state(&world.rows, session(1), "c").unwrap().is_erased;
+    assert!(!is_erased(&world));
+    world.apply(close(1, Party::System));
+    world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+    world.apply(link(1));
+    assert!(is_erased(&world));
+}
+
+#[test]
 fn a_platforms_edit_is_a_message_that_filters_can_replace() {
     let edit = |text: Option<&str>| {
         change(1, ChannelChange::Amend { target: "m1".into(), cid: "e1".into(), text: text.map(str::to_owned) })
@@ -201,9 +215,7 @@ fn a_platforms_edit_is_a_message_that_filters_can_replace() {
 
     let (mut world, command) = (world(), edit(Some("4111")));
     let message = admission::Message::of(&command).unwrap();
-    assert!(!world.shard.has_answered(&world.rows, session(1), &message).unwrap());
     world.apply(message.rejection(session(1)));
-    assert!(world.shard.has_answered(&world.rows, session(1), &message).unwrap());
     assert_eq!(world.reply(command), Reply::Rejected(Rejection::Blocked));
 }
 

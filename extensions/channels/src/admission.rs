@@ -88,9 +88,7 @@ pub(crate) async fn leave_out(
         return Ok(LeftOut::without_sender(reason));
     }
     let (session, site) = (visitor_of(account, &from.user).session, Some(account.site));
-    let device = DEVICE_LEFT_OUT.into();
-    let marker = Command::RejectSend { session, from: Party::Visitor, device, n: 0, cid: cid.into() };
-    unless_final(propose(host, session, marker).await)?;
+    remember(host, session, DEVICE_LEFT_OUT, cid).await?;
     let (key, mut text) = match content {
         Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
         None => (format!("left out {} {reason}", host.now_ms() / DAY_MS), format!("A message was refused: {reason}.")),
@@ -106,6 +104,14 @@ pub(crate) async fn leave_out(
         _ => None,
     };
     Ok(LeftOut { reason, session: Some(session), seq })
+}
+
+/// Makes the session remember a cid under this device, without storing a message.
+/// # Errors
+/// A temporary failure.
+pub(crate) async fn remember(host: &impl Host, session: SessionId, device: &str, cid: &str) -> Result<(), Error> {
+    let marker = Command::RejectSend { session, from: Party::Visitor, device: device.into(), n: 0, cid: cid.into() };
+    unless_final(propose(host, session, marker).await).map(drop)
 }
 
 /// Splits a text into parts that each fit into one message.

@@ -2,9 +2,10 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{LeftOut, Written, admit, leave_out, visitor_of};
+use crate::admission::{LeftOut, Written, admit, leave_out, remember, visitor_of};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, Reference};
+use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
 use host::{Error, Host, Response};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
@@ -205,7 +206,7 @@ pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEven
         // Staff wrote it, so the limits of visitors do not apply.
         Content::Echo(_) => None,
         Content::Recall { .. } | Content::Note { .. } | Content::Receipt { .. } | Content::Failed { .. } => {
-            return match Box::pin(try_store(host, client, event)).await {
+            return match Box::pin(try_store(host, client, event, None)).await {
                 Err(error) if !error.is_temporary() => Ok(Outcome::Refused(error.detail)),
                 result => result,
             };
@@ -221,7 +222,9 @@ async fn store_message(
     written: Option<Written>,
 ) -> Result<Outcome, Error> {
     let (account, from, cid) = (client.account, event.from.clone(), derive_cid(&event.id));
-    let visitor = visitor_of(account, &from.user);
+    let (visitor, age_ms) = (visitor_of(account, &from.user), host.now_ms().saturating_sub(event.at_ms));
+    let is_last_delivery = account.platform.spec().last_delivery_ms.is_some_and(|last_ms| age_ms >= last_ms);
+    let may_be_answered = host.takeover(visitor.session).follows(event.at_ms);
     let mut state = host.find_message(visitor.session, &cid).await?;
     // An edit that arrived before its original is stored under the original's cid.
     if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
@@ -236,23 +239,31 @@ async fn store_message(
             return Ok(Outcome::Duplicate);
         }
         open(host, account, &from).await?;
-        Box::pin(try_store(host, client, event)).await
+        let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
+        Box::pin(try_store(host, client, event, earlier)).await
     };
     let stored: Result<Outcome, Error> = stored.await;
     match stored {
-        Err(error) if !error.is_temporary() => {
+        Ok(Outcome::Stored(_)) if may_be_answered => Ok(Outcome::StoredWithoutReply),
+        Err(error) if !error.is_temporary() || is_last_delivery && !error.is_outage() => {
             leave_out(host, (account, &from), (cid.as_str(), &state), error.detail, None).await.map(Outcome::LeftOut)
         }
         result => result,
     }
 }
 
-/// The session of a message's sender must be open.
-async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
+/// The session of a message's sender must be open. `earlier` is the device of an earlier delivery, because a session
+/// recognizes a duplicate only on the same device.
+async fn try_store(
+    host: &impl Host,
+    client: &Client<'_>,
+    event: InboundEvent,
+    earlier: Option<&str>,
+) -> Result<Outcome, Error> {
     let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
     let session = visitor_of(account, &from.user).session;
     let is_old = host.takeover(session).follows(at_ms) || predates(account, at_ms);
-    let device = if is_old { DEVICE_WITHOUT_BOTS } else { DEVICE };
+    let device = earlier.unwrap_or(if is_old { DEVICE_WITHOUT_BOTS } else { DEVICE });
     match content {
         Content::Message { text, files } => {
             let text = if text.trim().is_empty() { "" } else { text.as_str() };
@@ -280,7 +291,8 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
             match change(host, account, session, edit).await {
                 // The edit arrived before the original and replaces it, or the original can no longer be changed.
                 Err(error) if !error.is_temporary() => {
-                    if !send_text(host, session, (Party::Visitor, device), &target, &text).await? {
+                    let is_stored = host.find_message(session, &derive_cid(&target)).await?.earlier.is_some();
+                    if is_stored || !send_text(host, session, (Party::Visitor, device), &target, &text).await? {
                         let text = format!("[Edit of an earlier message] {text}");
                         send_text(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS), &id, &text).await?;
                     }
@@ -351,7 +363,9 @@ async fn copy_or_defer(
             Some(error) => Err(error),
             None => store_file(host, site, session, &file, Err(full.detail)).await,
         },
-        result => result.map(|_| false),
+        Err(error) => Err(error),
+        // Erasure empties the queue, so only this lets the session recognize the file later.
+        Ok(_) => remember(host, session, DEVICE_QUEUED, &file.cid).await.map(|()| false),
     }
 }
 

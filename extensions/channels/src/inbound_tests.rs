@@ -157,3 +157,30 @@ fn an_empty_message_and_surplus_files_become_placeholders() {
     assert_eq!(messages[0], "channel-direct [Unsupported message] 0");
     assert!(messages.last().unwrap().contains("[2 more files could not be stored"), "{messages:?}");
 }
+
+#[test]
+fn a_message_that_is_delivered_again_after_a_restore_keeps_its_device() {
+    let fixture = fixture();
+    deliver(&fixture, "m1", 1_500, Content::text("hi")).unwrap();
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0 };
+    assert_eq!(deliver(&fixture, "m2", 1_600, Content::text("old")), Ok(Outcome::StoredWithoutReply));
+    fixture.host.state().responder = Some(Box::new(|call| {
+        let ShardCall::Propose(Command::Send { device, .. }) = call else { return None };
+        (device.as_str() != DEVICE).then(|| Err(Error::new(503, "another device would store it again")))
+    }));
+    assert_eq!(deliver(&fixture, "m1", 1_500, Content::text("hi")), Ok(Outcome::Duplicate));
+}
+
+#[test]
+fn a_message_that_its_platform_does_not_deliver_again_is_left_out() {
+    for (platform, age_ms, is_left_out) in
+        [("wechat", 0, true), ("feishu", 15_000, false), ("feishu", 25_000_000, true), ("whatsapp", 25_000_000, false)]
+    {
+        let fixture = Fixture::new(platform, &[]);
+        fixture.host.state().now_ms = 1 + age_ms;
+        fixture.host.state().moderation_error = Some(Error::new(429, "too fast"));
+        let result = deliver(&fixture, "m1", 1, Content::text("hi"));
+        let result = result.map(|outcome| matches!(outcome, Outcome::LeftOut(_))).map_err(|error| error.status);
+        assert_eq!(result, if is_left_out { Ok(true) } else { Err(429) }, "{platform}");
+    }
+}

@@ -84,6 +84,8 @@ pub struct Spec {
     pub has_buttons: fn(text: &str, choices: &[String]) -> bool,
     /// How often the leader of the site's desk polls, in case a callback was missed.
     pub poll_interval: Option<Duration>,
+    /// For platforms with few retries: from this age on, in milliseconds, a message may not be delivered again.
+    pub last_delivery_ms: Option<u64>,
 }
 
 impl Spec {
@@ -100,6 +102,7 @@ impl Spec {
         text_unit: TextUnit::Bytes,
         has_buttons: |_, _| false,
         poll_interval: None,
+        last_delivery_ms: None,
     };
 }
 

@@ -170,11 +170,11 @@ async fn retried_send_gets_the_first_result_of_the_filter() -> anyhow::Result<()
     ensure!(retry["ack"]["dup"] == true && retry["ack"]["text"] == "****", "{retry}");
 
     shop.add_plugin("risk", module(ENDLESS, &[])?, json!({ "on_filter_error": "reject" })).await?;
-    ensure!(send("failed").await?["error"]["code"] == "unavailable");
+    ensure!(send("failed").await?["error"]["code"] == "forbidden");
     ensure!(send("masked").await?["ack"]["dup"] == true);
     shop.put("/v1/plugins/risk", json!({ "on_filter_error": "pass" })).await?;
     ensure!(send("rejected").await?["error"]["code"] == "forbidden");
-    ensure!(send("failed").await?["ack"]["seq"] == 3);
+    ensure!(send("passed").await?["ack"]["seq"] == 3);
     ensure!(shop.texts(&visitor).await? == ["****", "****", "4111"]);
     Ok(())
 }

@@ -81,6 +81,16 @@ pub async fn deliver(
     stored
 }
 
+/// Tells agents that an automatic email to a genuine reply address was ignored, once a day.
+/// # Errors
+/// The reply address is not genuine. After a temporary error, deliver the email again.
+pub async fn note_automatic(host: &impl Host, to: &Conversation, reply: &Reply, reason: &str) -> Result<(), Error> {
+    verified_recipient(host, to, reply).await?;
+    let key = format!("ignored {} {reason}", epoch_day(host.now_ms()));
+    let text = format!("An email reply from {} was ignored: {reason}.", one_line(&reply.from));
+    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), &key, text).await
+}
+
 /// The address that the reply address was signed for: the visitor's current one, or else the sender's.
 async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) -> Result<String, Error> {
     let current = to.address.as_ref().map(Address::to_string);

@@ -19,7 +19,7 @@ mod reply_body;
 mod reply_text;
 mod thread;
 
-pub use delivery::{Conversation, DEVICE, Stored, deliver};
+pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
 pub use headers::{address, one_line};
 pub use incoming::Incoming;
 pub use intake::{Arrival, accept};

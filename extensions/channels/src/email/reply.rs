@@ -54,8 +54,8 @@ pub enum Wrapping {
 #[derive(Debug)]
 pub enum Received {
     Reply(Reply),
-    /// An automatic email, with the header that marks it.
-    Automatic(&'static str),
+    /// An automatic email, with the header that marks it. The reply is set if it has a sender and a reply address.
+    Automatic(&'static str, Option<Reply>),
 }
 
 /// A reply whose body has not been parsed yet.
@@ -81,17 +81,22 @@ impl From<LimitExceeded> for Error {
 pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
     let raw = extract_raw_email(body, wrapping)?;
     let email = Part::parse_email_header(&raw)?;
-    if let Some(header) = automatic(&email) {
-        return Ok(Received::Automatic(header));
+    let reply = read_reply(&email, &raw);
+    match automatic(&email) {
+        Some(header) => Ok(Received::Automatic(header, reply.ok())),
+        None => reply.map(Received::Reply),
     }
+}
+
+fn read_reply(email: &Part<'_>, raw: &Bytes) -> Result<Reply, Error> {
     let no_sender = || Error::new(400, "the body is not an email with a sender: send the raw message");
     let from = email.headers.from().and_then(|from| from.first()?.address()).ok_or_else(no_sender)?.to_owned();
     let no_recipient =
         || Error::new(400, "no recipient of the email is a reply address (reply+...@...) or a channel's mailbox");
-    let to = reply_address(&email).ok_or_else(no_recipient)?;
+    let to = reply_address(email).ok_or_else(no_recipient)?;
     // Each server adds headers, but the Message-ID stays.
-    let id = email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned);
-    Ok(Received::Reply(Reply { from, to, id, raw: raw.clone() }))
+    let id = email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(raw)), str::to_owned);
+    Ok(Reply { from, to, id, raw: raw.clone() })
 }
 
 /// The raw email in a request body.

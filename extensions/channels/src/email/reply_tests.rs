@@ -278,7 +278,7 @@ fn automatic_emails_are_not_replies() {
         "Content-Type: multipart/report; boundary=r",
     ] {
         let found = read(email(format!("{header}\n\nI am away.\n")).into(), &Wrapping::None);
-        assert!(matches!(found, Ok(Received::Automatic(_))), "{header}: {found:?}");
+        assert!(matches!(found, Ok(Received::Automatic(..))), "{header}: {found:?}");
     }
     assert_eq!(content("Auto-Submitted: no\nReturn-Path: <ada@example.org>\nPrecedence: normal\n\nHere").text, "Here");
 }

@@ -33,6 +33,8 @@ static SPEC: Spec = Spec {
     has_buttons: |text, choices| {
         (1..=3_000).contains(&text.trim().len()) && choices.iter().all(|choice| choice.chars().count() <= 100)
     },
+    // The last two retries come after about 1 and 7 hours.
+    last_delivery_ms: Some(2 * 3_600_000),
     ..Spec::DEFAULT
 };
 

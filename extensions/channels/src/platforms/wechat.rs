@@ -30,6 +30,8 @@ static SPEC: Spec = Spec {
     quota: Some(5),
     merges_texts: true,
     text_max: 2_048,
+    // All retries happen within 15 s.
+    last_delivery_ms: Some(0),
     ..Spec::DEFAULT
 };
 

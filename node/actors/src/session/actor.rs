@@ -124,8 +124,7 @@ impl SessionActorState {
         reply: ReplyGuard,
         arrived: Instant,
     ) {
-        let SessionArguments { session, shard, .. } = &*self.context;
-        let verdict = match self.filters.run(filters, (&**shard, *session), command, arrived).await {
+        let verdict = match self.filters.run(filters, self.context.session, command, arrived).await {
             Ok(verdict) => verdict,
             Err(refusal) => return reply.send(refusal),
         };

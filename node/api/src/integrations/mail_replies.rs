@@ -4,7 +4,10 @@
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
-use channels::email::{Arrival, Conversation, Received, SentText, Stored, Wrapping, deliver, extract_raw_email, read};
+use channels::email::{
+    Arrival, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email, note_automatic,
+    read,
+};
 use host::{Error, Host};
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -72,20 +75,32 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     }
     let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
         Received::Reply(reply) => reply,
-        Received::Automatic(header) => {
-            let ignored = Some(format!("the header {header} marks this email as automatic"));
-            return Ok(ReceivedView { ignored, ..ReceivedView::default() });
+        Received::Automatic(header, reply) => {
+            let reason = format!("the header {header} marks this email as automatic");
+            if let Some(reply) = reply {
+                let noted = match conversation_of(app, site, &reply).await {
+                    Ok((to, _)) => Box::pin(note_automatic(&host, &to, &reply, &reason)).await,
+                    Err(error) => Err(error),
+                };
+                // A refusal would make the mail server answer an automatic email with a bounce.
+                noted.err().filter(Error::is_temporary).map_or(Ok(()), Err)?;
+            }
+            return Ok(ReceivedView { ignored: Some(reason), ..ReceivedView::default() });
         }
     };
+    let (to, view) = conversation_of(app, site, &reply).await?;
+    let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
+    Ok(ReceivedView { session: Some(to.session), seq: Some(seq), dup, ignored: None })
+}
+
+async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result<(Conversation, SessionView), Error> {
     let unknown = |problem: Problem| match problem.status {
         404 => Problem::not_found("this site has no conversation for the reply address"),
         _ => problem,
     };
     let view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
     let (session, merged_into, address) = (view.session, view.merged_into, crate::gateway::emails::address_of(&view));
-    let to = Conversation { site, session, visitor: view.visitor, merged_into, address };
-    let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
-    Ok(ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None })
+    Ok((Conversation { site, session, visitor: view.visitor, merged_into, address }, view))
 }
 
 fn view_of(arrival: Arrival) -> Result<ReceivedView, Error> {

@@ -67,10 +67,13 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
         email.ignore_notification_from(mailer.from().as_ref());
     }
     let (from, is_relayed) = (sender(app, account).map(|from| from.to_string()).unwrap_or_default(), email.is_relayed);
-    let arrival = Box::pin(accept(&NodeHost(app.clone()), account, email, &from)).await;
+    let (host, received_ms) = (NodeHost(app.clone()), email.received_ms);
+    let arrival = Box::pin(accept(&host, account, email, &from)).await;
     let outcomes = match &arrival {
         Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
-        Ok(Arrival::Message(..)) if is_relayed => vec![Outcome::StoredWithoutReply],
+        Ok(Arrival::Message(session, _)) if is_relayed || host.takeover(*session).follows(received_ms) => {
+            vec![Outcome::StoredWithoutReply]
+        }
         Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],
         Ok(Arrival::Bounce(outcomes)) => outcomes.clone(),
         Ok(Arrival::Ignored(left_out) | Arrival::Refused(left_out, _)) => vec![Outcome::LeftOut(left_out.clone())],

@@ -1,38 +1,44 @@
 //! Runs a site's message filters at the shard's leader, before a send is proposed.
 //! Invariant: only the filtered text reaches the shard's log. So does a rejection, so a retried send gets the same
-//! result as the first attempt. A filter's failure is not logged, so a retry can succeed.
+//! result as the first attempt. Only channels and emails, which are filtered before any write too, outlast a failure.
 
 use super::{Plugin, Plugins};
 use chat::admission::{Message, text_of, with_text};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use lru::LruCache;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_sockets::calls::shards::refusal;
+use parking_lot::Mutex;
 use plugins::{Action, Hook, Input, OnFilterError, Session};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::peer::{Refused, ShardReply};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// A send that has waited this long for the filters is refused as overloaded, so that it frees its slot in the queues
 /// that all sites share.
 const WAIT_MAX: Duration = Duration::from_millis(500);
-/// From this version on, all nodes can read `Refused::FilterFailed`.
-const FILTER_FAILED_SINCE: u16 = 5;
-/// How long a sender waits after a filter has failed, in milliseconds.
-const FAILED_RETRY_MS: u32 = 5_000;
+/// After this time, a text on which a filter keeps failing is refused for good, so that later messages can follow.
+const FAILING_MAX: Duration = Duration::from_secs(3_600);
+/// The maximum number of such texts that a node remembers.
+const FAILING_TEXTS_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
+
+/// When a filter first failed on a text, by the hash of its session and the text.
+static FAILING: LazyLock<Mutex<LruCache<u64, Instant>>> =
+    LazyLock::new(|| Mutex::new(LruCache::sparse(FAILING_TEXTS_MAX)));
 
 /// Finds the filters for a session's actor.
 #[derive(Default)]
 pub struct Filters {
     /// Read once, and only in a cluster that has plug-ins.
     owner: Option<(SiteId, VisitorId)>,
-    /// The cluster's format version when the filters were last found.
-    version: u16,
 }
 
 /// The result of filtering a send.
@@ -56,7 +62,6 @@ impl Filters {
             self.owner = view.map(|view| (view.site, view.visitor));
         }
         let Some((site, _)) = self.owner else { return Vec::new() };
-        self.version = node.version();
         plugins.filters(node, site)
     }
 
@@ -70,24 +75,17 @@ impl Filters {
     pub async fn run(
         &self,
         filters: &[Arc<Plugin>],
-        (shard, session): (&Shard, SessionId),
+        session: SessionId,
         command: &Command,
         arrived: Instant,
     ) -> Result<Verdict, ShardReply> {
         let busy = || ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS };
         let (message, (_, visitor)) = Message::of(command).zip(self.owner).ok_or_else(busy)?;
         let wait = WAIT_MAX.checked_sub(arrived.elapsed()).ok_or_else(busy)?;
-        let is_retry = || shard.peek(|state, rows| state.has_answered(rows, session, &message)).unwrap_or(false);
         let filtered = match run(filters, (session, visitor), (message.from, message.kind, message.text), wait).await {
             Ok(text) => with_text(command.clone(), &text),
-            Err(Stop::Rejected) => None,
+            Err(Stop::Rejected | Stop::Failed) => None,
             Err(Stop::Busy) => return Err(busy()),
-            // The session repeats its first reply.
-            Err(Stop::Failed) if is_retry() => None,
-            Err(Stop::Failed) if self.version < FILTER_FAILED_SINCE => {
-                return Err(ShardReply::Overloaded { retry_after_ms: FAILED_RETRY_MS });
-            }
-            Err(Stop::Failed) => return Err(ShardReply::Refused(Refused::FilterFailed)),
         };
         let command = filtered.unwrap_or_else(|| message.rejection(session));
         Ok(Verdict { command, original: message.text.to_owned() })
@@ -129,7 +127,7 @@ impl PeerRequest for FilterRequest {
 
 impl Plugins {
     /// # Errors
-    /// 422: a filter rejects the text. 503: a filter has failed, or the filters are busy.
+    /// 422: a filter rejects the text, or keeps failing on it. 503: a filter has failed, or the filters are busy.
     pub async fn filter(&self, node: &ClusterNode, request: FilterRequest) -> Result<Option<String>, Problem> {
         let filters = self.filters(node, request.site);
         if filters.is_empty() {
@@ -137,10 +135,14 @@ impl Plugins {
         }
         let message = (Party::Visitor, if request.is_edit { "edit" } else { "message" }, request.text.as_str());
         let filtered = run(&filters, (request.session, request.visitor), message, WAIT_MAX).await;
+        let key = xxh3_64_with_seed(request.text.as_bytes(), request.session.0 as u64);
+        if filtered.is_ok() {
+            FAILING.lock().pop(&key);
+        }
         filtered.map(Some).map_err(|stop| match stop {
             Stop::Rejected => refusal(&Refused::Blocked),
-            Stop::Failed => refusal(&Refused::FilterFailed).of_kind("filter-failed"),
-            Stop::Busy => Problem::unavailable("the site's message filters are busy: try again"),
+            Stop::Failed => failure(key, Instant::now()),
+            Stop::Busy => Problem::unavailable("the site's message filters are busy: try again").of_kind("filter-busy"),
         })
     }
 
@@ -148,6 +150,16 @@ impl Plugins {
         let mut all = self.of_site(node, site);
         all.retain(|plugin| plugin.settings.on && plugin.settings.filter);
         all
+    }
+}
+
+/// The refusal of the text with this hash, on which a filter has just failed.
+fn failure(key: u64, now: Instant) -> Problem {
+    let first = *FAILING.lock().get_or_insert(key, || now);
+    if now.saturating_duration_since(first) < FAILING_MAX {
+        refusal(&Refused::FilterFailed).of_kind("filter-failed")
+    } else {
+        Problem::refused("a message filter kept failing on it for an hour")
     }
 }
 
@@ -201,4 +213,17 @@ fn stored_text(shard: &Shard, session: SessionId, seq: u64) -> Option<String> {
         _ => return None,
     };
     Some(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_on_which_a_filter_keeps_failing_is_refused_for_good() {
+        let start = Instant::now();
+        let statuses = [Duration::ZERO, FAILING_MAX / 2, FAILING_MAX].map(|time| failure(1, start + time).status);
+        assert_eq!(statuses, [503, 503, 422]);
+        assert_eq!(failure(2, start + FAILING_MAX).status, 503);
+    }
 }

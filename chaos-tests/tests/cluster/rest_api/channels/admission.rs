@@ -72,14 +72,14 @@ const RULES: [Rule; 7] = [
 
 /// The columns are in the order of [`RULES`].
 const MATRIX: [(Way, [Expected; 7]); 13] = [
-    (Way::Socket, [Stored, Refused, Masked, Later, Later, Stored, Refused]),
-    (Way::Sse, [Stored, Refused, Masked, Later, Later, Stored, Refused]),
-    (Way::Poll, [Stored, Refused, Masked, Later, Later, Stored, Refused]),
-    (Way::Edit, [Stored, Refused, Masked, Later, Later, Stored, Refused]),
-    (Way::Rating, [Stored, Refused, Masked, Later, Later, Stored, Refused]),
-    (Way::Rest, [Stored, Stored, Masked, Later, Later, Stored, Refused]),
-    (Way::Note, [Stored, Stored, Masked, Later, Later, Stored, Refused]),
-    (Way::Macro, [Stored, Stored, Masked, Later, Later, Stored, Refused]),
+    (Way::Socket, [Stored, Refused, Masked, Refused, Later, Stored, Refused]),
+    (Way::Sse, [Stored, Refused, Masked, Refused, Later, Stored, Refused]),
+    (Way::Poll, [Stored, Refused, Masked, Refused, Later, Stored, Refused]),
+    (Way::Edit, [Stored, Refused, Masked, Refused, Later, Stored, Refused]),
+    (Way::Rating, [Stored, Refused, Masked, Refused, Later, Stored, Refused]),
+    (Way::Rest, [Stored, Stored, Masked, Refused, Later, Stored, Refused]),
+    (Way::Note, [Stored, Stored, Masked, Refused, Later, Stored, Refused]),
+    (Way::Macro, [Stored, Stored, Masked, Refused, Later, Stored, Refused]),
     (Way::Channel, [Stored, Listed, Masked, Later, Later, Stored, Stored]),
     (Way::ChannelEdit, [Stored, Listed, Masked, Later, Later, Stored, Stored]),
     (Way::Email, [Stored, Listed, Masked, Later, Later, Stored, Stored]),

@@ -145,6 +145,7 @@ async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::R
     }
     let events = mailbox.events(mailbox.session).await?;
     ensure!(events.contains("reply from noa@work.example was refused") && !events.contains("holiday"), "{events}");
+    ensure!(events.contains("reply from noa@home.example was ignored"), "{events}");
     ensure!(std::fs::read_to_string(&cluster.node(1).log)?.contains("refused an inbound email"));
     Ok(())
 }

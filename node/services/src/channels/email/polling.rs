@@ -23,6 +23,8 @@ const FIRST_POLL_MS: u64 = 86_400_000;
 /// The maximum number of emails that wait for a retry, and the time between retries in milliseconds.
 const RETRIES_MAX: usize = 100;
 const RETRY_INTERVAL_MS: u64 = 600_000;
+/// From this format version on, every node keeps a cursor's `backlog`.
+const BACKLOG_SINCE: u16 = 5;
 
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -36,6 +38,29 @@ struct Cursor {
     /// The emails that failed individually, for example because of the sender's rate limit.
     retries: BTreeSet<u32>,
     retry_at_ms: u64,
+    /// The first and last UID of the failed emails for which `retries` had no room. All emails between them are read
+    /// again, and sessions drop those that they already have.
+    backlog: Option<(u32, u32)>,
+}
+
+impl Cursor {
+    fn defer(&mut self, uid: u32) {
+        if self.retries.len() < RETRIES_MAX {
+            self.retries.insert(uid);
+        } else {
+            self.backlog = Some(self.backlog.map_or((uid, uid), |(first, last)| (first.min(uid), last.max(uid))));
+        }
+    }
+
+    /// Moves as much of the backlog as fits into the retries.
+    fn refill(&mut self) {
+        while self.retries.len() < RETRIES_MAX
+            && let Some((first, last)) = self.backlog
+        {
+            self.retries.insert(first);
+            self.backlog = (first < last).then(|| (first + 1, last));
+        }
+    }
 }
 
 /// Stores the emails after the account's cursor. Does nothing if the account has no IMAP server.
@@ -90,24 +115,35 @@ impl Poll<'_> {
     }
 
     async fn read_after(&mut self, mut cursor: Cursor) -> Result<(), Error> {
-        let due = if now_ms() >= cursor.retry_at_ms { cursor.retries.clone() } else { BTreeSet::new() };
+        let is_due = now_ms() >= cursor.retry_at_ms;
+        if is_due {
+            cursor.refill();
+        }
+        let due = if is_due { cursor.retries.clone() } else { BTreeSet::new() };
         let retries: String = due.iter().map(|uid| format!("{uid},")).collect();
         let fetch = format!("UID FETCH {retries}{}:*", cursor.uid.saturating_add(1));
         let mut listed = self.inbox.list(&fetch).await.map_err(|error| self.failed(&error))?;
         // A range that ends with `*` always includes the last email.
         listed.retain(|uid, _| *uid > cursor.uid || due.contains(uid));
         cursor.retries.retain(|uid| !due.contains(uid) || listed.contains_key(uid));
+        if listed.is_empty() && !due.is_empty() {
+            self.save(&cursor).await?;
+        }
         for (uid, email) in listed {
             cursor.retries.remove(&uid);
             if let Err(error) = Box::pin(self.read(uid, email)).await {
                 if error.is_temporary() {
                     report(self.app, self.account, &format!("an email will be fetched again: {}", error.detail));
+                    let is_full = cursor.retries.len() >= RETRIES_MAX && self.app.cluster.version() < BACKLOG_SINCE;
                     // Without a leader, the emails keep their order and wait.
-                    if error.is_outage() || cursor.retries.len() >= RETRIES_MAX {
+                    if error.is_outage() || is_full {
                         return Err(error);
                     }
-                    cursor.retries.insert(uid);
-                    cursor.retry_at_ms = now_ms() + RETRY_INTERVAL_MS;
+                    cursor.defer(uid);
+                    // Otherwise a steady flood would postpone the next retry forever.
+                    if is_due {
+                        cursor.retry_at_ms = now_ms() + RETRY_INTERVAL_MS;
+                    }
                 } else {
                     let left_out = Outcome::LeftOut(LeftOut::without_sender(error.detail));
                     Box::pin(record(self.app, self.account, left_out)).await?;
@@ -155,4 +191,23 @@ fn describe(account: &LiveAccount, error: &ImapError) -> String {
 fn report(app: &Data<App>, account: &LiveAccount, detail: &str) -> Error {
     status::report_error(app, account, detail);
     Error::new(503, detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_deferred_email_of_a_flood_is_retried() {
+        let (mut cursor, mut retried) = (Cursor::default(), Vec::new());
+        for uid in 1..=250 {
+            cursor.defer(uid);
+        }
+        for _ in 0..3 {
+            cursor.refill();
+            assert!(cursor.retries.len() <= RETRIES_MAX);
+            retried.extend(std::mem::take(&mut cursor.retries));
+        }
+        assert_eq!((retried, cursor.backlog), ((1..=250).collect::<Vec<u32>>(), None));
+    }
 }
