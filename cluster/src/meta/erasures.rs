@@ -8,6 +8,7 @@ use super::rows::ErasureRow;
 use super::state::MetaState;
 use proto::ids::SessionId;
 use proto::log::command::{AccountChange, MetaCommand, SiteChange};
+use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 
@@ -41,6 +42,7 @@ impl MetaState {
             | MetaCommand::RemoveWebhook { .. }
             | MetaCommand::RemoveConnector { .. }
             | MetaCommand::RevokeApiKey { .. }
+            | MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { .. } }
             | MetaCommand::ConfigureSite { change: SiteChange::Closed { closed: true }, .. } => true,
             MetaCommand::ConfigureSite { site, .. } | MetaCommand::PutSignIn { owner: SignInOwner::Site(site), .. } => {
                 self.is_closed(*site)

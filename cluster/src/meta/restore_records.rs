@@ -54,6 +54,7 @@ impl MetaState {
             RestoreRecord::SiteErased { site } => {
                 self.erased_sites.insert(site, ErasureRow { at_ms: now_ms });
                 self.changed(Kind::ErasedSite, &site.0.to_be_bytes());
+                self.forget_removed_agents(site);
             }
             RestoreRecord::SignedOut { session } => {
                 self.change_visitor_access(now_ms, session, |row| row.signed_out_ms = now_ms);

@@ -87,6 +87,14 @@ impl MetaState {
         }
     }
 
+    /// Deletes the hashes by which the removed agents of an erased site were recognized.
+    pub fn forget_removed_agents(&mut self, site: SiteId) {
+        let removed: Vec<AgentId> = self.agents_of(site).filter(|agent| self.is_removed(*agent)).collect();
+        for agent in removed {
+            self.remove_sign_in(SignInOwner::Agent(agent));
+        }
+    }
+
     fn keep_identity(&mut self, owner: SignInOwner, row: SignInRow) {
         if row.identity.is_some() {
             self.sign_ins.insert(owner, SignInRow { record: EMPTY_RECORD.into(), ..row });
@@ -164,6 +172,20 @@ mod tests {
             assert_eq!(state.agent_with_identity(&identity), Some(AgentId(2)));
             assert!(!put(&mut state, ANN, 2, 1, Some([8; 32])), "the kept identity cannot be replaced");
         }
+    }
+
+    #[test]
+    fn erasing_a_site_forgets_its_removed_agents() {
+        use proto::model::restore_record::RestoreRecord;
+        let mut state = with_agents();
+        state.cluster.as_mut().unwrap().version = REMOVED_IDENTITIES_SINCE;
+        assert!(put(&mut state, ANN, 1, 1, Some([9; 32])));
+        let (agent, by) = (AgentId(1), ChangedBy::Operator);
+        state.apply(1, MetaCommand::ChangeAccount { agent, by, change: AccountChange::Removed });
+        let erased = MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site: SiteId(1) } };
+        assert!(state.sign_ins.contains_key(&ANN) && state.is_erasure(&erased));
+        state.apply(2, erased);
+        assert!(!state.sign_ins.contains_key(&ANN));
     }
 
     #[test]

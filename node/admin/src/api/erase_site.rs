@@ -47,9 +47,7 @@ pub struct SiteErased {
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
-    if app.cluster.version() >= RESTORE_RECORDS_SINCE {
-        propose(&app, MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site } }).await?;
-    }
+    record_erasure(&app, site).await?;
     let request = SessionsRequest {
         site: Some(site),
         state: None,
@@ -68,9 +66,18 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
     sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {
         remove_accounts(app, site).await?;
+        record_erasure(app, site).await?;
         clear_desk(app, site).await?;
     }
     Ok(Json(SiteErased { erased, next: found.next }))
+}
+
+/// Records the erasure for restores. This also deletes the identities of the agents who have been removed so far.
+async fn record_erasure(app: &App, site: SiteId) -> Result<(), Problem> {
+    if app.cluster.version() >= RESTORE_RECORDS_SINCE {
+        propose(app, MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site } }).await?;
+    }
+    Ok(())
 }
 
 /// Removes a site's agents and integrations, and their secrets.

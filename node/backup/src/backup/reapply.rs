@@ -128,6 +128,7 @@ fn remove_accounts(state: &mut MetaState, site: SiteId, now_ms: u64) {
     let agents: BTreeSet<AgentId> = state.agents_of(site).collect();
     state.reapply_suspensions(&agents, &BTreeSet::new());
     state.profiles.retain(|agent, _| !agents.contains(agent));
+    state.forget_removed_agents(site);
     state.sign_ins.remove(&SignInOwner::Site(site));
     for command in state.integration_removals(site) {
         state.apply(now_ms, command);
