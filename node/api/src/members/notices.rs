@@ -8,6 +8,7 @@ use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
+use node_base::sign_in::Login;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::auth::credentials::Credential;
@@ -64,13 +65,13 @@ pub struct PushKeys {
     auth: String,
 }
 
-/// The agent, the generation of their account, and the name of the login.
-fn login_of(app: &App, caller: &Caller) -> Result<(AgentId, u32, String), Problem> {
+/// The caller's login, and its name.
+fn login_of(app: &App, caller: &Caller) -> Result<(Login, String), Problem> {
     if ItemKind::PushSubscription.version() > app.cluster.version() {
         return Err(Problem::unavailable(UPGRADE_PENDING_TEXT));
     }
     match caller.credential {
-        Credential::Login(login) => Ok((login.agent, login.generation, notices::login_text(&login.token))),
+        Credential::Login(login) => Ok((login, notices::login_text(&login.token))),
         _ => Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot receive push notifications")),
     }
 }
@@ -80,7 +81,7 @@ fn no_leader() -> Problem {
 }
 
 pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
-    let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
     let found = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some(PushView { key, on: notices::has(&node, site, agent, &login).await? })
@@ -90,7 +91,7 @@ pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
 
 /// Stores the browser's subscription, and notifies every node that the agent has enabled notifications.
 pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
-    let (agent, generation, login) = login_of(&app, &caller)?;
+    let (Login { agent, generation, proof, .. }, login) = login_of(&app, &caller)?;
     let (site, node) = (caller.site, app.cluster.clone());
     let PushBody { endpoint, keys: PushKeys { p256dh, auth }, .. } = body.into_inner();
     let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
@@ -103,7 +104,8 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     if BrowserKeys::parse(&p256dh, &auth).is_none() {
         return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
     }
-    let browser = Browser { agent, login, generation, since_ms: now_ms(), endpoint, p256dh, auth };
+    let proof = proof.map(|proof| proof.name().to_owned());
+    let browser = Browser { agent, login, generation, proof, since_ms: now_ms(), endpoint, p256dh, auth };
     let stored = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some((key, notices::allow(&node, site, &browser).await))
@@ -115,7 +117,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
 }
 
 pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
-    let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
     let removed = app.on_cluster_runtime(async move { notices::forbid(&node, site, agent, &login).await });
     done(removed.await.unwrap_or(ShardReply::Unknown))?;
     Ok(HttpResponse::NoContent().finish())

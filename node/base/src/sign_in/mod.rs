@@ -1,5 +1,5 @@
 //! Decides whether the way in which an agent obtained a token still satisfies the account and the site.
-//! Invariant: requests, streams and sockets all use [`Login::standing`].
+//! Invariant: requests, streams, sockets and push notifications all use [`standing_of`].
 
 pub mod records;
 
@@ -39,28 +39,37 @@ impl Login {
     }
 
     pub fn standing(&self, state: &MetaState) -> Standing {
-        let Some(row) = state.logged_in(self.agent, self.generation) else { return Standing::Ended };
-        if self.proof == Some(Proof::Factor) || state.version() < PROOF_SINCE {
-            return Standing::Valid;
-        }
-        let account = parse::<Account>(state, SignInOwner::Agent(self.agent));
-        let (Ok(account), Ok(policy)) = (account, parse::<Policy>(state, SignInOwner::Site(row.site))) else {
-            return Standing::Ended;
-        };
-        if account.record.factors.any() {
-            let is_valid = self.proof.is_none() || self.has_passed_factor(&account.record);
-            return if is_valid { Standing::Valid } else { Standing::Ended };
-        }
-        // The provider's second factor counts only while the account is linked, which limits how long a login lasts.
-        let proof =
-            self.proof.filter(|proof| *proof != Proof::ProviderFactor || is_linked(state, row.site, self.agent));
-        if policy.record.accepts(proof) { Standing::Valid } else { Standing::MustEnroll }
+        standing_of(state, (self.agent, self.generation), self.proof, login_name(&self.token))
     }
 
     /// Whether the login is known to have passed a factor of the account: at sign-in, or by adding the first one.
     pub fn has_passed_factor(&self, account: &Account) -> bool {
         self.proof == Some(Proof::Factor) || account.enrolled_by == Some(login_name(&self.token))
     }
+}
+
+/// The standing of the login with this name, for a caller that does not have its token.
+pub fn standing_of(
+    state: &MetaState,
+    (agent, generation): (AgentId, u32),
+    proof: Option<Proof>,
+    name: u64,
+) -> Standing {
+    let Some(row) = state.logged_in(agent, generation) else { return Standing::Ended };
+    if proof == Some(Proof::Factor) || state.version() < PROOF_SINCE {
+        return Standing::Valid;
+    }
+    let account = parse::<Account>(state, SignInOwner::Agent(agent));
+    let (Ok(account), Ok(policy)) = (account, parse::<Policy>(state, SignInOwner::Site(row.site))) else {
+        return Standing::Ended;
+    };
+    if account.record.factors.any() {
+        let is_valid = proof.is_none() || account.record.enrolled_by == Some(name);
+        return if is_valid { Standing::Valid } else { Standing::Ended };
+    }
+    // The provider's second factor counts only while the account is linked, which limits how long a login lasts.
+    let proof = proof.filter(|proof| *proof != Proof::ProviderFactor || is_linked(state, row.site, agent));
+    if policy.record.accepts(proof) { Standing::Valid } else { Standing::MustEnroll }
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ use crate::calls::ask::ask_leader;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
+use node_base::sign_in::{Standing, standing_of};
+use node_base::util::secrets::Proof;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target, TokenHash};
 use proto::model::agent::login_name;
@@ -28,6 +30,9 @@ pub struct Browser {
     pub login: String,
     /// The generation of the account at that login.
     pub generation: u32,
+    /// The name of the proof in that login's token, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proof: Option<String>,
     /// When notifications were enabled, in milliseconds since 1970.
     pub since_ms: u64,
     /// The URL at the browser's push service. Anyone who knows it can send to it, so it is not logged.
@@ -51,6 +56,14 @@ impl Browser {
     fn is_revoked_in(&self, state: &MetaState) -> bool {
         let is_deactivated = state.agents.contains_key(&self.agent) && state.active_agent(self.agent).is_none();
         is_deactivated || state.generation(self.agent) > self.generation
+    }
+
+    /// Whether the login satisfies the account's and the site's rules for second factors. That can change back, so a
+    /// browser that fails this is kept.
+    fn is_allowed_in(&self, state: &MetaState) -> bool {
+        let proof = Proof::ALL.into_iter().find(|proof| self.proof.as_deref() == Some(proof.name()));
+        let name = u64::from_str_radix(&self.login, 16);
+        name.is_ok_and(|name| standing_of(state, (self.agent, self.generation), proof, name) == Standing::Valid)
     }
 }
 
@@ -160,7 +173,7 @@ pub async fn with_login(node: &ClusterNode, site: SiteId, agent: AgentId, browse
     for browser in ended {
         put(node, site, browser.name(), None).await;
     }
-    valid
+    valid.into_iter().filter(|browser| node.with_meta(|state| browser.is_allowed_in(state)) == Some(true)).collect()
 }
 
 /// The agents with a browser at the desks that this node leads. Removes the browsers of accounts that were suspended,
@@ -196,6 +209,7 @@ mod tests {
             agent: AgentId(agent),
             login: format!("{login:016x}"),
             generation: 0,
+            proof: None,
             since_ms: login,
             endpoint: endpoint.into(),
             p256dh: String::new(),
@@ -213,6 +227,24 @@ mod tests {
         assert!(logins(&browser(1, 5, "new")).is_empty(), "the same login has another endpoint");
         assert_eq!(logins(&browser(1, 11, "7")), [7], "the same browser has another login");
         assert_eq!(logins(&browser(3, 11, "theirs")), [0], "another agent uses the same browser");
+    }
+
+    #[test]
+    fn a_login_without_a_required_factor_gets_no_notifications() {
+        use proto::log::command::{MetaCommand, NodeAddress};
+        use proto::model::sign_in::{SignInOwner, SignInRow};
+        let address = NodeAddress { peer: String::new(), client: String::new(), admin: String::new() };
+        let (mut state, admin_token, admin_password) = (MetaState::default(), [1; 32], String::new());
+        state.apply(1, MetaCommand::Bootstrap { cluster: 1, shards: 1, address, admin_token, admin_password });
+        state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() });
+        state.cluster.as_mut().unwrap().version = node_base::sign_in::PROOF_SINCE;
+        let browsers = [None, Some(Proof::Password), Some(Proof::Factor)]
+            .map(|proof| Browser { proof: proof.map(|proof| proof.name().to_owned()), ..browser(1, 1, "url") });
+        assert!(browsers.iter().all(|browser| browser.is_allowed_in(&state)));
+        let record = r#"{"require_second_factor":true}"#.to_owned();
+        let row = SignInRow { revision: 1, writer: [0; 32], identity: None, record };
+        state.sign_ins.insert(SignInOwner::Site(SiteId(1)), row);
+        assert_eq!(browsers.map(|browser| browser.is_allowed_in(&state)), [false, false, true]);
     }
 
     #[test]
