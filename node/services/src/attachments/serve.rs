@@ -8,6 +8,7 @@ use crate::app::App;
 use crate::auth::access::{Access, Scope};
 use crate::auth::caller::caller_of;
 use crate::auth::visitor_login;
+use crate::http::request_budget::{Pool, set_pool};
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError};
@@ -103,6 +104,7 @@ async fn serve(
     signed: UrlSignature,
 ) -> Result<HttpResponse, Problem> {
     let state = authorize(&app, request, &wanted, signed).await?;
+    set_pool(request, Pool::Downloads);
     let bytes = match wanted.variant {
         Variant::Whole => state.attachment.bytes,
         Variant::Thumbnail => u64::from(state.attachment.thumbnail),

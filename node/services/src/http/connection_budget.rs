@@ -103,7 +103,8 @@ impl State {
 pub(super) enum Use {
     /// An authenticated request or a WebSocket.
     Trusted,
-    /// An event stream or a long poll. Anyone can open these, so they protect only a connection with small buffers.
+    /// An event stream, a long poll or a download. Anyone can open these, so they protect only a connection with small
+    /// buffers.
     Chat,
 }
 

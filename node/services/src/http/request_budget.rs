@@ -34,7 +34,7 @@ const FIELD_BYTES: usize = 128;
 const BYTES_MAX: (usize, usize) = (256 << 20, 32 << 20);
 /// The budget for each socket that the node accepts.
 const SOCKET_BYTES: usize = 32 << 10;
-/// The size of each reserve, for the listener and for one public address.
+/// The size of each reserve and of the budget for downloads, for the listener and for one public address.
 const RESERVE_BYTES_MAX: (usize, usize) = (32 << 20, 2 << 20);
 /// The limit for one credential within a reserve.
 const TOKEN_BYTES_MAX: usize = 1 << 20;
@@ -53,6 +53,8 @@ pub enum Pool {
     Authenticated,
     /// Long polls and event streams that carry a socket. They stay open, so their budget follows the socket limits.
     Sockets,
+    /// Authorized downloads of attachments. They can be slow, so they protect their connection while they fit here.
+    Downloads,
 }
 
 /// Anyone can invent a credential or open a chat, so each kind has a reserve of its own.
@@ -180,7 +182,7 @@ impl RequestBudget {
     fn bytes_max(&self, pool: Pool, holder: Holder) -> usize {
         let (node, address) = match pool {
             Pool::Anonymous | Pool::Authenticated => BYTES_MAX,
-            Pool::Reserve(_) => RESERVE_BYTES_MAX,
+            Pool::Reserve(_) | Pool::Downloads => RESERVE_BYTES_MAX,
             Pool::Sockets => (SOCKETS_MAX * SOCKET_BYTES, self.sockets_per_address.saturating_mul(SOCKET_BYTES)),
         };
         match (holder, pool) {
@@ -240,7 +242,7 @@ impl OpenRequest {
         match self.pool.get() {
             Pool::Anonymous | Pool::Reserve(_) => None,
             Pool::Authenticated => Some(Use::Trusted),
-            Pool::Sockets => Some(Use::Chat),
+            Pool::Sockets | Pool::Downloads => Some(Use::Chat),
         }
     }
 
@@ -392,6 +394,21 @@ mod tests {
         let invented = open_as(chat_of("invented")).unwrap();
         invented.move_to(Pool::Sockets);
         assert_eq!(invented.pool.get(), Pool::Anonymous);
+    }
+
+    #[test]
+    fn a_download_outlasts_a_flood_of_connections() {
+        use super::super::connection_budget::TLS_BYTES;
+        let budget = budget();
+        let start = || {
+            let (connection, closes) = budget.open_connection(None, TLS_BYTES);
+            let request = actix_web::test::TestRequest::default().to_http_request();
+            (budget.open_http(request.head(), Some(&connection)).unwrap(), closes.handle())
+        };
+        let ((download, of_download), (_other, of_other)) = (start(), start());
+        download.move_to(Pool::Downloads);
+        let _flood: Vec<_> = (0..5_000).map(|_| budget.open_connection(None, TLS_BYTES)).collect();
+        assert!(!of_download.is_aborted() && of_other.is_aborted());
     }
 
     #[test]
