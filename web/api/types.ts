@@ -41,7 +41,7 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted' | 'identity'>
+  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted'>
 
 /** The account through which a visitor writes, and the platform's limits on replies. */
 export type ChannelLink = SiteSchema<'ChannelLinkView'>

@@ -14,16 +14,6 @@ test.each([
   expect(fillVariables(text, values)).toBe(filled)
 })
 
-test('verified values win over attributes and page data', () => {
-  const verified = {
-    identity: { user: 'u17', name: null, email: 'mia@home.example' },
-    attributes: { visitor: { name: 'Mia', email: 'bob@other.example' } },
-    facts: [{ name: 'user', value: 'bob' }],
-  } as unknown as ConversationView
-  const text = '{{visitor.user}} {{visitor.name}} {{visitor.email}}'
-  expect(fillVariables(text, { ...values, view: verified })).toBe('u17 Mia mia@home.example')
-})
-
 test('unfilled visitor variables are found, except in code', () => {
   expect(findUnfilled('Hi {{visitor.name}}')).toEqual({ variable: '{{visitor.name}}', from: 3, to: 19 })
   expect(findUnfilled('Write `{{visitor.name}}` or {{total}}')).toBeNull()

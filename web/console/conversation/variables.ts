@@ -14,18 +14,12 @@ const VARIABLE = /\{\{([^{}|]{0,256})(?:\|([^{}]{0,256}))?\}\}/g
 /** Code is skipped, so that an agent can still send a template as an example. */
 const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*visitor\.[^{}|]{1,256}\}\})/g
 
-/** A value of the verified identity wins over attributes and page data. */
-function visitorValue(view: ConversationView, name: string): string | null {
-  const signed = name === 'user' || name === 'name' || name === 'email' ? view.identity?.[name] : null
-  return signed ?? factOf(view, name)
-}
-
 export function fillVariables(text: string, { view, site, displayName, username }: VariableValues): string {
   return text.replace(VARIABLE, (variable, spacedName: string, spacedFallback?: string) => {
     const [name, fallback] = [spacedName.trim(), spacedFallback?.trim()]
     if (name === 'site') return site
     if (name === 'agent.name') return displayName || fallback || username
-    const value = view && name.startsWith('visitor.') ? visitorValue(view, name.slice('visitor.'.length)) : null
+    const value = view && name.startsWith('visitor.') ? factOf(view, name.slice('visitor.'.length)) : null
     return value ?? fallback ?? variable
   })
 }

@@ -28,6 +28,10 @@ async fn typed_address_never_replaces_the_verified_one() -> anyhow::Result<()> {
     let view = shop.get(&mia.path("")).await?;
     ensure!(view["identity"] == identity, "{view}");
     ensure!(view["attributes"]["conversation"]["email"] == "bob@other.example", "{view}");
+    shop.put(&format!("/v1/customers/{}", mia.session), json!({ "email": "mia@work.example" })).await?;
+    shop.put("/v1/canned/to", json!({ "text": "{{visitor.email}}" })).await?;
+    let filled = shop.get(&mia.path("/canned/to")).await?;
+    ensure!(filled["text"] == "mia@work.example", "variables must show an agent's correction: {filled}");
     mia.close().await?;
 
     let receiver = Receiver::start("127.0.0.1").await?;

@@ -293,12 +293,12 @@ pub async fn inspect(
 }
 
 impl Conversation {
-    /// The value of the variable `visitor.NAME`: from the verified identity, else an attribute, else the page's data.
+    /// The value of the variable `visitor.NAME`: an attribute, else the page's data. Attributes have the verified values,
+    /// with the corrections of agents.
     pub fn visitor_value(&self, name: &str) -> Option<String> {
-        let signed = self.identity.as_ref().and_then(|identity| identity.get(name));
         let attribute = self.attributes.visitor.get(name).map(String::as_str);
         let fact = self.facts.iter().find(|fact| fact.name == name).map(|fact| fact.value.as_str());
-        signed.or(attribute).or(fact).map(str::to_owned)
+        attribute.or(fact).map(str::to_owned)
     }
 
     fn of(session: SessionId, view: chat::SessionView) -> Conversation {
