@@ -15,6 +15,10 @@ test('turning retention on preselects every switch that the user has not set', (
   expect(withRetention(off, 0, new Set())).toEqual(off)
 })
 
+test('nothing is preselected before the upgrade is finalized', () => {
+  expect(withRetention({ retention_days: 0 }, 90, new Set())).toEqual({ retention_days: 90 })
+})
+
 test('changing an existing retention period turns nothing on', () => {
   expect(withRetention({ ...off, retention_days: 365 }, 90, new Set())).toEqual({ ...off, retention_days: 90 })
 })

@@ -1,5 +1,5 @@
 // The rules of the retention form for the data that expires besides conversations.
-import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
 export const EXPIRY_SWITCHES = [
   'expire_conversation_attributes',
@@ -9,7 +9,12 @@ export const EXPIRY_SWITCHES = [
 ] as const
 
 export type ExpirySwitch = (typeof EXPIRY_SWITCHES)[number]
-export type Expiry = SiteResponse<'SettingsView', 'retention_days' | ExpirySwitch>
+export type Expiry = SiteResponse<'SettingsView', 'retention_days'> & Pick<SiteSchema<'SettingsView'>, ExpirySwitch>
+
+/** The settings have no switches until the upgrade is finalized. */
+export function availableSwitches(settings: Expiry): ExpirySwitch[] {
+  return EXPIRY_SWITCHES.filter(name => settings[name] !== undefined)
+}
 
 /**
  * The edits for a new retention period. Turning retention on preselects every switch, except those that the user has
@@ -17,7 +22,7 @@ export type Expiry = SiteResponse<'SettingsView', 'retention_days' | ExpirySwitc
  */
 export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
   const isTurnedOn = saved.retention_days === 0 && days > 0
-  const others = EXPIRY_SWITCHES.filter(name => !chosen.has(name))
+  const others = availableSwitches(saved).filter(name => !chosen.has(name))
   return { retention_days: days, ...Object.fromEntries(others.map(name => [name, isTurnedOn || saved[name]])) }
 }
 

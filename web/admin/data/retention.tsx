@@ -6,7 +6,7 @@ import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
-import { activeSwitches, EXPIRY_SWITCHES, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
+import { activeSwitches, availableSwitches, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
 import { StorageUse } from './storage-use.tsx'
 
 type Settings = Expiry & SiteResponse<'SettingsView', Days | 'archive_files_after_hours'>
@@ -38,6 +38,7 @@ function Form({ settings }: { settings: Settings }) {
   const t = useWords()
   const site = useSite()
   const [chosen, setChosen] = useState<ReadonlySet<ExpirySwitch>>(new Set())
+  const switches = availableSwitches(settings)
   const save = async (value: Settings) => {
     const isShorter =
       value.retention_days > 0 && !(settings.retention_days <= value.retention_days && settings.retention_days > 0)
@@ -55,7 +56,7 @@ function Form({ settings }: { settings: Settings }) {
     const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value
     return site.write('PUT', 'settings', {
       retention_days,
-      ...Object.fromEntries(EXPIRY_SWITCHES.map(name => [name, value[name]])),
+      ...Object.fromEntries(switches.map(name => [name, value[name]])),
       archive_after_days,
       archive_files_after_hours,
       login_idle_days,
@@ -76,12 +77,12 @@ function Form({ settings }: { settings: Settings }) {
         value={String(value.retention_days)}
         onText={days => change(withRetention(settings, Number(days), chosen))}
       />
-      {EXPIRY_SWITCHES.filter(name => value.retention_days > 0 || name === 'expire_empty_sessions').map(name => (
+      {switches.filter(name => value.retention_days > 0 || name === 'expire_empty_sessions').map(name => (
         <Switch
           key={name}
           label={t(`retention.${name}`)}
           hint={t(`retention.${name}_hint`)}
-          isOn={value[name]}
+          isOn={value[name] === true}
           onSwitch={isOn => {
             setChosen(new Set([...chosen, name]))
             change({ [name]: isOn })

@@ -1495,10 +1495,10 @@ export interface components {
         readonly SettingsView: {
             readonly archive_after_days: number;
             readonly archive_files_after_hours?: number | null;
-            readonly expire_conversation_attributes: boolean;
-            readonly expire_empty_sessions: boolean;
-            readonly expire_form_answers: boolean;
-            readonly expire_inactive_customers: boolean;
+            readonly expire_conversation_attributes?: boolean | null;
+            readonly expire_empty_sessions?: boolean | null;
+            readonly expire_form_answers?: boolean | null;
+            readonly expire_inactive_customers?: boolean | null;
             readonly identity: components["schemas"]["Identity"];
             readonly identity_keys: readonly string[];
             readonly keep_logins_of_removed_keys: boolean;

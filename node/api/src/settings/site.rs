@@ -101,10 +101,18 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<u
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SettingsView {
     pub retention_days: u32,
-    pub expire_conversation_attributes: bool,
-    pub expire_form_answers: bool,
-    pub expire_inactive_customers: bool,
-    pub expire_empty_sessions: bool,
+    /// Omitted until the upgrade is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expire_conversation_attributes: Option<bool>,
+    /// Omitted until the upgrade is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expire_form_answers: Option<bool>,
+    /// Omitted until the upgrade is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expire_inactive_customers: Option<bool>,
+    /// Omitted until the upgrade is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expire_empty_sessions: Option<bool>,
     pub archive_after_days: u32,
     /// Hours after which files are moved to the archive, or null if they stay on the nodes.
     pub archive_files_after_hours: Option<u32>,
@@ -123,7 +131,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> 
 pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     let config = state.site_configs.get(&site).copied().unwrap_or_default();
     let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
-    let expires = |kind| state.expiry_since_ms(site, kind).is_some();
+    let expires = |kind| (state.version() >= EXPIRY_SINCE).then(|| state.expiry_since_ms(site, kind).is_some());
     SettingsView {
         retention_days: config.retention_days,
         expire_conversation_attributes: expires(ExpiryKind::ConversationAttributes),
