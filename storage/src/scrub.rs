@@ -53,6 +53,23 @@ impl ScrubMark {
         Ok(marks)
     }
 
+    /// Marks all rows of these replicas, once in the life of a database. Earlier releases erased rows without a mark.
+    /// # Errors
+    /// `NoSpace`, `Io`, `Corrupt`.
+    pub fn add_initial(engine: &dyn Engine, replicas: &[(ReplicaId, Erasure)]) -> Result<(), StorageError> {
+        // The bare prefix records that this was done.
+        if engine.get(Family::State, &MARKS)?.is_some() {
+            return Ok(());
+        }
+        let mut batch = Batch::new();
+        batch.put_owned(Family::State, &MARKS, vec![1]);
+        for &(replica, erasure) in replicas {
+            let base = replica.0.to_be_bytes();
+            put_mark(&mut batch, engine, (replica, base.as_slice()), erasure, &[Vec::new()]);
+        }
+        engine.write(batch, Durability::Buffered)
+    }
+
     fn parse(key: &[u8]) -> Option<ScrubMark> {
         let (replica, rest) = key.get(MARKS.len()..)?.split_first_chunk::<4>()?;
         let (at_ms, rest) = rest.split_first_chunk::<8>()?;

@@ -9,7 +9,7 @@ use proto::ids::ReplicaId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{Engine, Scrub, ScrubMark, StorageError};
+use storage::{Engine, Erasure, Scrub, ScrubMark, StorageError};
 use tokio::time::Instant;
 
 /// How often the marks are read between two rounds.
@@ -21,6 +21,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 impl ClusterNode {
     pub(super) async fn scrub_loop(self: Arc<Self>) {
         let period = self.compaction.scrub_every();
+        tokio::time::sleep(period / CHECKS_PER_ROUND).await;
+        if let Err(error) = self.mark_earlier_erasures().await {
+            tracing::warn!(error, "failed to schedule the removal of old erased data: the next start tries again");
+        }
         loop {
             tokio::time::sleep(period / CHECKS_PER_ROUND).await;
             let began = Instant::now();
@@ -32,6 +36,19 @@ impl ClusterNode {
             }
             tokio::time::sleep_until(began + period).await;
         }
+    }
+
+    /// Schedules one scrub of all replicas, for the content that earlier releases erased.
+    async fn mark_earlier_erasures(&self) -> Result<(), String> {
+        let at_ms = crate::shard::now_ms();
+        let replicas: Vec<(ReplicaId, Erasure)> = self
+            .running()
+            .iter()
+            .map(|one| (one.group.replica, one.group.core.checkpoint_index()))
+            .filter(|(_, index)| *index > 0)
+            .map(|(replica, index)| (replica, Erasure { at_ms, log_end: index + 1, can_wait: true }))
+            .collect();
+        self.with_engine(move |engine| ScrubMark::add_initial(engine, &replicas)).await
     }
 
     /// Scrubs the erasures that are due. Returns false if there are none.

@@ -141,6 +141,22 @@ fn a_mark_survives_a_restart_and_waits_for_the_log_and_for_views() {
 }
 
 #[test]
+fn rows_that_were_erased_without_a_mark_are_scrubbed_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    let (table, _) = StateTable::open(engine.clone(), REPLICA).unwrap();
+    table.checkpoint(vec![(b"k".to_vec(), Some(b"erased-text".to_vec()))], Vec::new()).unwrap();
+    engine.flush_all().unwrap();
+    table.checkpoint(vec![(b"k".to_vec(), None)], Vec::new()).unwrap();
+    let replicas = [(REPLICA, Erasure::default())];
+    ScrubMark::add_initial(&*engine, &replicas).unwrap();
+    begin(&engine).unwrap().run(&*engine).unwrap();
+    wait_until_gone(&engine, "erased-text");
+    ScrubMark::add_initial(&*engine, &replicas).unwrap();
+    assert!(ScrubMark::list(&*engine).unwrap().is_empty());
+}
+
+#[test]
 fn replaced_and_removed_replicas_are_scrubbed() {
     for is_removed in [false, true] {
         let dir = tempfile::tempdir().unwrap();
