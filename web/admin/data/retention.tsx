@@ -77,18 +77,20 @@ function Form({ settings }: { settings: Settings }) {
         value={String(value.retention_days)}
         onText={days => change(withRetention(settings, Number(days), chosen))}
       />
-      {switches.filter(name => value.retention_days > 0 || name === 'expire_empty_sessions').map(name => (
-        <Switch
-          key={name}
-          label={t(`retention.${name}`)}
-          hint={t(`retention.${name}_hint`)}
-          isOn={value[name] === true}
-          onSwitch={isOn => {
-            setChosen(new Set([...chosen, name]))
-            change({ [name]: isOn })
-          }}
-        />
-      ))}
+      {switches
+        .filter(name => value.retention_days > 0 || name === 'expire_empty_sessions')
+        .map(name => (
+          <Switch
+            key={name}
+            label={t(`retention.${name}`)}
+            hint={t(`retention.${name}_hint`)}
+            isOn={value[name] === true}
+            onSwitch={isOn => {
+              setChosen(new Set([...chosen, name]))
+              change({ [name]: isOn })
+            }}
+          />
+        ))}
       {FIELDS.map(([name, label, hint]) => (
         <TextField
           key={name}
