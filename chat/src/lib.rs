@@ -49,7 +49,7 @@ pub use session::session_of;
 pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;
 pub use site::resources::{check_personal_limits, resource_owner};
-pub use state::backup_rows::without_secrets;
+pub use state::backup_rows::is_backed_up;
 pub use state::kinds::{Kind as RowKind, item_lifecycle};
 pub use state::reads::{AgentView, BotView, CursorView, DeskView, OpenView, SeatView, SessionView};
 pub use state::restore::{HighestIds, Reconciled, Reconciliation, read_header};

@@ -272,14 +272,8 @@ impl Packer {
                     Err(error) => failed = Some(error.to_string()),
                 }
             }
-            match chat::without_secrets(key, value) {
-                Ok(value) => {
-                    let is_full = value.is_some_and(|value| self.open.push(key, &value));
-                    if is_full {
-                        self.seal(&mut out);
-                    }
-                }
-                Err(error) => failed = Some(error.to_string()),
+            if chat::is_backed_up(key) && self.open.push(key, value) {
+                self.seal(&mut out);
             }
             Ok(())
         });
