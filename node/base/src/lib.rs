@@ -14,4 +14,5 @@ pub mod setup_link;
 pub mod shedding;
 pub mod sign_in;
 pub mod telemetry;
+pub mod unrecorded;
 pub mod util;

@@ -20,7 +20,6 @@ use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
-use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -48,7 +47,7 @@ async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Op
     let view = own(app, caller.site, session).await?;
     let command = Command::Block { session: view.session, until_ms };
     call_session(app, view.session, ShardCall::Propose(command)).await?;
-    record_for_restore(app, RestoreRecord::Blocked { session: view.session, until_ms: until_ms.unwrap_or(0) }).await;
+    record_for_restore(app, view.session, Some(until_ms.unwrap_or(0))).await;
     Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
 }
 
@@ -181,7 +180,7 @@ pub async fn end_logins(
     }
     for session in earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session) {
         call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
-        record_for_restore(&app, RestoreRecord::SignedOut { session }).await;
+        record_for_restore(&app, session, None).await;
     }
     Ok(HttpResponse::NoContent().finish())
 }

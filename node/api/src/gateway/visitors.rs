@@ -27,7 +27,6 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE, SignedIdentity};
-use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -238,7 +237,7 @@ pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(&app, shard, ShardCall::Propose(Command::Logout { session, token: hash })).await {
         ShardReply::Done if !is_made_up => {
-            record_for_restore(&app, RestoreRecord::SignedOut { session }).await;
+            record_for_restore(&app, session, None).await;
             HttpResponse::NoContent().finish()
         }
         ShardReply::Done | ShardReply::Refused(Refused::UnknownSession) => HttpResponse::NoContent().finish(),

@@ -8,6 +8,7 @@ use cluster::meta::{AccountRow, MetaState};
 use cluster::offline::Erasure;
 use cluster::shard::now_ms;
 use node_base::roles::Role;
+use node_base::unrecorded::{self, UNRECORDED_MAX, VisitorChange};
 use proto::ids::{AgentId, ClusterId, SessionId, SiteId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,9 @@ struct Erasures {
     /// Older builds did not write this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     snapshot: Option<Snapshot>,
+    /// The writer's sign-outs and blocks that the meta group lacks.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    unrecorded: BTreeSet<VisitorChange>,
 }
 
 /// The access rights at one position in the meta group's log.
@@ -52,6 +56,13 @@ pub struct Access {
     /// When each visitor was last signed out, and until when they are blocked.
     pub visitors: BTreeMap<SessionId, (u64, u64)>,
     pub visitors_dropped_until_ms: u64,
+}
+
+impl Access {
+    fn includes(&self, change: &VisitorChange) -> bool {
+        let (signed_out_ms, blocked_until_ms) = self.visitors.get(&change.session).copied().unwrap_or_default();
+        change.blocked_until_ms.map_or(signed_out_ms >= change.at_ms, |until_ms| blocked_until_ms >= until_ms)
+    }
 }
 
 /// The agents' access rights at a point in time.
@@ -97,6 +108,8 @@ pub struct ChangesSinceBackup {
     /// The newest snapshot from after the backup, of the backup's cluster and of each one that was restored later.
     /// All of them apply, so a test copy cannot hide a revocation in the original.
     pub snapshots: Vec<Snapshot>,
+    /// The sign-outs and blocks that the meta group did not record.
+    pub unrecorded: Vec<VisitorChange>,
     /// The number of lists that were found.
     pub lists: usize,
     /// When a list was last known to be complete, in milliseconds since 1970, or 0.
@@ -147,6 +160,7 @@ pub async fn since(place: &BackupLocation, backup: &BackupPoint) -> Result<Chang
     for path in list_paths(place, backup.name).await? {
         let list = read(place, &path).await?;
         since.lists += 1;
+        since.unrecorded.extend(list.unrecorded.iter().filter(|change| change.at_ms >= backup.started_ms));
         for session in list.sessions {
             let at_ms = since.erased.entry(session).or_default();
             *at_ms = list.erased_ms.get(&session).copied().max(*at_ms);
@@ -186,13 +200,17 @@ pub async fn write(
     index: u64,
     confirmed_ms: Option<u64>,
 ) -> Result<(), BackupError> {
-    let Erasures { mut sessions, mut erased_ms, snapshot, .. } = read(place, path).await?;
+    let Erasures { mut sessions, mut erased_ms, snapshot, mut unrecorded, .. } = read(place, path).await?;
+    // The node's queue is empty after a restart, so the list keeps what it had.
+    unrecorded.extend(&now.unrecorded);
+    let unrecorded = unrecorded.into_iter().rev().filter(|change| !now.access.includes(change));
+    let unrecorded = unrecorded.take(UNRECORDED_MAX).collect();
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
     let confirmed_ms = confirmed_ms.or(snapshot.map(|snapshot| snapshot.confirmed_ms)).unwrap_or(0);
     let snapshot = Some(Snapshot { lineage_ms: now.lineage_ms, index, confirmed_ms, access: now.access.clone() });
-    let list = Erasures { format: FORMAT, sessions, erased_ms, agents, snapshot };
+    let list = Erasures { format: FORMAT, sessions, erased_ms, agents, snapshot, unrecorded };
     place.put(path, serde_json::to_vec(&list).expect("the list is plain data")).await
 }
 
@@ -203,6 +221,7 @@ pub struct CurrentState {
     erased: BTreeMap<SessionId, u64>,
     agents: AgentAccess,
     access: Access,
+    unrecorded: Vec<VisitorChange>,
 }
 
 impl CurrentState {
@@ -215,7 +234,13 @@ impl CurrentState {
             visitors_dropped_until_ms: state.visitors_dropped_until_ms(),
         };
         let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
-        CurrentState { lineage_ms: lineage_ms(state), erased, agents: AgentAccess::of(state), access }
+        CurrentState {
+            lineage_ms: lineage_ms(state),
+            erased,
+            agents: AgentAccess::of(state),
+            access,
+            unrecorded: unrecorded::all(),
+        }
     }
 
     /// Whether the cluster was restored or recovered.
@@ -249,7 +274,7 @@ mod tests {
             let agents =
                 AgentAccess { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
             let sessions = [SessionId(1), SessionId(id)].into();
-            let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents), snapshot: None };
+            let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents), ..Erasures::default() };
             place.put(&list_path(cluster, node), serde_json::to_vec(&list).unwrap()).await.unwrap();
         }
         let changes = since(&place, &backup(0, 0, 0)).await.unwrap();
@@ -264,6 +289,23 @@ mod tests {
             matches!(since(&place, &backup(0, 0, 0)).await, Err(BackupError::Damaged(_))),
             "a damaged list must not undo erasures"
         );
+    }
+
+    #[tokio::test]
+    async fn unrecorded_sign_out_stays_listed_until_the_meta_group_has_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let change = VisitorChange { at_ms: 20, session: SessionId(1), blocked_until_ms: None };
+        // Without a quorum, then after a restart, and then with the record.
+        for (unrecorded, signed_out_ms, listed) in
+            [(vec![change], 10, vec![change]), (vec![], 10, vec![change]), (vec![], 30, vec![])]
+        {
+            let access = Access { visitors: [(SessionId(1), (signed_out_ms, 0))].into(), ..Access::default() };
+            let now = CurrentState { access, unrecorded, ..CurrentState::default() };
+            write(&place, &list_path(MINE, "n1"), &now, 5, None).await.unwrap();
+            assert_eq!(since(&place, &backup(15, 0, 5)).await.unwrap().unrecorded, listed);
+            assert!(since(&place, &backup(25, 0, 5)).await.unwrap().unrecorded.is_empty(), "the backup has it");
+        }
     }
 
     #[tokio::test]

@@ -75,6 +75,13 @@ impl Revocations {
                 *known = (known.0.max(*signed_out_ms), known.1.max(*blocked_until_ms));
             }
         }
+        for change in &since.unrecorded {
+            let known = visitors.entry(change.session).or_default();
+            match change.blocked_until_ms {
+                Some(until_ms) => known.1 = known.1.max(until_ms),
+                None => known.0 = known.0.max(change.at_ms),
+            }
+        }
         for (session, (signed_out_ms, blocked_until_ms)) in visitors {
             let known_ms = state.visitor_access.get(&session).map_or(0, |row| row.signed_out_ms);
             if signed_out_ms > known_ms || during_backup(signed_out_ms) {
@@ -169,6 +176,7 @@ mod tests {
     use super::super::erasures::Snapshot;
     use super::*;
     use cluster::meta::VisitorAccessRow;
+    use node_base::unrecorded::VisitorChange;
 
     const BACKUP: BackupPoint =
         BackupPoint { name: proto::ids::ClusterId(7), started_ms: 100, lineage_ms: 0, index: 9 };
@@ -193,9 +201,15 @@ mod tests {
             state.visitor_access.insert(SessionId(id), row);
             snapshot.access.visitors.insert(SessionId(id), (listed_ms, listed_ms * 2));
         }
-        let since = ChangesSinceBackup { snapshots: vec![snapshot], ..ChangesSinceBackup::default() };
+        let change = |id, blocked_until_ms| VisitorChange { at_ms: 150, session: SessionId(id), blocked_until_ms };
+        let unrecorded = vec![change(5, None), change(6, Some(500))];
+        let since = ChangesSinceBackup { snapshots: vec![snapshot], unrecorded, ..ChangesSinceBackup::default() };
         let found = Revocations::find(&state, &since, &BACKUP, 300);
-        assert_eq!(found.signed_out, BTreeSet::from([2, 3, 4].map(SessionId)));
-        assert_eq!(found.blocked, BTreeMap::from([(SessionId(4), 400)]), "the other blocks have ended");
+        assert_eq!(found.signed_out, BTreeSet::from([2, 3, 4, 5].map(SessionId)));
+        assert_eq!(
+            found.blocked,
+            BTreeMap::from([(SessionId(4), 400), (SessionId(6), 500)]),
+            "the other blocks have ended"
+        );
     }
 }

@@ -7,6 +7,7 @@ use super::{BackupError, BackupLocation};
 use cluster::meta::BACKUP_LOCATIONS_MAX;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
+use node_base::{isolation, unrecorded};
 use parking_lot::Mutex;
 use proto::log::command::MetaCommand;
 use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
@@ -51,6 +52,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
             changes.mark_unchanged();
         }
         update(&node, None, REFRESH_INTERVAL).await;
+        propose_unrecorded(&node).await;
         drop(node);
         match changes {
             Some(mut changes) => {
@@ -59,6 +61,17 @@ pub async fn watch(node: Weak<ClusterNode>) {
             }
             None => tokio::time::sleep(POLL_INTERVAL).await,
         }
+    }
+}
+
+/// Proposes the sign-outs and blocks that the meta group lacks, until one fails.
+async fn propose_unrecorded(node: &ClusterNode) {
+    for change in unrecorded::all() {
+        let command = MetaCommand::RecordForRestore { record: change.record() };
+        if Box::pin(node.meta_propose(command, POLL_INTERVAL)).await != MetaReply::Done {
+            return;
+        }
+        unrecorded::remove(change);
     }
 }
 
@@ -82,6 +95,9 @@ pub fn list_failures(node: &ClusterNode) -> BTreeMap<String, bool> {
 
 /// Writes the lists that have changed or are older than `age_max`. `new` is the location of a backup that begins.
 async fn update(node: &ClusterNode, new: Option<&str>, age_max: Duration) {
+    if isolation::is_active() {
+        return;
+    }
     let _permit = WRITER.acquire().await;
     let local = local_locations(node, new);
     let shared = node.with_meta(|state| state.backup_locations().to_vec()).unwrap_or_default();
