@@ -1,8 +1,8 @@
-//! Repeats sign-outs, blocks and the erasure of a site in a shard that is being restored.
+//! Repeats sign-outs, blocks, resets and the erasure of a site in a shard that is being restored.
 //! Invariant: nothing here gives anyone access that they lack in the backup.
 
 use super::{Erasure, OfflineError, ShardBuilder};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Command;
 use proto::model::desk::SiteRules;
 use proto::model::resources::ItemKind;
@@ -32,6 +32,25 @@ impl ShardBuilder {
                 state.apply(rows, now_ms, Command::Block { session, until_ms: Some(until_ms) })?;
             }
             Ok(is_longer)
+        })
+    }
+
+    /// Removes an agent's email address if its stored JSON passes the check. Returns whether it did.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn remove_address_if(
+        &mut self,
+        (site, agent): (SiteId, AgentId),
+        check: impl Fn(&str) -> bool,
+        now_ms: u64,
+    ) -> Result<bool, OfflineError> {
+        let (kind, name) = (ItemKind::AgentEmail, agent.to_string());
+        self.with_state(|state, rows| {
+            let is_found = state.items(rows, site, kind)?.iter().any(|item| item.name == name && check(&item.text));
+            if is_found {
+                state.apply(rows, now_ms, Command::PutResource { site, kind, name, text: None })?;
+            }
+            Ok(is_found)
         })
     }
 

@@ -4,7 +4,7 @@
 
 use cluster::meta::MetaState;
 use proto::ids::{AgentId, SiteId, WebhookId};
-use proto::log::command::{AccountChange, ChangedBy, IdentityMode, MetaCommand, SiteChange};
+use proto::log::command::{AccountChange, ChangedBy, IdentityMode, MetaCommand, SecretBytes, SiteChange};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::end_to_end::KeyringChange;
 use proto::model::sign_in::{SignInOwner, SignInRow};
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The number of kinds that this build knows.
-const KINDS: u8 = 17;
+const KINDS: u8 = 18;
 
 /// The fingerprints of all grants at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ enum Grant {
     Device(u64),
     Password(AgentId),
     Logins(AgentId),
-    /// A passkey, a recovery code or an identity at a provider.
+    /// A passkey or a recovery code.
     Factor(SignInOwner),
     SignInPolicy,
     Lifetimes,
@@ -44,6 +44,8 @@ enum Grant {
     ApiKey(String),
     Webhook(WebhookId),
     Connector(ConnectorKey),
+    /// An identity at a single sign-on provider.
+    Identity(AgentId),
 }
 
 struct Entry {
@@ -87,7 +89,7 @@ pub fn revoke_missing(
     let mut lines: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for entry in missing {
         let name = entry.name(state);
-        let command = entry.revocation(unknown_password).filter(|command| command.version() <= state.version());
+        let command = entry.revocation(state, unknown_password).filter(|command| command.version() <= state.version());
         let text = match command.map(|command| state.apply(now_ms, command)) {
             None | Some(MetaReply::Refused { .. }) => "Repeat this change, which the restore could not reapply",
             Some(_) => "Reapplied",
@@ -95,6 +97,16 @@ pub fn revoke_missing(
         lines.entry(format!("{text} ({})", entry.grant.change())).or_default().insert(name);
     }
     lines.into_iter().map(|(text, names)| format!("{text}: {}", Vec::from_iter(names).join(", "))).collect()
+}
+
+/// The agents whose password or identity one of the `later` lists lacks.
+pub fn agents_with_changed_sign_in(state: &MetaState, later: &[&Grants]) -> BTreeSet<(SiteId, AgentId)> {
+    let missing = entries(state).into_iter().filter(|entry| later.iter().any(|grants| grants.lacks(state, entry)));
+    let agent = |entry: Entry| match entry.grant {
+        Grant::Password(agent) | Grant::Identity(agent) => Some((entry.site?, agent)),
+        _ => None,
+    };
+    missing.filter_map(agent).collect()
 }
 
 fn entries(state: &MetaState) -> Vec<Entry> {
@@ -110,6 +122,9 @@ fn entries(state: &MetaState) -> Vec<Entry> {
         // The hash includes a random salt, so its fingerprint cannot confirm a guess.
         if !row.password.is_empty() {
             add(Grant::Password(*agent), row.password.as_bytes());
+        }
+        if let Some(identity) = state.sign_ins.get(&SignInOwner::Agent(*agent)).and_then(|row| row.identity) {
+            add(Grant::Identity(*agent), &identity);
         }
     }
     for (owner, row) in &state.sign_ins {
@@ -170,13 +185,12 @@ fn add_site(state: &MetaState, site: SiteId, name: &str, all: &mut Vec<Entry>) {
     }
 }
 
-/// The parts of a sign-in record with which someone can sign in. Other parts change with every sign-in.
+/// The second factors in a sign-in record. Other parts change with every sign-in.
 fn factors(row: &SignInRow) -> Vec<Vec<u8>> {
     let record: Value = serde_json::from_str(&row.record).unwrap_or_default();
     let codes = record["factors"]["recovery_hashes"].as_array().into_iter().flatten();
     let passkeys = record["factors"]["passkeys"].as_array().into_iter().flatten().map(|passkey| &passkey["id"]);
-    let texts = codes.chain(passkeys).map(|factor| factor.to_string().into_bytes());
-    texts.chain(row.identity.map(Vec::from)).collect()
+    codes.chain(passkeys).map(|factor| factor.to_string().into_bytes()).collect()
 }
 
 impl Entry {
@@ -186,7 +200,7 @@ impl Entry {
     }
 
     /// `None` if only a person can repeat the change.
-    fn revocation(&self, unknown_password: &str) -> Option<MetaCommand> {
+    fn revocation(&self, state: &MetaState, unknown_password: &str) -> Option<MetaCommand> {
         let site = self.site;
         let configure = |change| site.map(|site| MetaCommand::ConfigureSite { site, change });
         let keyring = |change| site.map(|site| MetaCommand::ChangeKeyring { site, change: Box::new(change) });
@@ -204,6 +218,13 @@ impl Entry {
             Grant::ApiKey(name) => site.map(|site| MetaCommand::RevokeApiKey { site, name: name.clone() }),
             Grant::Webhook(webhook) => Some(MetaCommand::RemoveWebhook { webhook: *webhook }),
             Grant::Connector(key) => Some(MetaCommand::RemoveConnector { key: key.clone() }),
+            Grant::Identity(agent) => {
+                let owner = SignInOwner::Agent(*agent);
+                let old = state.sign_ins.get(&owner)?;
+                let row = SignInRow { revision: old.revision + 1, identity: None, ..old.clone() };
+                // A backup has no sign-in secrets.
+                Some(MetaCommand::PutSignIn { owner, row, secret: SecretBytes(Vec::new()) })
+            }
             // Removing the last factor would turn the second step off.
             Grant::Factor(_) => None,
             Grant::Site | Grant::SiteKey | Grant::SignInPolicy | Grant::Lifetimes | Grant::AdminPassword => None,
@@ -214,9 +235,10 @@ impl Entry {
     fn name(&self, state: &MetaState) -> String {
         let site = self.site.and_then(|site| state.sites.get(&site)).map(|row| row.name.clone());
         let own = match &self.grant {
-            Grant::Password(agent) | Grant::Logins(agent) | Grant::Factor(SignInOwner::Agent(agent)) => {
-                state.agents.get(agent).map(|row| row.name.clone())
-            }
+            Grant::Password(agent)
+            | Grant::Logins(agent)
+            | Grant::Identity(agent)
+            | Grant::Factor(SignInOwner::Agent(agent)) => state.agents.get(agent).map(|row| row.name.clone()),
             Grant::Factor(_) | Grant::AdminPassword => Some("admin".to_owned()),
             Grant::Device(device) => Some(device.to_string()),
             Grant::ApiToken(name) | Grant::ApiKey(name) => Some(name.clone()),
@@ -241,7 +263,7 @@ impl Grant {
             Grant::Device(_) => (6, "end-to-end device removed"),
             Grant::Password(_) => (7, "old password disabled; set a new one with `everdesk agent add`"),
             Grant::Logins(_) => (8, "agent signed out everywhere"),
-            Grant::Factor(_) => (9, "passkey, recovery code or single sign-on identity used up or removed"),
+            Grant::Factor(_) => (9, "passkey or recovery code used up or removed"),
             Grant::SignInPolicy => (10, "sign-in settings changed"),
             Grant::Lifetimes => (11, "retention or login lifetime changed"),
             Grant::AdminPassword => (12, "admin password changed"),
@@ -249,6 +271,7 @@ impl Grant {
             Grant::ApiKey(_) => (14, "API key revoked"),
             Grant::Webhook(_) => (15, "webhook removed"),
             Grant::Connector(_) => (16, "channel, LLM, plug-in or alert target removed"),
+            Grant::Identity(_) => (17, "single sign-on identity unlinked"),
         }
     }
 

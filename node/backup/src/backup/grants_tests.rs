@@ -1,7 +1,7 @@
 //! Tests that a restore revokes or reports each kind of grant that was taken away after the backup.
 
 use super::*;
-use proto::log::command::{NodeAddress, Role, SecretBytes};
+use proto::log::command::{NodeAddress, Role};
 use proto::model::end_to_end::{Binary, NewSiteKey, SiteKey, Suite};
 use proto::model::webhook::WebhookRules;
 
@@ -102,6 +102,18 @@ fn later_revocations_are_reapplied() {
     let (restored, output) =
         restore(backup(), &changed(backup(), vec![account(AccountChange::Password("new".into()))]));
     assert!(restored.agents[&ANN].password == "unknown" && output.contains("old password disabled"), "{output}");
+}
+
+#[test]
+fn identity_that_was_unlinked_later_cannot_sign_in() {
+    let mut linked = backup();
+    linked.sign_ins.get_mut(&SignInOwner::Agent(ANN)).unwrap().identity = Some([9; 32]);
+    assert!(agents_with_changed_sign_in(&linked, &[&Grants::of(&linked)]).is_empty());
+    assert_eq!(agents_with_changed_sign_in(&linked, &[&Grants::of(&backup())]), BTreeSet::from([(SITE, ANN)]));
+    let (restored, output) = restore(linked, &backup());
+    assert_eq!(output, "Reapplied (single sign-on identity unlinked): demo/ann");
+    assert_eq!(restored.agent_with_identity(&[9; 32]), None);
+    assert_eq!(Grants::of(&restored), Grants::of(&backup()), "the second factors stay");
 }
 
 #[test]

@@ -21,6 +21,10 @@ pub struct Revocations {
     signed_out: BTreeSet<SessionId>,
     /// The end of each block, in milliseconds since 1970.
     blocked: BTreeMap<SessionId, u64>,
+    /// The agents whose sign-in may have been reset, with their names. An earlier holder of the account could request
+    /// a password link to an address that they saved.
+    reset_agents: BTreeMap<(SiteId, AgentId), String>,
+    removed_addresses: Vec<String>,
     signed_out_count: u64,
     blocked_count: u64,
     lines: Vec<String>,
@@ -45,6 +49,11 @@ impl Revocations {
             found.lines.extend(state.sites.get(site).map(|row| format!("Reapplied (site erased): {}", row.name)));
         }
         let later: Vec<&Grants> = since.snapshots.iter().map(|snapshot| &snapshot.access.grants).collect();
+        for (site, agent) in grants::agents_with_changed_sign_in(state, &later) {
+            if let (Some(site_row), Some(row)) = (state.sites.get(&site), state.agents.get(&agent)) {
+                found.reset_agents.insert((site, agent), format!("{}/{}", site_row.name, row.name));
+            }
+        }
         if !later.is_empty() {
             let password = secrets::mint_password().map_err(|error| BackupError::Invalid(error.to_string()))?;
             let hash = secrets::hash_password(password.expose());
@@ -106,6 +115,11 @@ impl Revocations {
                 builder.clear_desk(*site, now_ms)?;
             }
         }
+        for (agent, name) in self.reset_agents.iter().filter(|((site, _), _)| is_local(Target::Desk(*site))) {
+            if builder.remove_address_if(*agent, is_self_saved, now_ms)? {
+                self.removed_addresses.push(name.clone());
+            }
+        }
         for session in self.signed_out.iter().filter(|session| is_local(Target::Session(**session))) {
             self.signed_out_count += u64::from(builder.sign_out(*session, now_ms)?);
         }
@@ -122,13 +136,21 @@ impl Revocations {
                 self.lines.push(format!("Reapplied (visitors {change}): {count}"));
             }
         }
+        if !self.removed_addresses.is_empty() {
+            let names = self.removed_addresses.join(", ");
+            self.lines.push(format!("Removed the self-saved email address, because the sign-in has changed: {names}"));
+        }
         self.lines.push(NOT_RECORDED.to_owned());
         self.lines
     }
 }
 
 const BEFORE_UPGRADE: &str = "WARNING: this backup is from before format version 5. Until that upgrade was finalized, nodes did not record erased sites or signed-out and blocked visitors: repeat those changes from your own records.";
-const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: recalled or edited messages, deleted notes and entries, merged customers, new blocklist entries, unsubscribed addresses, and single revoked agent logins.";
+const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: recalled or edited messages, deleted notes and entries, merged customers, new blocklist entries, unsubscribed addresses, agents' changed email addresses, and single revoked agent logins.";
+
+fn is_self_saved(address: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(address).is_ok_and(|address| address["entered_by"].is_null())
+}
 
 /// Removes an erased site's agents, integrations and sign-in settings.
 fn remove_accounts(state: &mut MetaState, site: SiteId, now_ms: u64) {
