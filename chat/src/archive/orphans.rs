@@ -60,12 +60,19 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Replies `Done` if the object is referenced or is being written.
-    pub(crate) fn confirm_used(&self, rows: &dyn Rows, id: SessionId, name: &str) -> Result<Reply, ApplyError> {
+    /// Whether the session's events or files are stored in this object.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn refers_to_object(&self, rows: &dyn Rows, id: SessionId, name: &str) -> Result<bool, ApplyError> {
         let holds_events = self.archived(rows, id)?.iter().flat_map(|range| &range.object).any(|one| one.name == name);
         let files = self.attachments.find(rows, id, |row| row.objects.iter().any(|one| one.name == name))?;
+        Ok(holds_events || !files.is_empty())
+    }
+
+    /// Replies `Done` if the object is referenced or is being written.
+    pub(crate) fn confirm_used(&self, rows: &dyn Rows, id: SessionId, name: &str) -> Result<Reply, ApplyError> {
         let is_being_written = self.object(rows, id, name)?.is_some_and(|known| !known.is_dropped);
-        let is_used = holds_events || !files.is_empty() || is_being_written;
+        let is_used = self.refers_to_object(rows, id, name)? || is_being_written;
         Ok(if is_used { Reply::Done } else { Reply::Rejected(Rejection::Changed) })
     }
 

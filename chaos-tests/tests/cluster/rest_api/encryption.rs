@@ -266,7 +266,7 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
     let mut desk = Desk::start(1, Some((&old, "aes"))).await?;
     let [location, restored, key_file, archive] = ["backups", "restored", "key", "archive"].map(|name| desk.path(name));
     desk.cluster.command(&["backup", "create", &location], "").await?;
-    desk.cluster = Cluster::empty(&["--archive", &archive, KEY_FILE, &key_file])?;
+    desk.cluster = Cluster::empty(&["--retention-day-s", "2", "--archive", &archive, KEY_FILE, &key_file])?;
     let restore = ["backup", "restore", &location, "--keep-credentials", "--data-dir", &restored, KEY_FILE, &key_file];
     desk.cluster.offline(&restore, "").await?;
     desk.cluster.add_node(Some(restored.into()))?;
@@ -278,6 +278,11 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
     let objects = || objects_of(Path::new(&archive), session);
     // The log does not know this object, like one that the original wrote after the backup.
     std::fs::write(objects()[0].with_file_name("90-99-0000000000000001"), "later")?;
+    // The backup does not have this object's session either.
+    let folder = objects()[0].parent().context("no folder")?.with_file_name(proto::ids::SessionId(1).to_string());
+    let unknown = folder.join("1-9-0000000000000001");
+    std::fs::create_dir(&folder)?;
+    std::fs::write(&unknown, "later")?;
     let visitor = format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?);
     call_ok(&desk.cluster, &desk.owner, "DELETE", &visitor, None).await?;
     let warns = async || {
@@ -288,7 +293,9 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
 
     desk.cluster.command(&["backup", "promote", "--yes"], "").await?;
     wait::until("the objects are deleted", ARCHIVE_TIMEOUT, async || objects().is_empty().then_some(())).await?;
-    ensure!(!warns().await?);
+    ensure!(!warns().await? && unknown.exists());
+    call_ok(&desk.cluster, &desk.owner, "PUT", "/v1/settings", Some(json!({ "retention_days": 1 }))).await?;
+    wait::until("the other object expires", ARCHIVE_TIMEOUT, async || (!unknown.exists()).then_some(())).await?;
     write_keys(&key_file, &[&new, &old])?;
     desk.run("rotate").await?;
     desk.wait_for_state("encrypted").await?;

@@ -43,8 +43,8 @@ const STEP_BYTES: usize = 256 << 10;
 /// A site's settings for old conversations and files.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Rules {
-    archive: Option<Duration>,
-    retention: Option<Duration>,
+    pub archive: Option<Duration>,
+    pub retention: Option<Duration>,
     pub files: Option<Duration>,
 }
 
@@ -79,7 +79,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         let led: Vec<_> = node.router.led().collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         let pass = ArchivePass::new(&archive, &node, day);
-        inherited.delete_erased(&pass, &node).await;
+        inherited.clean(&pass, &node, &rules, day).await;
         for shard in &led {
             let round = rounds.entry(shard.id).or_default();
             pass.clear(shard, &mut round.next_orphan).await;
@@ -107,14 +107,15 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
 
 /// The settings of the sites that archive or delete old events or files.
 pub(super) fn rules(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Rules> {
+    let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
     let days = |days: u32| (days > 0).then(|| day * days);
     let read = |state: &cluster::meta::MetaState| {
-        let of = |config: &cluster::meta::SiteConfigRow| Rules {
+        let of = |site: SiteId, config: &cluster::meta::SiteConfigRow| Rules {
             archive: days(config.archive_days),
-            retention: days(config.retention_days),
+            retention: days(state.retention_days(site, now_ms(), day_ms)),
             files: config.archive_files_hours.map(|hours| day * hours / 24),
         };
-        let all = state.site_configs.iter().map(|(site, config)| (*site, of(config)));
+        let all = state.site_configs.iter().map(|(site, config)| (*site, of(*site, config)));
         all.filter(|(_, rules)| rules.applies_to_events() || rules.files.is_some()).collect()
     };
     node.with_meta(read).unwrap_or_default()
