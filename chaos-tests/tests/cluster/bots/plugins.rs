@@ -28,7 +28,7 @@ fn module_with_actions(actions: Value) -> anyhow::Result<Vec<u8>> {
 }
 
 /// A module that makes a request and then returns the actions. It detects its first call by the trailing `null}`.
-fn module_with_request(url: &str, actions: Value) -> anyhow::Result<Vec<u8>> {
+pub fn module_with_request(url: &str, actions: Value) -> anyhow::Result<Vec<u8>> {
     let handle =
         "(select (global.get 0) (global.get 1) (i32.eq (i32.load8_u offset=65534 (local.get 1)) (i32.const 108)))";
     module(

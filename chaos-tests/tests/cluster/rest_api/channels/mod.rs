@@ -6,6 +6,8 @@ pub mod mock;
 
 /// Every admission rule on every way in.
 mod admission;
+/// A restore of a site that uses every integration.
+mod drill;
 /// Retries, order and files while nodes are killed.
 mod faults;
 /// Quotas, files, bots, routing, reports, search and erasure.
