@@ -163,7 +163,7 @@ async fn history(
     session: SessionId,
     state: &InboundState,
 ) -> Result<Vec<Event>, Error> {
-    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX as u64) as u32, Some(account.site));
+    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX) as u32, Some(account.site));
     if limit == 0 {
         return Ok(Vec::new());
     }

@@ -1,1 +1,0 @@
-import{t as e}from"./code-C6RK_6HB.js";import{t}from"./sheet-D4iJxiXL.js";import{G as n,P as r}from"./admin-BF2TZO8K.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};
