@@ -38,8 +38,13 @@ pub fn commands() -> Vec<(&'static str, Command)> {
             "archive file moved",
             archive(ArchiveChange::FileMoved { file: AttachmentId(300), objects: vec![file_object()] }),
         ),
-        ("archive confirm used", archive(ArchiveChange::ConfirmUsed { object: "c/1/s/1-2-h".into() })),
     ]
+}
+
+/// Version 5.
+pub fn confirm_used_sample() -> (&'static str, Command) {
+    let change = ArchiveChange::ConfirmUsed { object: "c/1/s/1-2-h".into() };
+    ("archive confirm used", Command::Archive { session: SESSION, change })
 }
 
 pub fn events() -> Vec<(&'static str, ArchivedEvents)> {

@@ -40,20 +40,22 @@ fn variants_of<T: Decode<()>>() -> usize {
 #[test]
 fn every_variant_has_its_golden_bytes() {
     assert_eq!(samples::parties().len(), variants_of::<Party>());
-    // Eight commands have one sample for each variant of a nested enum. Subtract the extra samples.
+    // Nine commands have one sample for each variant of a nested enum. Subtract the extra samples.
+    let archive_changes = [archive::commands(), vec![archive::confirm_used_sample()]].concat().len();
     let more = webhooks::commands().len()
         + audit::command_samples().len()
-        + archive::commands().len()
+        + archive_changes
         + emails::command_samples().len()
         + accounts::agent_commands().len()
         + super::customers::changes().len()
         + super::channels::changes().len()
         + super::extensions::command_samples().len()
-        - 8;
+        + variants_of::<proto::model::expiry::ExpiryKind>()
+        - 9;
     assert_eq!(samples::commands().len() - more, variants_of::<Command>());
     assert_eq!(audit::command_samples().len(), variants_of::<AuditPhase>());
     assert_eq!(webhooks::commands().len(), variants_of::<WebhookChange>());
-    assert_eq!(archive::commands().len(), variants_of::<ArchiveChange>());
+    assert_eq!(archive_changes, variants_of::<ArchiveChange>());
     assert_eq!(emails::command_samples().len(), variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());

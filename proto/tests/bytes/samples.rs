@@ -96,6 +96,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::end_to_end::command_samples());
     commands.extend([audit::queued_sample(), super::end_to_end::notice_sample()]);
     commands.extend(super::expiry::command_samples());
+    commands.push(crate::archive::confirm_used_sample());
     commands
 }
 

@@ -274,6 +274,9 @@ export interface components {
         Finalized: {
             version?: number | null;
         };
+        ForgottenLocation: {
+            location: string;
+        };
         Health: "healthy" | "degraded" | "failing";
         HoursView: {
             days?: components["schemas"]["DayView"][];
@@ -494,10 +497,26 @@ export interface components {
             title: string;
             type: string;
         };
+        PromotionBody: {
+            ignore_missing_secrets?: boolean;
+        };
+        PromotionView: {
+            is_copy: boolean;
+            is_restored: boolean;
+            missing_secrets: string[];
+            promoted_ms?: number | null;
+            queued: components["schemas"]["QueuedDeliveries"];
+            shards_not_counted: string[];
+        };
         PromptView: {
             at_ms: number;
             trigger: string;
             visit: number;
+        };
+        QueuedDeliveries: {
+            channel_messages: number;
+            emails: number;
+            events: number;
         };
         QueueView: {
             total: number;
