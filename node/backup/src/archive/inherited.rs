@@ -90,7 +90,7 @@ impl InheritedObjects {
         if !rules.keys().any(|site| has_expired(rules, Some(*site), age)) {
             return Ok(());
         }
-        let due = led.keys().copied().find(|shard| self.listed_at.get(shard).is_none_or(|at| at.elapsed() >= day));
+        let due = self.next_shard(led.keys().copied(), Instant::now(), day);
         if let Some(shard) = due.filter(|_| self.unchecked.is_empty()) {
             let names = list(pass, &format!("{}/", shard.0)).await?;
             self.unchecked = names.into_iter().map(|name| (shard, name)).collect();
@@ -106,6 +106,12 @@ impl InheritedObjects {
             }
         }
         Ok(())
+    }
+
+    /// The shard that has waited longest comes first, so that each gets its turn even if checking all takes over a day.
+    fn next_shard(&self, led: impl Iterator<Item = ShardId>, now: Instant, day: Duration) -> Option<ShardId> {
+        let (listed_at, shard) = led.map(|shard| (self.listed_at.get(&shard).copied(), shard)).min()?;
+        listed_at.is_none_or(|at| now.duration_since(at) >= day).then_some(shard)
     }
 }
 
@@ -144,6 +150,18 @@ async fn delete_unused(pass: &ArchivePass<'_>, shard: &Shard, session: SessionId
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_shard_gets_its_turn_when_a_pass_takes_over_a_day() {
+        let (mut progress, start, day) = (InheritedObjects::default(), Instant::now(), Duration::from_secs(2));
+        let led = || (1..=4).map(ShardId);
+        for (second, shard) in (0..8).zip(led().cycle()) {
+            let now = start + Duration::from_secs(second);
+            assert_eq!(progress.next_shard(led(), now, day), Some(shard));
+            progress.listed_at.insert(shard, now);
+        }
+        assert_eq!(progress.next_shard(led(), start + Duration::from_secs(8), day * 3), None);
+    }
 
     #[test]
     fn object_of_an_unknown_site_is_kept_for_the_longest_retention() {
