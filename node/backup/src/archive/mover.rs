@@ -9,6 +9,7 @@ use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
 use chat::{ApplyError, ArchivableRange, OrphanObject, SessionSummary};
+use cluster::meta::{MetaState, SiteConfigRow};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use futures_util::StreamExt;
@@ -107,18 +108,19 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
 
 /// The settings of the sites that archive or delete old events or files.
 pub(super) fn rules(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Rules> {
+    node.with_meta(|state| rules_at(state, now_ms(), day)).unwrap_or_default()
+}
+
+fn rules_at(state: &MetaState, now_ms: u64, day: Duration) -> BTreeMap<SiteId, Rules> {
     let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
     let days = |days: u32| (days > 0).then(|| day * days);
-    let read = |state: &cluster::meta::MetaState| {
-        let of = |site: SiteId, config: &cluster::meta::SiteConfigRow| Rules {
-            archive: days(config.archive_days),
-            retention: days(state.retention_days(site, now_ms(), day_ms)),
-            files: config.archive_files_hours.map(|hours| day * hours / 24),
-        };
-        let all = state.site_configs.iter().map(|(site, config)| (*site, of(*site, config)));
-        all.filter(|(_, rules)| rules.applies_to_events() || rules.files.is_some()).collect()
+    let of = |site: SiteId, config: &SiteConfigRow| Rules {
+        archive: days(config.archive_days),
+        retention: days(state.retention_days(site, now_ms, day_ms)),
+        files: config.archive_files_hours.map(|hours| day * hours / 24),
     };
-    node.with_meta(read).unwrap_or_default()
+    let all = state.site_configs.iter().map(|(site, config)| (*site, of(*site, config)));
+    all.filter(|(_, rules)| rules.applies_to_events() || rules.files.is_some()).collect()
 }
 
 /// One round over all shards.
@@ -320,4 +322,21 @@ pub(super) async fn discard_objects(shard: &Arc<Shard>, session: SessionId, obje
 pub(super) async fn log(shard: &Arc<Shard>, session: SessionId, change: ArchiveChange) -> bool {
     let reply = shard.propose_and_wait(&Command::Archive { session, change: Box::new(change) });
     matches!(reply.await, ShardReply::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn archive_applies_a_shorter_retention_only_after_a_day() {
+        let (site, day) = (SiteId(1), Duration::from_secs(1));
+        for (days_before, before) in [(30, Some(day * 30)), (0, None)] {
+            let mut state = MetaState::default();
+            state.site_configs.entry(site).or_default().retention_days = 2;
+            state.site_rules.entry(site).or_default().retention_cut = Some((5_000, days_before));
+            let retention = |at_ms: u64| rules_at(&state, at_ms, day).get(&site).and_then(|rules| rules.retention);
+            assert_eq!([5_000, 5_999, 6_000].map(retention), [before, before, Some(day * 2)]);
+        }
+    }
 }
