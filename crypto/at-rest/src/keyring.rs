@@ -29,6 +29,9 @@ pub struct Progress {
     pub rewrite_before_ms: Option<u64>,
     /// Earlier master keys, under which data keys may still be stored outside the directory.
     pub old_masters: Vec<KeyId>,
+    /// The archive object whose rewrite began last. If that was interrupted, it may have undone a deletion.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unchecked_object: Option<String>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -303,6 +303,26 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restart_deletes_an_unused_object_that_a_rewrite_wrote_back() -> anyhow::Result<()> {
+    let key = Key::generate();
+    let mut desk = Desk::start(1, Some((&key, "aes"))).await?;
+    let (archive, masters) = (PathBuf::from(desk.path("archive")), at_rest::MasterKeys(vec![key]));
+    let session = desk.paths[0].trim_end_matches("/transcript").trim_start_matches("/v1/conversations/");
+    // The log does not know this object, like one that another leader has deleted.
+    let object = objects_of(&archive, session.parse()?)[0].with_file_name("90-99-0000000000000001");
+    let name = object.strip_prefix(&archive)?.display().to_string();
+
+    // This is what a crash between the write and its check leaves behind.
+    desk.cluster.kill(1);
+    std::fs::write(&object, "written back")?;
+    let keyring = at_rest::Keyring::unlock(&desk.cluster.node(1).data_dir, &masters)?.context("not encrypted")?;
+    keyring.record(|progress| progress.unchecked_object = Some(name))?;
+    desk.cluster.restart(&[1]).await?;
+    wait::until("the object is deleted", ARCHIVE_TIMEOUT, async || (!object.exists()).then_some(())).await?;
+    desk.check_reads(&desk.cluster).await
+}
+
 #[tokio::test]
 async fn a_wrong_key_changes_no_file() -> anyhow::Result<()> {
     let (home, key) = (tempfile::tempdir()?, Key::generate());

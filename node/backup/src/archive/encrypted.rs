@@ -207,13 +207,27 @@ impl Archive {
         Ok(Some(bytes))
     }
 
+    /// Deletes an object that a rewrite may have written back just before this node stopped, unless it is still used.
+    /// # Errors
+    /// The archive is unavailable.
+    pub async fn check_interrupted_rewrite(&self, node: &ClusterNode, name: &str) -> Result<(), ArchiveError> {
+        let is_own = cleanup::folders(node).iter().any(|folder| name.starts_with(folder));
+        let shard = name.split('/').nth(1).and_then(|number| number.parse().ok()).map(ShardId);
+        if let Some(shard) = shard.filter(|_| is_own)
+            && self.is_in_use(node).await?
+        {
+            self.delete_if_unused(node, shard, name).await;
+        }
+        Ok(())
+    }
+
     /// Asks the shard's leader whether the object is still used, and deletes it if not. Retries until both have worked.
     pub(super) async fn delete_if_unused(&self, node: &ClusterNode, shard: ShardId, name: &str) {
         let session = name.split('/').nth(2).and_then(|id| id.parse::<SessionId>().ok());
         let Some(session) = session.filter(|_| node.version() >= CONFIRM_USED_SINCE) else {
             tracing::warn!(
                 object = name,
-                "the leader changed during a rewrite: if this session was just erased, delete the object"
+                "a rewrite was interrupted: if this session was just erased, delete the object"
             );
             return;
         };

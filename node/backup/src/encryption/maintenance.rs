@@ -52,6 +52,10 @@ impl Encryption {
         if node.with_meta(|state| state.cluster.is_some()) != Some(true) {
             return Ok(());
         }
+        if let Some(name) = &progress.unchecked_object {
+            archive.check_interrupted_rewrite(&node, name).await?;
+            cluster::blocking(move || keyring.record(|now| now.unchecked_object = None)).await??;
+        }
         for old in progress.old_masters {
             archive.rewrap_keys(self, &node, old).await?;
             cluster::blocking(move || keyring.record(|now| now.old_masters.retain(|id| *id != old))).await??;
@@ -68,6 +72,10 @@ impl Encryption {
                 if keyring.progress().rewrite_before_ms != Some(before_ms) {
                     return Ok(());
                 }
+                let unchecked = Some(name.clone());
+                if keyring.progress().unchecked_object != unchecked {
+                    cluster::blocking(move || keyring.record(|now| now.unchecked_object = unchecked)).await??;
+                }
                 let rewritten = archive.rewrite(&node, shard, &name).await?;
                 tokio::time::sleep(rewritten.map_or(CHECK_INTERVAL, pause_after)).await;
             }
@@ -75,6 +83,7 @@ impl Encryption {
         }
         let finish = move |now: &mut at_rest::Progress| {
             now.allows_plain = false;
+            now.unchecked_object = None;
             now.rewrite_before_ms.take_if(|current| *current == before_ms);
         };
         cluster::blocking(move || keyring.record(finish)).await??;
