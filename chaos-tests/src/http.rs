@@ -30,6 +30,8 @@ impl Answer {
 pub struct Connection {
     stream: TcpStream,
     addr: String,
+    /// The server has closed the connection after a large request, so the next request opens a new one.
+    needs_reopening: bool,
 }
 
 impl Connection {
@@ -38,7 +40,7 @@ impl Connection {
     pub async fn open(addr: &str) -> anyhow::Result<Connection> {
         let stream = TcpStream::connect(addr).await.with_context(|| format!("connect {addr}"))?;
         stream.set_nodelay(true)?;
-        Ok(Connection { stream, addr: addr.to_owned() })
+        Ok(Connection { stream, addr: addr.to_owned(), needs_reopening: false })
     }
 
     /// Sends one request and reads the response.
@@ -51,6 +53,9 @@ impl Connection {
         headers: &[(&str, &str)],
         body: &[u8],
     ) -> anyhow::Result<Answer> {
+        if self.needs_reopening {
+            *self = Connection::open(&self.addr).await?;
+        }
         let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {}\r\n", self.addr);
         for (name, value) in headers {
             head.push_str(&format!("{name}: {value}\r\n"));
@@ -58,7 +63,10 @@ impl Connection {
         head.push_str(&format!("Content-Length: {}\r\n\r\n", body.len()));
         let mut bytes = head.into_bytes();
         bytes.extend_from_slice(body);
-        self.raw(&bytes).await
+        let answer = self.raw(&bytes).await?;
+        self.needs_reopening =
+            bytes.len() > 16 << 10 && header(&answer.head, "connection").is_some_and(|value| value == "close");
+        Ok(answer)
     }
 
     /// Sends these bytes unchanged and reads one response.

@@ -148,3 +148,15 @@ async fn every_response_forbids_foreign_frames_and_caching() -> anyhow::Result<(
 pub fn filled(path: &str) -> String {
     path.split('/').map(|part| if part.starts_with('{') { "1" } else { part }).collect::<Vec<_>>().join("/")
 }
+
+#[tokio::test]
+async fn a_connection_is_not_reused_after_a_large_request() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    for (bytes, is_closed) in [(1 << 10, false), (60 << 10, true)] {
+        let padding = "x".repeat(bytes);
+        let answer = connection.request("GET", "/v1/me", &[("X-Padding", padding.as_str())], b"").await?;
+        ensure!(answer.head.to_lowercase().contains("connection: close") == is_closed, "{}", answer.head);
+    }
+    Ok(())
+}

@@ -9,7 +9,7 @@ use crate::site_share::fits_share;
 use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;
-use actix_web::http::header;
+use actix_web::http::{ConnectionType, header};
 use actix_web::middleware::Next;
 use actix_web::web::{Bytes, Data};
 use actix_web::{HttpMessage, HttpRequest};
@@ -136,7 +136,12 @@ pub async fn limit_body<B: MessageBody + 'static>(
     let payload = Box::pin(metered(request.take_payload(), charge.clone()));
     request.set_payload(Payload::Stream { payload });
     request.extensions_mut().insert(charge.clone());
-    let response = next.call(request).await?.map_into_boxed_body();
+    let connection = request.conn_data::<Rc<OpenConnection>>().cloned();
+    let mut response = next.call(request).await?.map_into_boxed_body();
+    let is_last = connection.is_some_and(|connection| !connection.is_reusable());
+    if is_last {
+        response.response_mut().head_mut().set_connection_type(ConnectionType::Close);
+    }
     let Some(refusal) = charge.refusal.take() else {
         if charge.open.connection_use().is_none() {
             return Ok(response);
@@ -149,6 +154,9 @@ pub async fn limit_body<B: MessageBody + 'static>(
         if let Some(value) = response.headers().get(&name) {
             refused.headers_mut().insert(name, value.clone());
         }
+    }
+    if is_last {
+        refused.head_mut().set_connection_type(ConnectionType::Close);
     }
     Ok(response.into_response(refused))
 }

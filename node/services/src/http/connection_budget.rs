@@ -17,6 +17,9 @@ pub const HTTP1_BYTES: usize = 32 << 10;
 pub const TLS_BYTES: usize = 64 << 10;
 /// Received bytes are charged in steps of this size, so that small requests take no lock for it.
 const STEP_BYTES: usize = 16 << 10;
+/// A connection that has received more for one request is not reused. This leaves half a step for the next request's
+/// head, before a chat on it would lose its protection.
+const REUSABLE_BYTES_MAX: usize = STEP_BYTES + STEP_BYTES / 2;
 /// HTTP/1 buffers at most 16 pipelined requests and one incomplete request, of 128 KiB each.
 const BUFFERED_BYTES_MAX: usize = 17 * (128 << 10);
 /// The budgets for the listener, and for one public address.
@@ -134,6 +137,11 @@ impl OpenConnection {
         }
     }
 
+    /// Whether a chat would be protected if it were the next request. If not, close the connection after the response.
+    pub(super) fn is_reusable(&self) -> bool {
+        self.buffered.get().max(self.received.get()) <= REUSABLE_BYTES_MAX
+    }
+
     pub(super) fn begin_request(&self) {
         self.received.set(0);
         self.update(true);
@@ -222,5 +230,20 @@ mod tests {
         flood.iter().for_each(|connection| connection.receive(128 << 10));
         assert_eq!(closed(&used), [2, 3]);
         assert!(budget.0.lock().queues[&None].bytes <= BYTES_MAX.0);
+    }
+
+    #[test]
+    fn a_chat_on_a_reusable_connection_outlasts_a_flood() {
+        let budget = Arc::new(ConnectionBudget::default());
+        let used = open(&budget, "", 2);
+        for (connection, body_bytes) in used.iter().zip([REUSABLE_BYTES_MAX, 2 * STEP_BYTES]) {
+            connection.receive(body_bytes);
+            assert_eq!(connection.is_reusable(), body_bytes == REUSABLE_BYTES_MAX);
+            connection.receive(4 << 10);
+            connection.begin_request();
+            connection.begin_use(Use::Chat);
+        }
+        let _flood = open(&budget, "", 4_096);
+        assert_eq!(closed(&used), [1]);
     }
 }
