@@ -1,8 +1,9 @@
 //! Finds sites and agents by name. The index is held in memory only, and is rebuilt when the rows are loaded.
-//! Invariant: every site and agent is in the index. Their names never change and their rows are never deleted.
+//! Invariant: every site and agent is in the index. Rows are never deleted, and only a site's erasure changes names.
 
 use super::rows::{AgentRow, SiteRow};
 use super::state::MetaState;
+use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,5 +61,15 @@ impl MetaState {
     pub(super) fn insert_agent(&mut self, agent: AgentId, row: AgentRow) -> Option<AgentRow> {
         self.names.agents.entry(row.site).or_default().insert((row.name.to_lowercase(), agent));
         self.agents.insert(agent, row)
+    }
+
+    /// Replaces an agent's name with their ID.
+    pub(super) fn erase_agent_name(&mut self, agent: AgentId) {
+        let Some(row) = self.agents.get_mut(&agent) else { return };
+        let index = self.names.agents.entry(row.site).or_default();
+        index.remove(&(row.name.to_lowercase(), agent));
+        row.name = agent.to_string();
+        index.insert((row.name.to_lowercase(), agent));
+        self.dirty.insert(agent_key(agent));
     }
 }

@@ -87,11 +87,13 @@ impl MetaState {
         }
     }
 
-    /// Deletes the hashes by which the removed agents of an erased site were recognized.
+    /// Deletes the usernames of an erased site's removed agents, which can be email addresses, and the hashes by which
+    /// they were recognized.
     pub fn forget_removed_agents(&mut self, site: SiteId) {
         let removed: Vec<AgentId> = self.agents_of(site).filter(|agent| self.is_removed(*agent)).collect();
         for agent in removed {
             self.remove_sign_in(SignInOwner::Agent(agent));
+            self.erase_agent_name(agent);
         }
     }
 
@@ -185,7 +187,9 @@ mod tests {
         let erased = MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site: SiteId(1) } };
         assert!(state.sign_ins.contains_key(&ANN) && state.is_erasure(&erased));
         state.apply(2, erased);
-        assert!(!state.sign_ins.contains_key(&ANN));
+        assert!(!state.sign_ins.contains_key(&ANN) && !state.is_known_person(SiteId(1), &[], "ann"));
+        let names: Vec<&str> = state.agents_of(SiteId(1)).map(|agent| state.agents[&agent].name.as_str()).collect();
+        assert_eq!(names, ["a1", "bob"]);
     }
 
     #[test]
