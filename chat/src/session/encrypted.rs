@@ -12,8 +12,9 @@ use crate::state::timers::TimerQueue;
 use bincode::{Decode, Encode};
 use proto::ids::SessionId;
 use proto::log::command::{EventBody, Party};
+use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
-use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
+use proto::model::end_to_end::{Binary, EncryptedContent, EncryptedEvent};
 
 /// Replaces a session's row while its open or last conversation is encrypted. A separate row would cost every session a
 /// read.
@@ -83,6 +84,34 @@ impl Shard {
     ) -> Result<bool, ApplyError> {
         Ok(self.with_session(rows, id, |session| session.refuses_plain_text(may_open, is_site_encrypted))?
             == Some(true))
+    }
+
+    /// The time and the wrapped key of the latest message, if the open or last conversation is encrypted. A merge into
+    /// the open conversation counts as a message without a key. The time is 0 if the message is archived or erased.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn last_ciphertext(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<(u64, Binary)>, ApplyError> {
+        let find = |session: &Session| -> Result<Option<(u64, Binary)>, ApplyError> {
+            if !session.is_encrypted {
+                return Ok(None);
+            }
+            for seq in (session.log.archived.last().max(session.erased) + 1..=session.log.head()).rev() {
+                let Some(event) = session.log.find(rows, id, seq)? else { break };
+                match &event.body {
+                    EventBody::Encrypted(sent) if !sent.envelope.note => {
+                        return Ok(Some((event.ts_ms, sent.envelope.wrapped.clone())));
+                    }
+                    EventBody::Act { act: Act::Merge { .. }, .. }
+                        if session.open.is_some_and(|open| open.first_seq <= seq) =>
+                    {
+                        return Ok(Some((event.ts_ms, Binary::default())));
+                    }
+                    _ => {}
+                }
+            }
+            Ok(Some((0, Binary::default())))
+        };
+        self.with_session(rows, id, find)?.unwrap_or(Ok(None))
     }
 
     /// Keeps a conversation encrypted after a merge has moved it here from the session `from`.

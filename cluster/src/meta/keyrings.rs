@@ -3,6 +3,7 @@
 //! Invariant: only a reset replaces a site's signing key or removes a site key.
 
 use super::kinds::Kind;
+use super::rows::ErasureRow;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
 use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
@@ -11,6 +12,9 @@ use proto::peer::MetaReply;
 const KEYS_MAX: usize = 500;
 const DEVICES_PER_SITE_MAX: usize = 1_000;
 const DEVICES_PER_AGENT_MAX: usize = 8;
+/// From this version on, the time of a new setup is recorded. Key numbers restart at 1, so they cannot tell the setups
+/// apart.
+const KEYS_REPLACED_SINCE: u16 = 5;
 
 impl MetaState {
     /// `None` if the site never had a key.
@@ -18,7 +22,7 @@ impl MetaState {
         self.keyrings.get(&site).map(|row| &row.keyring)
     }
 
-    pub(super) fn change_keyring(&mut self, site: SiteId, change: KeyringChange) -> MetaReply {
+    pub(super) fn change_keyring(&mut self, now_ms: u64, site: SiteId, change: KeyringChange) -> MetaReply {
         if !self.sites.contains_key(&site) {
             return refused("no such site");
         }
@@ -28,6 +32,11 @@ impl MetaState {
         let mut row = self.keyrings.get(&site).cloned().unwrap_or_default();
         if let Err(reason) = apply(&mut row, change) {
             return refused(reason);
+        }
+        let were_deleted = self.keyring(site).is_some_and(|before| before.keys.is_empty());
+        if were_deleted && !row.keyring.keys.is_empty() && self.version() >= KEYS_REPLACED_SINCE {
+            self.keys_replaced.insert(site, ErasureRow { at_ms: now_ms });
+            self.changed(Kind::KeysReplaced, &site.0.to_be_bytes());
         }
         if self.keyrings.contains_key(&site) || !row.keyring.keys.is_empty() {
             self.keyrings.insert(site, row);

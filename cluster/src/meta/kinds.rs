@@ -34,8 +34,9 @@ chat::row_kinds! {
     ApiKey = b'Y': erase Site, expire Never, export No, restore Adjusted;
     /// The devices are erased, and the site's public keys are kept.
     Keyring = b'q': erase Site, expire Never, export No, restore Copied;
+    KeysReplaced = b'k': erase Never, expire Never, export No, restore Copied;
 
-    /// The password is erased, and the name is kept.
+    /// The password is erased, and the name is replaced with the ID.
     Agent = b'A': erase Site, expire Never, export No, restore Adjusted;
     Account = b'a': erase Never, expire Never, export No, restore Adjusted;
     Profile = b'p': erase Site, expire Never, export No, restore Copied;

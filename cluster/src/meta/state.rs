@@ -71,6 +71,8 @@ pub struct MetaState {
     pub acme: Option<AcmeRow>,
     /// Only sites that have set up end-to-end encryption have a row.
     pub keyrings: BTreeMap<SiteId, KeyringRow>,
+    /// When a site last got a first key after its keys had been deleted.
+    pub keys_replaced: BTreeMap<SiteId, ErasureRow>,
     pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
     pub sign_in_secrets: BTreeMap<SignInOwner, SignInSecretRow>,
     pub(super) idempotency_keys: BTreeMap<TokenHash, IdempotencyRow>,
@@ -173,7 +175,7 @@ impl MetaState {
                 self.set_plugin_module(now_ms, site, name, (module, bytes))
             }
             MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
-            MetaCommand::ChangeKeyring { site, change } => self.change_keyring(site, *change),
+            MetaCommand::ChangeKeyring { site, change } => self.change_keyring(now_ms, site, *change),
             MetaCommand::RecordErasures { sessions } => self.record_erasures(now_ms, sessions),
             MetaCommand::RecordForRestore { record } => self.record_for_restore(now_ms, record),
             MetaCommand::QueueAudit { chain, act } => self.queue_audit(now_ms, chain, *act),

@@ -57,6 +57,7 @@ impl MetaState {
             Kind::Founder => put(self.founder.as_ref()),
             Kind::Erasure => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             Kind::ErasedSite => put(self.erased_sites.get(&SiteId(number(id)?))),
+            Kind::KeysReplaced => put(self.keys_replaced.get(&SiteId(number(id)?))),
             Kind::VisitorAccess => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             Kind::BackupLocations => put(self.backup_locations.as_ref()),
             Kind::ApiToken => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
@@ -108,6 +109,7 @@ impl MetaState {
         let erasures = self.erasures.keys().map(|id| key(Kind::Erasure, &id.0.to_be_bytes()));
         let erasures = erasures
             .chain(self.erased_sites.keys().map(|id| per_site(Kind::ErasedSite, id)))
+            .chain(self.keys_replaced.keys().map(|id| per_site(Kind::KeysReplaced, id)))
             .chain([key(Kind::BackupLocations, &[])]);
         let erasures =
             erasures.chain(self.visitor_access.keys().map(|id| key(Kind::VisitorAccess, &id.0.to_be_bytes())));
@@ -147,6 +149,7 @@ impl MetaState {
         let unknown = || Halt(format!("unknown meta row {key:?}"));
         let is_in_range = |number: &u32| *number <= NUMBER_MAX;
         let number = |id: &[u8]| id.try_into().map(u32::from_be_bytes).ok().filter(is_in_range).ok_or_else(unknown);
+        let agent = |id: &[u8]| id.try_into().map(u64::from_be_bytes).map(AgentId).map_err(|_| unknown());
         let (kind, id) = Kind::of(key).zip(key.get(1..)).ok_or_else(unknown)?;
         match kind {
             Kind::Cluster => self.cluster = Some(get::<ClusterRow>(value)?.checked()?),
@@ -157,24 +160,16 @@ impl MetaState {
             Kind::Versions => drop(self.versions.insert(NodeId(number(id)?), get::<VersionsRow>(value)?.versions)),
             Kind::Trust => drop(self.trust.insert(NodeId(number(id)?), get(value)?)),
             Kind::Site => self.insert_site(SiteId(number(id)?), get(value)?),
-            Kind::Agent => {
-                let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
-                self.insert_agent(AgentId(id), get(value)?);
-            }
-            Kind::Account => {
-                let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
-                self.accounts.insert(AgentId(id), get(value)?);
-            }
+            Kind::Agent => drop(self.insert_agent(agent(id)?, get(value)?)),
+            Kind::Account => drop(self.accounts.insert(agent(id)?, get(value)?)),
             Kind::SiteRules => drop(self.site_rules.insert(SiteId(number(id)?), get(value)?)),
-            Kind::Profile => {
-                let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
-                self.profiles.insert(AgentId(id), get(value)?);
-            }
+            Kind::Profile => drop(self.profiles.insert(agent(id)?, get(value)?)),
             Kind::Lineage => self.lineage = Some(get(value)?),
             Kind::Acme => self.acme = Some(get(value)?),
             Kind::Founder => self.founder = Some(get(value)?),
             Kind::Erasure => drop(self.erasures.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
             Kind::ErasedSite => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
+            Kind::KeysReplaced => drop(self.keys_replaced.insert(SiteId(number(id)?), get(value)?)),
             Kind::VisitorAccess => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
             Kind::BackupLocations => self.backup_locations = Some(get(value)?),
             Kind::ApiToken => drop(self.api_tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),

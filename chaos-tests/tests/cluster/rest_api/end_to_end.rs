@@ -338,3 +338,31 @@ async fn deleting_the_keys_closes_encrypted_conversations() -> anyhow::Result<()
     chat.send(session, "plain").await?;
     Ok(())
 }
+
+#[tokio::test]
+async fn new_keys_do_not_revive_a_conversation_under_deleted_ones() -> anyhow::Result<()> {
+    let mut site = Site::start(1, Suite::P256).await?;
+    let (ann, mut visitor) = (site.agent("ann", Via::Ws).await?, site.visitor().await?);
+    let session = visitor.session;
+    visitor.send("first".into()).await?;
+    ann.person.wait("ann is assigned", |state| state.assignee(session)).await?;
+    site.owner.enable(false).await?;
+    call_ok(&site.cluster, &site.token, "DELETE", "/v1/end-to-end", None).await?;
+    site.signing = SigningKey::generate(Suite::P256);
+    site.owner.add_key(&site.signing.next_site_key(&site.owner.get().await?)?).await?;
+    site.owner.enable(true).await?;
+
+    let events = format!("/v1/conversations/{session}/events");
+    call_ok(&site.cluster, &ann.token, "POST", &events, Some(json!({ "reopen": { "conversation": 1 } }))).await?;
+    for text in ["into the reopened conversation", "into a new conversation"] {
+        let sent = visitor.person.client.send_content(session, visitor.keys.encrypt(&text.into())?).await;
+        ensure!(is_refused(sent, ErrorCode::Closed), "{text}");
+    }
+    visitor.keys = VisitorSession::new(session, &site.signing.fingerprint());
+    visitor.keys.start_conversation(&site_key(site.addr(), SITE).await?)?;
+    let (first, second) = (visitor.send("new".into()).await?, visitor.send("again".into()).await?);
+    let (bob, mut keys) = (site.agent("bob", Via::Ws).await?, AgentSession::new(session));
+    keys.decrypt(&bob.secrets, &first)?;
+    keys.decrypt(&bob.secrets, &second)?;
+    Ok(())
+}

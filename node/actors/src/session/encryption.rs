@@ -7,13 +7,15 @@ use chat::admission::{Message, Scope};
 use cluster::router::ReplyTo;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Party};
-use proto::model::end_to_end::{FILE_MAGIC, KEYS_DELETED_REASON};
+use proto::model::end_to_end::{Binary, FILE_MAGIC, KEYS_DELETED_REASON};
 use proto::peer::{Refused, ShardCall};
 
 /// Checks the calls of one session.
 #[derive(Default)]
 pub struct EncryptionGate {
     site: Option<SiteId>,
+    /// The session has a message from this time or later, so keys that were replaced until then do not concern it.
+    checked_ms: u64,
 }
 
 impl EncryptionGate {
@@ -21,7 +23,7 @@ impl EncryptionGate {
     /// # Errors
     /// The call uploads a plain file where encryption is required.
     pub fn check(&mut self, context: &SessionArguments, call: &ShardCall) -> Result<Option<ShardCall>, Refused> {
-        let Some((enabled, newest_key)) = self.setting(context) else { return Ok(None) };
+        let Some((enabled, newest_key, replaced_ms)) = self.setting(context) else { return Ok(None) };
         let session = context.session;
         let refuses = |may_open: bool| {
             context.shard.peek(|state, rows| state.refuses_plain_text(rows, session, may_open, enabled)).unwrap_or(true)
@@ -33,7 +35,8 @@ impl EncryptionGate {
             }
             _ => return Ok(None),
         };
-        if newest_key == 0 && refuses(false) {
+        let outdated_key = self.outdated_key(context, replaced_ms);
+        if outdated_key.is_some() || newest_key == 0 && refuses(false) {
             close_without_keys(context);
         }
         if let Some(Message { from, device, n, cid, scope, .. }) = Message::of(command) {
@@ -59,7 +62,8 @@ impl EncryptionGate {
                 let mut command = command.clone();
                 if let Command::SendEncrypted { content, .. } = &mut command {
                     // The visitor may have a key that this node's replica has not applied yet.
-                    content.is_current = content.envelope.key >= newest_key;
+                    content.is_current =
+                        content.envelope.key >= newest_key && outdated_key.as_ref() != Some(&content.envelope.wrapped);
                 }
                 Ok(Some(ShardCall::Propose(command)))
             }
@@ -67,18 +71,33 @@ impl EncryptionGate {
         }
     }
 
-    /// Whether encryption is on, and the number of the newest key. `None` if the site never had a key.
-    fn setting(&mut self, context: &SessionArguments) -> Option<(bool, u64)> {
+    /// The wrapped key of the open or last conversation, if it was encrypted before the site's keys were replaced.
+    fn outdated_key(&mut self, context: &SessionArguments, replaced_ms: u64) -> Option<Binary> {
+        if replaced_ms <= self.checked_ms {
+            return None;
+        }
+        let (sent_ms, wrapped) =
+            context.shard.peek(|state, rows| state.last_ciphertext(rows, context.session)).ok()??;
+        self.checked_ms = sent_ms;
+        (sent_ms < replaced_ms).then_some(wrapped)
+    }
+
+    /// Whether encryption is on, the number of the newest key, and when deleted keys were replaced (or 0). `None` if
+    /// the site never had a key.
+    fn setting(&mut self, context: &SessionArguments) -> Option<(bool, u64, u64)> {
         let node = context.node.upgrade()?;
         if self.site.is_none() && !node.with_meta(|state| state.keyrings.is_empty())? {
             self.site = Some(context.shard.peek(|state, rows| state.is_open(rows, context.session)).ok()??.0);
         }
         let site = self.site?;
-        node.with_meta(|state| state.keyring(site).map(|keyring| (keyring.enabled, keyring.newest())))?
+        node.with_meta(|state| {
+            let replaced_ms = state.keys_replaced.get(&site).map_or(0, |row| row.at_ms);
+            state.keyring(site).map(|keyring| (keyring.enabled, keyring.newest(), replaced_ms))
+        })?
     }
 }
 
-/// Closes an encrypted conversation that is open although the site's keys are deleted, such as one that an agent has
+/// Closes an encrypted conversation that is open although its site keys are deleted, such as one that an agent has
 /// reopened. The close precedes the current call in the log, so the shard refuses ciphertext that nobody could read.
 fn close_without_keys(context: &SessionArguments) {
     let session = context.session;
