@@ -149,10 +149,14 @@ pub trait Engine: View + 'static {
     }
 
     /// Removes deleted and overwritten rows from all files: those of the log, and the state rows with these prefixes.
-    /// Rows that an open view can read are kept. May take minutes.
+    /// Rows that an open view can read are kept. May take hours. Returns false if it must be tried again later.
     /// # Errors
-    /// `NoSpace`, `Io`.
-    fn scrub(&self, _state_prefixes: &[Vec<u8>]) -> Result<(), StorageError> {
-        Ok(())
+    /// `NoSpace`, `Io`, and those of `before_step`.
+    fn scrub(&self, _state_prefixes: &[Vec<u8>], _before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
+        Ok(true)
     }
 }
+
+/// Is called before each compaction of a scrub, with the free bytes that it needs on the disk. It may block to pause the
+/// scrub, or return an error to end it.
+pub type BeforeStep<'a> = &'a dyn Fn(u64) -> Result<(), StorageError>;

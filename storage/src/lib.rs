@@ -42,7 +42,7 @@ mod writer;
 
 pub use batch::{Batch, Op};
 pub use encrypted::layout_of;
-pub use engine::{Durability, Engine, Family, NotCached, View, Visit};
+pub use engine::{BeforeStep, Durability, Engine, Family, NotCached, View, Visit};
 pub use error::StorageError;
 pub use inspect::{SalvagedReplica, StoppedNode};
 pub use mem::MemEngine;

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES, LIVE_SST_FILES_SIZE};
@@ -20,7 +20,7 @@ use rocksdb::{
 use crate::batch::{Batch, Op};
 use crate::blobs::{BlobFiles, BlobPolicy};
 use crate::compression::WriteLoad;
-use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
+use crate::engine::{BeforeStep, Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::mem::check_families;
 use crate::rocks_options::{RocksOptions, db_options, family_options, log_buffers, pressure};
@@ -47,6 +47,8 @@ pub struct RocksEngine {
     blobs: Mutex<[BlobPolicy; 3]>,
     /// True while a scrub empties the blob files.
     collects_all_blobs: AtomicBool,
+    /// Until then, scrubs do not empty the blob files of the state again.
+    blob_rest_until: Mutex<Option<Instant>>,
     deleted: Mutex<Vec<DeletedRange>>,
 }
 
@@ -103,6 +105,7 @@ impl RocksEngine {
             load: WriteLoad::new(),
             blobs: Mutex::default(),
             collects_all_blobs: AtomicBool::new(false),
+            blob_rest_until: Mutex::default(),
             deleted: Mutex::default(),
         }
     }
@@ -319,8 +322,8 @@ impl Engine for RocksEngine {
         (1..sequence).contains(&self.property(Family::State, "rocksdb.oldest-snapshot-sequence"))
     }
 
-    fn scrub(&self, state_prefixes: &[Vec<u8>]) -> Result<(), StorageError> {
-        self.scrub_files(state_prefixes, scrub::WHOLE_BYTES_MAX)
+    fn scrub(&self, state_prefixes: &[Vec<u8>], before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
+        self.scrub_files(state_prefixes, scrub::WHOLE_BYTES_MAX, before_step)
     }
 }
 

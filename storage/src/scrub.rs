@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use proto::ids::ReplicaId;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::batch::Batch;
-use crate::engine::{Durability, Engine, Family};
+use crate::engine::{BeforeStep, Durability, Engine, Family};
 use crate::error::StorageError;
 use crate::keys::{log_end, log_index, log_key, prefix_end};
 
@@ -20,6 +21,9 @@ use crate::keys::{log_end, log_index, log_key, prefix_end};
 const MARKS: [u8; 4] = [u8::MAX; 4];
 /// With more prefixes than this, a scrub covers whole replicas. It would rewrite almost all their files anyway.
 const PREFIXES_MAX: usize = 100_000;
+/// A round takes the marks that can wait from replicas of about this total size. This keeps urgent marks from waiting
+/// for hours, and a restart from losing much work.
+const ROUND_BYTES_MAX: u64 = 4 << 30;
 
 /// When rows were erased. The default is due at once, and needs no purge of the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -53,7 +57,8 @@ impl ScrubMark {
         Ok(marks)
     }
 
-    /// Marks all rows of these replicas, once in the life of a database. Earlier releases erased rows without a mark.
+    /// Marks all rows of these replicas, once after an earlier release has used the database. Those erase rows without
+    /// a mark.
     /// # Errors
     /// `NoSpace`, `Io`, `Corrupt`.
     pub fn add_initial(engine: &dyn Engine, replicas: &[(ReplicaId, Erasure)]) -> Result<(), StorageError> {
@@ -85,6 +90,7 @@ pub struct Scrub {
     marks: Vec<ScrubMark>,
     /// Views from before this position can still read the erased content.
     sequence: u64,
+    is_partial: bool,
 }
 
 impl Scrub {
@@ -100,7 +106,16 @@ impl Scrub {
             })?;
         }
         marks.retain(|mark| mark.erasure.log_end <= first_entries[&mark.replica]);
-        Ok((!marks.is_empty()).then(|| Scrub { marks, sequence: engine.sequence() }))
+        let is_partial = limit_round(&mut marks, |replica| {
+            let base = replica.0.to_be_bytes();
+            engine.bytes_of(Family::State, &base, &prefix_end(&base))
+        });
+        Ok((!marks.is_empty()).then(|| Scrub { marks, sequence: engine.sequence(), is_partial }))
+    }
+
+    /// Whether some marks were left to the next round, because their replicas are large.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
     }
 
     /// Whether a backup or a snapshot that is being sent still keeps the erased content.
@@ -108,10 +123,11 @@ impl Scrub {
         engine.has_view_before(self.sequence)
     }
 
-    /// Rewrites the files, and deletes the marks. Call it only when the scrub is not blocked. May take minutes.
+    /// Rewrites the files, and deletes the marks. Call it only when the scrub is not blocked. May take hours.
+    /// Returns false if the engine has postponed it.
     /// # Errors
-    /// `NoSpace`, `Io`, `Corrupt`: the marks are kept.
-    pub fn run(&self, engine: &dyn Engine) -> Result<(), StorageError> {
+    /// `NoSpace`, `Io`, `Corrupt`, and those of `before_step`: the marks are kept.
+    pub fn run(&self, engine: &dyn Engine, before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
         let (mut prefixes, mut batch) = (BTreeSet::new(), Batch::new());
         for mark in &self.marks {
             batch.delete(Family::State, &mark.key);
@@ -130,10 +146,48 @@ impl Scrub {
         }
         let mut prefixes: Vec<Vec<u8>> = prefixes.into_iter().collect();
         prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
-        engine.scrub(&prefixes)?;
+        if !engine.scrub(&prefixes, before_step)? {
+            return Ok(false);
+        }
         // If a crash brings the marks back, the scrub is only repeated.
-        engine.write(batch, Durability::Buffered)
+        engine.write(batch, Durability::Buffered)?;
+        Ok(true)
     }
+}
+
+/// Keeps the urgent marks, and the others of the replicas that have waited longest. Returns true if any was removed.
+fn limit_round(marks: &mut Vec<ScrubMark>, bytes_of: impl Fn(ReplicaId) -> u64) -> bool {
+    marks.sort_by_key(|mark| mark.erasure.at_ms);
+    let (count, mut taken, mut bytes) = (marks.len(), BTreeSet::new(), 0);
+    marks.retain(|mark| {
+        if mark.erasure.can_wait && bytes < ROUND_BYTES_MAX && taken.insert(mark.replica) {
+            bytes += bytes_of(mark.replica);
+        }
+        !mark.erasure.can_wait || taken.contains(&mark.replica)
+    });
+    marks.len() < count
+}
+
+/// The key of the row with the hash of the last header that a release with marks wrote.
+pub(crate) fn header_hash_key(replica: ReplicaId) -> Vec<u8> {
+    [MARKS, replica.0.to_be_bytes()].concat()
+}
+
+/// Records that all erasures up to this header have marks.
+pub(crate) fn put_header_hash(batch: &mut Batch, replica: ReplicaId, header: &[u8]) {
+    batch.put(Family::State, &header_hash_key(replica), &xxh3_64(header).to_be_bytes());
+}
+
+/// Makes [`ScrubMark::add_initial`] mark all rows again if an earlier release wrote this header, after a rollback.
+pub(crate) fn detect_rollback(engine: &dyn Engine, replica: ReplicaId, header: &[u8]) -> Result<(), StorageError> {
+    let hash = engine.get(Family::State, &header_hash_key(replica))?;
+    if hash.is_some_and(|hash| hash == xxh3_64(header).to_be_bytes()) || engine.get(Family::State, &MARKS)?.is_none() {
+        return Ok(());
+    }
+    let mut batch = Batch::new();
+    batch.delete(Family::State, &MARKS);
+    // A crash that loses this also loses the later checkpoints, so the next start detects the rollback again.
+    engine.write(batch, Durability::Buffered)
 }
 
 /// Adds a mark for the state keys that begin with `base` and one of `prefixes`.
@@ -163,4 +217,22 @@ pub(crate) fn put_mark(
 /// Adds a mark for all rows of a replica under `base`. Later erasures do not cover rows that were dropped as a whole.
 pub(crate) fn mark_dropped(batch: &mut Batch, engine: &dyn Engine, replica: ReplicaId, base: &[u8]) {
     put_mark(batch, engine, (replica, base), Erasure::default(), &[Vec::new()]);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_round_takes_all_urgent_marks_and_few_large_replicas() {
+        let mark = |(replica, at_ms, can_wait): (u32, u64, bool)| ScrubMark {
+            replica: ReplicaId(replica),
+            erasure: Erasure { at_ms, log_end: 1, can_wait },
+            key: Vec::new(),
+        };
+        let mut marks = [(1, 2, true), (2, 1, true), (2, 3, true), (3, 4, false)].map(mark).to_vec();
+        assert!(!limit_round(&mut marks, |_| 1 << 20));
+        assert!(limit_round(&mut marks, |_| 10 << 30));
+        assert_eq!(marks, [(2, 1, true), (2, 3, true), (3, 4, false)].map(mark));
+    }
 }

@@ -21,7 +21,7 @@ use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::keys::{STATE_PREFIX_LEN, Tag, meta_key, prefix_end, state_end, state_generation, state_prefix};
 use crate::row_format::{decode_state_pointer, encode_state_pointer};
-use crate::scrub::{Erasure, mark_dropped, put_mark};
+use crate::scrub::{Erasure, detect_rollback, header_hash_key, mark_dropped, put_header_hash, put_mark};
 use crate::snapshot::{StateSnapshot, decode_chunk};
 
 /// Longest row key, in bytes. The shortest has one byte.
@@ -53,6 +53,9 @@ impl StateTable {
         let generation = pointer.map_or(Ok(0), |row| decode_state_pointer(&row))?;
         delete_others(&*engine, replica, generation)?;
         let header = engine.get(Family::State, &state_prefix(replica, generation))?;
+        if let Some(header) = &header {
+            detect_rollback(&*engine, replica, header)?;
+        }
         let table =
             StateTable { engine, replica, generation: RwLock::new(generation), installing: AtomicBool::new(false) };
         Ok((Arc::new(table), header))
@@ -82,6 +85,7 @@ impl StateTable {
         let mut batch = Batch::new();
         batch.delete_range(Family::State, &state_prefix(replica, 0), &state_end(replica));
         batch.delete(Family::Meta, &meta_key(replica, Tag::StatePointer));
+        batch.delete(Family::State, &header_hash_key(replica));
         mark_dropped(&mut batch, engine, replica, &replica.0.to_be_bytes());
         engine.write(batch, Durability::Synced)
     }
@@ -169,8 +173,9 @@ impl StateTable {
     ) -> Result<(), StorageError> {
         let generation = self.generation.read();
         let key_bytes: usize = rows.iter().map(|(key, _)| STATE_PREFIX_LEN + key.len()).sum();
-        let mut batch = Batch::with_capacity(rows.len() + 1, STATE_PREFIX_LEN + key_bytes);
+        let mut batch = Batch::with_capacity(rows.len() + 2, STATE_PREFIX_LEN + 16 + key_bytes);
         let mut key = state_prefix(self.replica, *generation).to_vec();
+        put_header_hash(&mut batch, self.replica, &header);
         batch.put_owned(Family::State, &key, header);
         if Mutant::IndexApartFromState.is_on() {
             self.engine.write(std::mem::take(&mut batch), Durability::Buffered)?;
@@ -245,6 +250,7 @@ impl Installer {
         let table = self.table.clone();
         let mut rows = Batch::new();
         rows.put(Family::State, &state_prefix(table.replica, self.generation), &header);
+        put_header_hash(&mut rows, table.replica, &header);
         table.engine.write(rows, Durability::Buffered)?;
         FailPoint::BeforeSnapshotFlush.pass();
         // Flush the rows before the pointer is written. After a crash, a pointer to lost rows would be an empty table.
@@ -291,6 +297,7 @@ fn delete_others(engine: &dyn Engine, replica: ReplicaId, current: u32) -> Resul
             tracing::info!(%replica, generation, "deleting the rows of an unfinished or replaced snapshot");
             let mut batch = Batch::new();
             batch.delete_range(Family::State, &from, &to);
+            batch.delete(Family::State, &header_hash_key(replica));
             mark_dropped(&mut batch, engine, replica, &replica.0.to_be_bytes());
             engine.write(batch, Durability::Buffered)?;
         }

@@ -58,7 +58,7 @@ use proto::peer::Pushes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use storage::{Engine, LogWriter, StorageError};
 use tokio::sync::watch;
@@ -122,6 +122,8 @@ pub struct ClusterNode {
     from_snapshot: bool,
     creating_meta: tokio::sync::Mutex<()>,
     snapshot_limits: Arc<SnapshotLimits>,
+    /// See [`ClusterNode::overdue_erasure_ms`]. 0 if there is none.
+    overdue_erasure_ms: AtomicU64,
     holds: log_retention::LogHolds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,

@@ -1,13 +1,14 @@
 //! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
 //! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds are
-//! `Compaction::scrub_every` apart, however many erasures there are.
+//! `Compaction::scrub_every` apart, however many erasures there are, unless a round had to leave out large replicas.
 
 use super::ClusterNode;
 use crate::config::Compaction;
-use crate::raft::Group;
-use proto::ids::ReplicaId;
+use crate::raft::{Disk, Group};
+use proto::ids::{NodeId, ReplicaId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use storage::{Engine, Erasure, Scrub, ScrubMark, StorageError};
 use tokio::time::Instant;
@@ -17,8 +18,31 @@ const CHECKS_PER_ROUND: u32 = 10;
 /// How long a round waits for a flush or a purge. The next round tries again.
 const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// An erasure is overdue this long after it became due.
+const OVERDUE_AFTER: Duration = Duration::from_secs(40 * 60);
 
 impl ClusterNode {
+    /// The age of the oldest erasure that should no longer be on this node's disk, in milliseconds.
+    pub fn overdue_erasure_ms(&self) -> Option<u64> {
+        Some(self.overdue_erasure_ms.load(Ordering::Relaxed)).filter(|age_ms| *age_ms > 0)
+    }
+
+    /// Reports the age of the marks. This is a task of its own, because a round may take hours.
+    pub(super) async fn watch_erasures(self: Arc<Self>) {
+        let mut dropped = None;
+        loop {
+            tokio::time::sleep(self.compaction.scrub_every() / CHECKS_PER_ROUND).await;
+            // The rounds log this error.
+            let Ok(marks) = self.with_engine(ScrubMark::list).await else { continue };
+            let now_ms = crate::shard::now_ms();
+            let requested = marks.iter().filter(|mark| !mark.erasure.can_wait && mark.erasure.log_end > 0);
+            let oldest = requested.map(|mark| age(mark, now_ms)).max().unwrap_or_default();
+            metrics::gauge!("chat_erasure_pending_seconds").set(oldest.as_secs_f64());
+            let overdue = overdue_age(&marks, &mut dropped, now_ms, &self.compaction).unwrap_or_default();
+            self.overdue_erasure_ms.store(overdue.as_millis() as u64, Ordering::Relaxed);
+        }
+    }
+
     pub(super) async fn scrub_loop(self: Arc<Self>) {
         let period = self.compaction.scrub_every();
         tokio::time::sleep(period / CHECKS_PER_ROUND).await;
@@ -40,23 +64,24 @@ impl ClusterNode {
 
     /// Schedules one scrub of all replicas, for the content that earlier releases erased.
     async fn mark_earlier_erasures(&self) -> Result<(), String> {
-        let at_ms = crate::shard::now_ms();
+        let (now_ms, period_ms) = (crate::shard::now_ms(), self.compaction.scrub_every().as_millis() as u64);
+        let at_ms = |position: usize| now_ms.saturating_sub(period_ms * rounds_earlier(self.me, position));
         let replicas: Vec<(ReplicaId, Erasure)> = self
             .running()
             .iter()
             .map(|one| (one.group.replica, one.group.core.checkpoint_index()))
             .filter(|(_, index)| *index > 0)
-            .map(|(replica, index)| (replica, Erasure { at_ms, log_end: index + 1, can_wait: true }))
+            .enumerate()
+            .map(|(position, (replica, index))| {
+                (replica, Erasure { at_ms: at_ms(position), log_end: index + 1, can_wait: true })
+            })
             .collect();
         self.with_engine(move |engine| ScrubMark::add_initial(engine, &replicas)).await
     }
 
-    /// Scrubs the erasures that are due. Returns false if there are none.
+    /// Scrubs the erasures that are due. Returns false if there are none, or if the next round should follow soon.
     async fn scrub_round(&self, now_ms: u64) -> Result<bool, String> {
         let marks = self.with_engine(ScrubMark::list).await?;
-        let requested = marks.iter().filter(|mark| !mark.erasure.can_wait && mark.erasure.log_end > 0);
-        let oldest = requested.map(|mark| age(mark, now_ms)).max().unwrap_or_default();
-        metrics::gauge!("chat_erasure_pending_seconds").set(oldest.as_secs_f64());
         let due = due_marks(marks, now_ms, &self.compaction);
         if due.is_empty() {
             return Ok(false);
@@ -66,11 +91,29 @@ impl ClusterNode {
         // This may take minutes, and must not keep a removed replica in memory.
         drop(running);
         let Some(scrub) = self.with_engine(|engine| Scrub::begin(engine, due)).await? else { return Ok(true) };
-        if wait_until(self.compaction.scrub_every(), || !scrub.is_blocked(self.engine())).await {
-            self.with_engine(move |engine| scrub.run(engine)).await?;
-            tracing::info!("removed erased data from the disk");
+        if !wait_until(self.compaction.scrub_every(), || !scrub.is_blocked(self.engine())).await {
+            return Ok(true);
         }
-        Ok(true)
+        let (limits, stop, is_partial) = (self.snapshot_limits.clone(), self.stop.clone(), scrub.is_partial());
+        let is_done = self.with_engine(move |engine| {
+            scrub.run(engine, &|bytes| {
+                // Messages go first: regular compactions catch up before the next step.
+                while engine.write_pressure() > 0.0 && !stop.is_cancelled() {
+                    std::thread::park_timeout(POLL_INTERVAL);
+                }
+                if stop.is_cancelled() {
+                    return Err(StorageError::Stopped);
+                }
+                let disk = *limits.disk.lock();
+                check_space(disk, bytes)
+            })
+        });
+        if !is_done.await? {
+            tracing::warn!("postponed the removal of erased data: the whole database was rewritten recently");
+            return Ok(true);
+        }
+        tracing::info!("removed erased data from the disk");
+        Ok(!is_partial)
     }
 
     /// Purges a replica's log up to its newest erasure that every member has, or that is a day old.
@@ -116,12 +159,51 @@ fn age(mark: &ScrubMark, now_ms: u64) -> Duration {
     Duration::from_millis(now_ms.abs_diff(mark.erasure.at_ms))
 }
 
+/// How long a mark waits for more erasures.
+fn delay(mark: &ScrubMark, config: &Compaction) -> Duration {
+    if mark.erasure.can_wait { config.day / 2 } else { config.scrub_every() }
+}
+
+/// How many rounds the initial scrub of a replica is moved forward. Five consecutive nodes get different hours.
+fn rounds_earlier(node: NodeId, position: usize) -> u64 {
+    u64::from(node.0 % 5) * 6 + position as u64 % 6
+}
+
+/// The age of the oldest overdue mark. The marks of dropped replicas have no time, so `dropped` keeps one of them with
+/// the time when it was first seen.
+fn overdue_age(
+    marks: &[ScrubMark],
+    dropped: &mut Option<(ScrubMark, u64)>,
+    now_ms: u64,
+    config: &Compaction,
+) -> Option<Duration> {
+    if !dropped.as_ref().is_some_and(|(mark, _)| marks.contains(mark)) {
+        *dropped = marks.iter().find(|mark| mark.erasure.at_ms == 0).map(|mark| (mark.clone(), now_ms));
+    }
+    let dated = marks.iter().filter(|mark| mark.erasure.at_ms > 0).map(|mark| (mark, mark.erasure.at_ms));
+    dated
+        .chain(dropped.as_ref().map(|(mark, seen_ms)| (mark, *seen_ms)))
+        .map(|(mark, since_ms)| (mark, Duration::from_millis(now_ms.saturating_sub(since_ms))))
+        .filter(|(mark, waited)| *waited > delay(mark, config) + OVERDUE_AFTER)
+        .map(|(_, waited)| waited)
+        .max()
+}
+
+/// Refuses a compaction that could fill the disk.
+fn check_space(disk: Option<Disk>, bytes: u64) -> Result<(), StorageError> {
+    let Some(disk) = disk else { return Ok(()) };
+    let needed = bytes + disk.margin(bytes);
+    if disk.free_bytes >= needed {
+        return Ok(());
+    }
+    Err(StorageError::NoSpace { cause: format!("rewriting the files needs {} MiB", needed.div_ceil(1 << 20)) })
+}
+
 /// The marks that have waited long enough, and the newer ones of the same replica and urgency.
 fn due_marks(mut marks: Vec<ScrubMark>, now_ms: u64, config: &Compaction) -> Vec<ScrubMark> {
     let batch = |mark: &ScrubMark| (mark.replica, mark.erasure.can_wait);
-    let delay = |mark: &ScrubMark| if mark.erasure.can_wait { config.day / 2 } else { config.scrub_every() };
     let due: BTreeSet<(ReplicaId, bool)> =
-        marks.iter().filter(|mark| age(mark, now_ms) >= delay(mark)).map(batch).collect();
+        marks.iter().filter(|mark| age(mark, now_ms) >= delay(mark, config)).map(batch).collect();
     marks.retain(|mark| due.contains(&batch(mark)));
     marks
 }

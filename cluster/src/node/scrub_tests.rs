@@ -122,3 +122,37 @@ async fn an_erasure_does_not_cut_off_a_copy() {
     }
     assert_eq!(cluster.group(4).unwrap().core.table.generation(), 1);
 }
+
+#[test]
+fn a_scrub_leaves_free_space_for_messages() {
+    let fits =
+        |free_bytes, bytes| check_space(Some(Disk { bytes: 1_000, free_bytes, reserved_bytes: 50 }), bytes).is_ok();
+    assert!(fits(250, 200) && !fits(249, 200));
+    assert!(fits(20, 10) && !fits(19, 10), "a small scrub may use half of an almost full disk's space");
+}
+
+#[test]
+fn nodes_do_their_initial_scrubs_at_different_times() {
+    let slots = |node| (0..64).map(move |position| rounds_earlier(NodeId(node), position));
+    let all: BTreeSet<u64> = (1..=5).flat_map(slots).collect();
+    assert_eq!(all, (0..30).collect::<BTreeSet<u64>>());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_erasure_is_overdue_after_an_hour() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(20).await;
+    erase(&cluster, true, &[1]).await;
+    let (mut pending, config, mut dropped) = (marks(&cluster, 1), Compaction::default(), None);
+    pending.truncate(1);
+    let at_ms = pending[0].erasure.at_ms;
+    let mut overdue = |marks: &[ScrubMark], after_ms: u64| overdue_age(marks, &mut dropped, at_ms + after_ms, &config);
+    assert_eq!(overdue(&pending, HOUR_MS), None);
+    assert_eq!(overdue(&pending, 2 * HOUR_MS), Some(Duration::from_secs(7_200)));
+    pending[0].erasure.can_wait = true;
+    assert_eq!([12, 13].map(|hours| overdue(&pending, hours * HOUR_MS).is_some()), [false, true]);
+    // A dropped replica counts from when it is first seen.
+    pending[0].erasure = Erasure::default();
+    assert_eq!([20, 22].map(|hours| overdue(&pending, hours * HOUR_MS).is_some()), [false, true]);
+    assert_eq!(overdue(&[], 23 * HOUR_MS), None);
+}

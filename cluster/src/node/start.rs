@@ -259,6 +259,7 @@ impl ClusterNode {
         self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.spawn(self.shutdown_on_panic(self.clone().scrub_loop()));
+        self.spawn(self.shutdown_on_panic(self.clone().watch_erasures()));
         self.spawn(self.clone().relay_audit_loop());
         self.maintenance.spawn(self.clone().advance_generation_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
@@ -382,6 +383,7 @@ fn assemble(
             removals: Mutex::default(),
             incarnations: Mutex::new(incarnations),
             link_opened: Default::default(),
+            overdue_erasure_ms: Default::default(),
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),

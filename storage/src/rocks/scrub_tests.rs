@@ -1,5 +1,6 @@
 //! Tests of scrubs on RocksDB. Compression is off, so that the files can be searched.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use rocksdb::DB;
 use super::*;
 use crate::batch::Batch;
 use crate::engine::{Durability, View};
-use crate::keys::log_key;
+use crate::keys::{log_key, state_prefix};
 use crate::rocks_options::{RocksOptions, db_options};
 use crate::scrub::{Erasure, Scrub, ScrubMark};
 use crate::state_table::StateTable;
@@ -81,7 +82,7 @@ fn scrub_removes_old_values_from_every_kind_of_file() {
             }
             assert!(is_on_disk(&engine, "erased-text"), "{place}");
             drop(view);
-            engine.scrub_files(&[b"b".to_vec()], whole_bytes_max).unwrap();
+            engine.scrub_files(&[b"b".to_vec()], whole_bytes_max, &|_| Ok(())).unwrap();
             wait_until_gone(&engine, "erased-text");
             assert_eq!(engine.get(family, b"c").unwrap().as_deref(), Some(&b"kept-text"[..]), "{place}");
         }
@@ -105,7 +106,7 @@ fn a_thousand_erasures_rewrite_each_file_at_most_twice() {
         let (files, newest_before) = (engine.state_files().unwrap().len(), newest());
         let erased: Vec<Vec<u8>> = (0..20_000).step_by(20).map(key).collect();
         erased.iter().for_each(|key| engine.db.delete_cf(engine.handle(Family::State), key).unwrap());
-        engine.scrub_files(&erased, whole_bytes_max).unwrap();
+        engine.scrub_files(&erased, whole_bytes_max, &|_| Ok(())).unwrap();
         wait_until_gone(&engine, "erased-text");
         let written = newest() - newest_before;
         assert!(files >= 10 && written <= 2 * files, "{written} files were written to scrub {files}");
@@ -135,7 +136,7 @@ fn a_mark_survives_a_restart_and_waits_for_the_log_and_for_views() {
     assert!(scrub.is_blocked(&*engine));
     drop(old_view);
     assert!(!scrub.is_blocked(&*engine));
-    scrub.run(&*engine).unwrap();
+    scrub.run(&*engine, &|_| Ok(())).unwrap();
     wait_until_gone(&engine, "erased-text");
     assert!(ScrubMark::list(&*engine).unwrap().is_empty());
 }
@@ -150,7 +151,7 @@ fn rows_that_were_erased_without_a_mark_are_scrubbed_once() {
     table.checkpoint(vec![(b"k".to_vec(), None)], Vec::new()).unwrap();
     let replicas = [(REPLICA, Erasure::default())];
     ScrubMark::add_initial(&*engine, &replicas).unwrap();
-    begin(&engine).unwrap().run(&*engine).unwrap();
+    begin(&engine).unwrap().run(&*engine, &|_| Ok(())).unwrap();
     wait_until_gone(&engine, "erased-text");
     ScrubMark::add_initial(&*engine, &replicas).unwrap();
     assert!(ScrubMark::list(&*engine).unwrap().is_empty());
@@ -169,7 +170,70 @@ fn replaced_and_removed_replicas_are_scrubbed() {
             false => table.install().unwrap().finish(Vec::new()).unwrap(),
         }
         assert!(is_on_disk(&engine, "erased-text"));
-        begin(&engine).unwrap().run(&*engine).unwrap();
+        begin(&engine).unwrap().run(&*engine, &|_| Ok(())).unwrap();
         wait_until_gone(&engine, "erased-text");
     }
+}
+
+#[test]
+fn a_rollback_repeats_the_initial_scrub_but_a_restart_does_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    let restart_and_scrub = || {
+        StateTable::open(engine.clone(), REPLICA).unwrap();
+        ScrubMark::add_initial(&*engine, &[(REPLICA, Erasure::default())]).unwrap();
+        begin(&engine).is_some_and(|scrub| scrub.run(&*engine, &|_| Ok(())).unwrap())
+    };
+    let (table, _) = StateTable::open(engine.clone(), REPLICA).unwrap();
+    table.install().unwrap().finish(b"first".to_vec()).unwrap();
+    assert!(restart_and_scrub());
+    assert!(!restart_and_scrub());
+    table.checkpoint(Vec::new(), b"second".to_vec()).unwrap();
+    assert!(!restart_and_scrub());
+    put(&engine, Family::State, &state_prefix(REPLICA, table.generation()), "header of an earlier release");
+    assert!(restart_and_scrub());
+}
+
+#[test]
+fn a_scrub_without_space_rewrites_nothing_and_keeps_its_marks() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    let (table, _) = StateTable::open(engine.clone(), REPLICA).unwrap();
+    table.checkpoint(vec![(b"k".to_vec(), Some(b"erased-text".to_vec()))], Vec::new()).unwrap();
+    engine.flush_all().unwrap();
+    StateTable::destroy(&*engine, REPLICA).unwrap();
+    let full = StorageError::NoSpace { cause: String::new() };
+    let before_step = |bytes: u64| if bytes > 0 { Err(full.clone()) } else { Ok(()) };
+    assert_eq!(begin(&engine).unwrap().run(&*engine, &before_step), Err(full.clone()));
+    assert!(is_on_disk(&engine, "erased-text"));
+    assert_eq!(begin(&engine).unwrap().run(&*engine, &|_| Ok(())), Ok(true));
+    wait_until_gone(&engine, "erased-text");
+}
+
+#[test]
+fn blob_files_are_emptied_in_steps_and_not_again_at_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    let write_blobs = || {
+        engine.set_options(Family::State, &[("enable_blob_files", "true".into())]).unwrap();
+        for row in 0..40_000_u32 {
+            put(&engine, Family::State, &row.to_be_bytes(), if row == 7 { "erased-text" } else { "kept-text" });
+        }
+        engine.compact(Family::State, None, BottommostLevelCompaction::Force);
+    };
+    write_blobs();
+    let (erased, files) = ([7_u32.to_be_bytes().to_vec()], engine.state_files().unwrap().len());
+    delete(&engine, Family::State, &erased[0]);
+    let steps = Cell::new(0_usize);
+    let count = |_: u64| -> Result<(), StorageError> {
+        steps.set(steps.get() + 1);
+        Ok(())
+    };
+    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(true));
+    wait_until_gone(&engine, "erased-text");
+    assert!(files > 1 && steps.get() > files, "{} steps for {files} files", steps.get());
+    assert!(engine.blob_rest_until.lock().replace(Instant::now() + Duration::from_secs(3_600)).is_some());
+    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(true), "there are no blob files");
+    write_blobs();
+    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(false));
 }

@@ -839,6 +839,9 @@ export interface components {
             about: "erasure_lists";
             locations: string[];
         } | {
+            about: "erasure_overdue";
+            age_ms: number;
+        } | {
             about: "encryption_stalled";
             why: string;
         } | {

@@ -67,6 +67,12 @@ it('an outdated erasure list names its location', async () => {
   expect(shown[0]?.text).toMatch(/^No node updates the erasure list at \/backups,/)
 })
 
+it('an overdue erasure names its node', async () => {
+  const causes: WarningCause[] = [{ node: 'n2', text: 'a', about: 'erasure_overdue', age_ms: 7_200_000 }]
+  const shown = warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('en'))
+  expect(shown[0]?.text).toMatch(/^Data that was erased 2 ?h.* ago is still on the disk of n2/)
+})
+
 it('stalled encryption and lost alert targets name the cause or the targets', async () => {
   const causes: WarningCause[] = [
     { node: 'n1', text: 'a', about: 'encryption_stalled', why: 'the archive is unavailable' },

@@ -69,6 +69,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.https_order', { why: cause.why, time: formatShortTime(t, cause.retry_ms) })
     case 'erasure_lists':
       return t('warning.erasure_lists', { locations: joinWithAnd(t, cause.locations) })
+    case 'erasure_overdue':
+      return t('warning.erasure_overdue', { node, time: formatSpan(t, cause.age_ms) })
     case 'encryption_stalled':
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':

@@ -65,6 +65,8 @@ export const clusterEn = {
   'warning.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
   'warning.erasure_lists':
     'No node updates the erasure list at {locations}, so a restore from there would undo erasures and removals. Create a backup there, or run everdesk admin backups forget.',
+  'warning.erasure_overdue':
+    'Data that was erased {time} ago is still on the disk of {node}. Check its free space and load, and that all nodes are up.',
   'warning.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
   'warning.restored_copy':
     'This cluster is a restored copy, which sends and polls nothing. To go live, run: everdesk backup promote',

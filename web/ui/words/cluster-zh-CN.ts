@@ -48,6 +48,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.https_order': '集群无法获取 HTTPS 证书（{why}），将于 {time} 重试',
   'warning.erasure_lists':
     '没有节点在更新 {locations} 的删除清单，从该位置恢复会使已删除的数据和已移除的人员重新出现。请在该位置创建备份，或运行 everdesk admin backups forget',
+  'warning.erasure_overdue':
+    '{time}前删除的数据仍在 {node} 的磁盘上。请检查该节点的剩余空间和负载，并确认所有节点都在运行',
   'warning.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
   'warning.restored_copy':
     '此集群是从备份恢复的副本，不会对外发送或拉取消息。如需上线，请运行：everdesk backup promote',

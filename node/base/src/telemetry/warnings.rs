@@ -100,6 +100,11 @@ pub enum Warning {
     },
     /// No running node can write the erasure list at these backup locations.
     ErasureLists { locations: Vec<String> },
+    /// Erased data is still on the node's disk after its deadline.
+    ErasureOverdue {
+        /// The age of the oldest such erasure, in milliseconds.
+        age_ms: u64,
+    },
     /// The node cannot finish a key rotation or a rewrite of its encrypted data.
     EncryptionStalled { why: String },
     /// These alert targets receive nothing, because a restore does not bring back their URLs.
@@ -183,10 +188,7 @@ impl fmt::Display for Warning {
             Warning::LoadShedding { level, pinned: false } => {
                 write!(out, "the node is overloaded and sheds load at level {level}: see `everdesk admin cluster load`")
             }
-            Warning::HttpsMissing => write!(
-                out,
-                "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority"
-            ),
+            Warning::HttpsMissing => out.write_str(HTTPS_MISSING),
             Warning::HttpsExpiry { expires_ms, expired } => write_expiry(out, "HTTPS", *expires_ms, *expired),
             Warning::HttpsFiles { why } => write!(out, "the previous HTTPS certificate stays in use, because {why}"),
             Warning::SmExpiry { expires_ms, expired } => write_expiry(out, "SM2", *expires_ms, *expired),
@@ -196,6 +198,7 @@ impl fmt::Display for Warning {
                 write!(out, "cannot get the HTTPS certificate: {why}; the next attempt is on {retry}")
             }
             Warning::ErasureLists { locations } => write_erasure_lists(out, locations),
+            Warning::ErasureOverdue { age_ms } => write_erasure_overdue(out, *age_ms),
             Warning::EncryptionStalled { why } => {
                 write!(out, "encryption at rest cannot finish its work and will try again: {why}")
             }
@@ -217,6 +220,8 @@ impl fmt::Display for Warning {
     }
 }
 
+const HTTPS_MISSING: &str =
+    "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority";
 const RESTORED_COPY: &str =
     "This cluster is a restored copy, which sends and polls nothing: run `everdesk backup promote` to go live";
 const FOREIGN_ARCHIVE: &str = "Erasure and retention do not delete the original cluster's archive objects: once it is stopped permanently, run `everdesk backup promote`";
@@ -235,6 +240,14 @@ fn write_erasure_lists(out: &mut fmt::Formatter<'_>, locations: &[String]) -> fm
         out,
         "no node updates the erasure list at {}, so a restore from there would undo erasures and removals: create a backup there, or run `everdesk admin backups forget`",
         names(locations)
+    )
+}
+
+fn write_erasure_overdue(out: &mut fmt::Formatter<'_>, age_ms: u64) -> fmt::Result {
+    write!(
+        out,
+        "data that was erased {} minutes ago is still on the disk: check the free space, the load, and that all nodes are up",
+        age_ms / 60_000
     )
 }
 

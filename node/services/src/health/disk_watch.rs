@@ -1,4 +1,4 @@
-//! Warns when log syncs on this node's disk are slow, and when the disk is almost full.
+//! Warns when log syncs on this node's disk are slow, when the disk is almost full, and when it keeps erased data too long.
 //! It also passes the free space and the copy rate to the cluster, which uses them to limit retained logs and
 //! snapshots.
 
@@ -29,6 +29,11 @@ pub async fn watch(weak: Weak<ClusterNode>) {
         let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });
         let slow = syncs.measured(slow, Instant::now());
         warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "disk latency is back to normal");
+        warnings::update(
+            node.overdue_erasure_ms().map(|age_ms| Warning::ErasureOverdue { age_ms }),
+            |known| matches!(known, Warning::ErasureOverdue { .. }),
+            "no erasure is overdue any longer",
+        );
         let dir = node.data_dir().to_owned();
         let percent = number(&node, FREE_PERCENT_MIN);
         node.set_copy_rate(number(&node, COPY_RATE) << 20);
