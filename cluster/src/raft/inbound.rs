@@ -2,7 +2,7 @@
 //! Invariant: the appends that arrive over one link for one group reach raft in the order in which they were sent.
 
 use super::group::Group;
-use super::types::point;
+use super::types::{point, vote_row};
 use super::wire;
 use crate::transport::{Caller, Lane, Message, MessageKind, Peer};
 use bytes::Buf;
@@ -77,7 +77,10 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
             tracing::error!(shard = %group.shard, reason, "failed to decode an append request");
             AppendReply::Gone
         }
-        Ok(request) if !group.floor.admits_leader(&request.vote, request.leader_commit.as_ref()) => AppendReply::Gone,
+        Ok(request) if !group.floor.admits_leader(&request.vote, request.leader_commit.as_ref()) => {
+            *group.floor.refused_leader.lock() = Some((vote_row(&request.vote).replica, caller.peer.node));
+            AppendReply::Gone
+        }
         Ok(request) => {
             FailPoint::AppendReceived.pass();
             let committed = request.leader_commit;
@@ -110,7 +113,7 @@ pub async fn election(group: Arc<Group>, caller: Caller, message: Message, leade
     let done = match message.kind {
         MessageKind::Vote | MessageKind::PreVote => vote_call(&group, &caller, &message).await,
         MessageKind::Transfer => transfer(&group, &caller, &message).await,
-        MessageKind::Lost => lost(&group, &caller, &message, leader_link_down),
+        MessageKind::Lost => lost(&group, &caller, &message, leader_link_down).await,
         _ => Err("not an election call".into()),
     };
     if let Err(reason) = done {
@@ -143,10 +146,13 @@ async fn transfer(group: &Group, caller: &Caller, message: &Message) -> Result<(
     Ok(())
 }
 
-fn lost(group: &Group, caller: &Caller, message: &Message, leader_link_down: bool) -> Result<(), String> {
+async fn lost(group: &Group, caller: &Caller, message: &Message, leader_link_down: bool) -> Result<(), String> {
     let call: LeaderLostCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
-    let same_term = group.leadership().epoch.0 == call.term;
-    let reply = LeaderLostReply { lost: leader_link_down && same_term, last: group.last_log().as_ref().map(point) };
+    let lost = match call.term {
+        LeaderLostCall::CONFIRM_LEADER => group.read_barrier().await.is_ok(),
+        term => leader_link_down && group.leadership().epoch.0 == term,
+    };
+    let reply = LeaderLostReply { lost, last: group.last_log().as_ref().map(point) };
     answer(caller, message, &reply);
     Ok(())
 }

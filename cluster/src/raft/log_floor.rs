@@ -9,7 +9,8 @@ use super::types::{LogId, Vote, point};
 use crate::shard::election::poll_voter;
 use crate::transport::Transport;
 use parking_lot::Mutex;
-use proto::peer::LogPoint;
+use proto::ids::NodeId;
+use proto::peer::{LeaderLostCall, LogPoint};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -31,6 +32,8 @@ pub(super) struct LogFloor {
     is_learner: AtomicBool,
     /// The latest leader, and what it had committed when this replica first heard from it.
     first_commit: Mutex<Option<(u64, Position)>>,
+    /// The replica and the node of the leader whose append was refused last.
+    pub refused_leader: Mutex<Option<(u64, NodeId)>>,
 }
 
 impl LogFloor {
@@ -82,6 +85,17 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
             floor.floor.get_or_init(|| answers.into_iter().flatten().max().unwrap_or_default());
             return;
         }
+        // A silent voter may have been replaced, and an idle leader commits nothing. A quorum that confirms the leader
+        // proves as much as a commit, because this replica is not part of it.
+        let leader = floor.refused_leader.lock().take();
+        if let Some(leader) = leader
+            && let Some(reply) =
+                poll_voter(&group, &transport, LeaderLostCall::CONFIRM_LEADER, leader, POLL_TIMEOUT).await
+            && reply.lost
+        {
+            floor.floor.get_or_init(|| position(reply.last));
+            return;
+        }
         if silent != reported {
             tracing::warn!(shard = %group.shard, nodes = ?silent, "--from-snapshot: the replica waits for other nodes");
             reported = silent;
@@ -96,6 +110,7 @@ mod tests {
     use crate::node::test_cluster::{SHARD, TestCluster};
     use crate::node::test_node::until;
     use crate::raft::types::log_id;
+    use proto::log::command::MetaCommand;
 
     fn at(term: u64, index: u64) -> Option<LogPoint> {
         Some(LogPoint { term, index })
@@ -143,6 +158,24 @@ mod tests {
         cluster.run(1).await.unwrap();
         let (_, leader) = until("a leader", || cluster.leader(SHARD)).await;
         assert!(leader.core.applied_index() > acknowledged);
+        cluster.write(20).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_idle_leader_provides_the_floor_after_a_voter_was_replaced() {
+        let mut cluster = TestCluster::start(3).await;
+        cluster.add().await;
+        until("node 4 has the meta state", || cluster.node(4).has_caught_up().then_some(())).await;
+        cluster.stop(3).await;
+        let command = MetaCommand::MoveReplica { replica: cluster.group(2).unwrap().replica, to: NodeId(4) };
+        cluster.node(1).meta_propose(command, Duration::from_secs(30)).await;
+        until("the replica has left node 2", || cluster.group(2).is_none().then_some(())).await;
+        let committed = until("a leader", || cluster.leader(SHARD)).await.1.core.applied_index();
+
+        cluster.from_snapshot = true;
+        cluster.run(3).await.unwrap();
+        let (_, index) = until("node 3 has a floor", || cluster.group(3)?.floor.floor.get().copied()).await;
+        assert!(index >= committed);
         cluster.write(20).await;
     }
 

@@ -110,6 +110,12 @@ pub struct LeaderLostCall {
     pub term: u64,
 }
 
+impl LeaderLostCall {
+    /// With this `term`, the reply's `lost` says instead whether a quorum has just confirmed the voter as its leader.
+    /// Release 0.3.0 and earlier always answer `false`.
+    pub const CONFIRM_LEADER: u64 = u64::MAX;
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LeaderLostReply {
     pub lost: bool,
