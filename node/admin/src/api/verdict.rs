@@ -125,6 +125,10 @@ pub fn assess(
     if !shards_electing.is_empty() {
         let have = has_or_have(shards_electing.len());
         summary.push(format!("{} {have} no leader right now.", listed(&shards_electing)));
+        // A node that was started with `--from-snapshot` does not vote until the others have answered.
+        if shards_without_majority.is_empty() && !nodes_down.is_empty() {
+            summary.push(format!("If that lasts, restart {}.", listed(&nodes_down)));
+        }
     }
     let serving = shards.len() - shards_without_majority.len() - shards_electing.len();
     summary.push(match (state, serving) {
@@ -250,6 +254,7 @@ mod tests {
         assert_eq!((verdict.state, verdict.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
         let verdict = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new(), Vec::new());
         assert_eq!((verdict.shards_electing.as_slice(), verdict.shards_without_majority.len()), (&[ShardId(1)][..], 0));
+        assert!(verdict.summary.contains("If that lasts, restart n2."), "{}", verdict.summary);
     }
 
     #[test]
