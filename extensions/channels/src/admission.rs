@@ -6,7 +6,7 @@ use crate::inbound::{derive_cid, derive_visitor_id, open, propose};
 use crate::{Account, Sender};
 use host::{Error, Host, Visitor};
 use proto::client::limits::TEXT_BYTES_MAX;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
@@ -87,7 +87,7 @@ pub(crate) async fn leave_out(
     if !state.is_linked && unless_final(open(host, account, from).await)?.is_none() {
         return Ok(LeftOut::without_sender(reason));
     }
-    let (session, site) = (visitor_of(account, &from.user).session, Some(account.site));
+    let session = visitor_of(account, &from.user).session;
     remember(host, session, DEVICE_LEFT_OUT, cid).await?;
     let (key, mut text) = match content {
         Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
@@ -97,13 +97,26 @@ pub(crate) async fn leave_out(
         text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX - '…'.len_utf8()));
         text.push('…');
     }
-    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(&key).into());
-    let note = Command::Act { session, site, from: Party::System, device: DEVICE.into(), n: 0, cid, act };
-    let seq = match unless_final(propose(host, session, note).await)? {
+    let seq = match unless_final(add_note(host, account.site, session, &key, text).await)? {
         Some(ShardReply::Sent { seq, .. }) => Some(seq),
         _ => None,
     };
     Ok(LeftOut { reason, session: Some(session), seq })
+}
+
+/// Adds a private note, once for each `key`. It opens no conversation.
+/// # Errors
+/// The session refuses the note, or its shard has no leader.
+pub(crate) async fn add_note(
+    host: &impl Host,
+    site: SiteId,
+    session: SessionId,
+    key: &str,
+    text: String,
+) -> Result<ShardReply, Error> {
+    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
+    let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
+    propose(host, session, note).await
 }
 
 /// Makes the session remember a cid under this device, without storing a message.

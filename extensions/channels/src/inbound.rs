@@ -2,7 +2,7 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{LeftOut, Written, admit, leave_out, remember, visitor_of};
+use crate::admission::{LeftOut, Written, add_note, admit, leave_out, remember, visitor_of};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, Reference};
 use chat::admission::DEVICE_QUEUED;
@@ -56,6 +56,14 @@ pub struct InboundEvent {
     pub content: Content,
 }
 
+impl InboundEvent {
+    /// Stands for any message in a group chat.
+    pub fn in_group() -> InboundEvent {
+        let content = Content::Skipped("it was sent in a group, and only private chats are supported");
+        InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content }
+    }
+}
+
 /// The visitor that an event is about.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sender {
@@ -84,6 +92,10 @@ pub enum Content {
     },
     /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
     Unsupported(String),
+    /// Something that needs no reply, such as a reaction. It becomes a private note, and opens no conversation.
+    Remark(String),
+    /// A message that the channel does not accept. The account's page lists this reason, but not the sender.
+    Skipped(&'static str),
     /// Changes the message with the id `target`.
     Edit {
         target: String,
@@ -135,7 +147,7 @@ pub enum Outcome {
     /// A new message that must get no automatic reply, such as an email from a group.
     StoredWithoutReply,
     Duplicate,
-    /// An edit, a recall, an echo, a note or a receipt.
+    /// An edit, a recall, an echo, a remark, a note or a receipt.
     Applied,
     /// One of the site's messages was not delivered.
     Undelivered {
@@ -201,11 +213,15 @@ pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEven
             let names = files.iter().map(|file| format!("\n{}", file.name)).collect();
             Some(Written { text: text.clone(), names, is_edit: false })
         }
-        Content::Unsupported(_) => Some(Written::default()),
+        Content::Unsupported(_) | Content::Remark(_) => Some(Written::default()),
         Content::Edit { text, .. } => Some(Written { text: text.clone(), names: String::new(), is_edit: true }),
         // Staff wrote it, so the limits of visitors do not apply.
         Content::Echo(_) => None,
-        Content::Recall { .. } | Content::Note { .. } | Content::Receipt { .. } | Content::Failed { .. } => {
+        Content::Skipped(_)
+        | Content::Recall { .. }
+        | Content::Note { .. }
+        | Content::Receipt { .. }
+        | Content::Failed { .. } => {
             return match Box::pin(try_store(host, client, event, None)).await {
                 Err(error) if !error.is_temporary() => Ok(Outcome::Refused(error.detail)),
                 result => result,
@@ -226,6 +242,10 @@ async fn store_message(
     let is_last_delivery = account.platform.spec().last_delivery_ms.is_some_and(|last_ms| age_ms >= last_ms);
     let may_be_answered = host.takeover(visitor.session).follows(event.at_ms);
     let mut state = host.find_message(visitor.session, &cid).await?;
+    // A remark creates no customer, so it cannot bring back one who was erased.
+    if matches!(event.content, Content::Remark(_)) && !state.is_linked {
+        return Ok(Outcome::LeftOut(LeftOut::without_sender("it is a reaction or a notice from an unknown user")));
+    }
     // An edit that arrived before its original is stored under the original's cid.
     if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
         state.is_erased |= host.find_message(visitor.session, &derive_cid(target)).await?.is_erased;
@@ -285,6 +305,8 @@ async fn try_store(
             let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
+        Content::Remark(text) => add_note(host, account.site, session, &id, text).await.map(|_| Outcome::Applied),
+        Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::without_sender(reason))),
         Content::Edit { target, text } => {
             let edit =
                 ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: Some(text.clone()) };

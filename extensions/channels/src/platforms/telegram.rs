@@ -120,14 +120,17 @@ fn secret_token(account: &Account) -> String {
     hex::encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, account.get("bot_token").as_bytes()), b"webhook"))
 }
 
-/// `None`: the update is not a person's message in a private chat.
+/// `None`: the update is not a person's message.
 fn parse_update(update: &Value) -> Option<InboundEvent> {
     let edited = update.get("edited_message");
     let message = edited.or(update.get("message"))?;
     let user = &message["from"];
     let is_service = SERVICE_FIELDS.iter().any(|field| message.get(field).is_some());
-    if message["chat"]["type"] != "private" || user["is_bot"] == true || is_service {
+    if user["is_bot"] == true || is_service {
         return None;
+    }
+    if message["chat"]["type"].as_str()? != "private" {
+        return Some(InboundEvent::in_group());
     }
     let id = message["message_id"].as_i64()?.to_string();
     let written = message["text"].as_str().or(message["caption"].as_str()).map(str::to_owned);

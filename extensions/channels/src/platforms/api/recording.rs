@@ -110,7 +110,7 @@ fn summary(InboundEvent { id, from, at_ms, content }: &InboundEvent) -> Value {
         Content::Recall { target } => json!({ "of": target }),
         Content::Receipt { is_read, .. } => json!({ "status": if *is_read { "read" } else { "delivered" } }),
         Content::Failed { .. } => json!({ "status": "failed" }),
-        Content::Unsupported(_) | Content::Note { .. } => json!({}),
+        Content::Unsupported(_) | Content::Remark(_) | Content::Skipped(_) | Content::Note { .. } => json!({}),
     };
     let ids = [("id", id), ("user", &from.user), ("to", &from.to.address)];
     for (key, value) in ids.into_iter().chain(from.facts.iter().map(|(name, value)| (*name, value))) {

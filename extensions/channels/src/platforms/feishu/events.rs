@@ -6,7 +6,7 @@ use crate::{Content, InboundEvent, Media, Sender};
 use proto::model::notice::Notice;
 use serde_json::Value;
 
-/// `None`: the event is of another type, or is not a person's message in a private chat.
+/// `None`: the event is of another type, or is not a person's message.
 pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
     let event = &body["event"];
     // Approval events use Feishu's first schema, which has no header.
@@ -16,8 +16,11 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
     let (id, from, at, content) = match body["header"]["event_type"].as_str()? {
         "im.message.receive_v1" => {
             let message = &event["message"];
-            if message["chat_type"] != "p2p" || event["sender"]["sender_type"] != "user" {
+            if event["sender"]["sender_type"] != "user" {
                 return None;
+            }
+            if message["chat_type"].as_str()? != "p2p" {
+                return Some(InboundEvent::in_group());
             }
             // Feishu can deliver a message again under a new event id.
             let id = message["message_id"].as_str()?;

@@ -156,8 +156,9 @@ fn refused_file_adds_note_and_unknown_events_are_accepted() {
 }
 
 #[test]
-fn groups_and_other_bots_are_ignored() {
-    assert_eq!(["group", "bot"].map(|name| recording().inbound(name).events.len()), [0, 0]);
+fn group_messages_are_left_out_and_other_bots_ignored() {
+    assert_eq!(recording().event("group"), crate::InboundEvent::in_group());
+    assert_eq!(recording().inbound("bot").events, []);
 }
 
 #[test]

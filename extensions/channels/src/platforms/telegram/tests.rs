@@ -167,10 +167,11 @@ fn unreadable_update_is_acknowledged() {
 }
 
 #[test]
-fn groups_and_channels_are_ignored() {
-    for name in ["group", "supergroup", "channel"] {
-        assert_eq!(recording().inbound(name).events, [], "{name}");
+fn group_messages_are_left_out_and_channel_posts_ignored() {
+    for name in ["group", "supergroup"] {
+        assert_eq!(recording().event(name), InboundEvent::in_group(), "{name}");
     }
+    assert_eq!(recording().inbound("channel").events, []);
 }
 
 #[test]

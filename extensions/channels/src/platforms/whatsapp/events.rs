@@ -1,7 +1,7 @@
 //! Reads the messages, echoes and statuses of a WhatsApp webhook.
-//! Invariant: an item that cannot be read is skipped, and never hides the items after it.
+//! Invariant: every message with an id becomes an event, and an unreadable item never hides the items after it.
 
-use crate::wire::text;
+use crate::wire::{one_line, text};
 use crate::{Content, Failure, InboundEvent, Media, Reference, Sender};
 use proto::model::channel::FailureReason;
 use serde_json::Value;
@@ -10,7 +10,7 @@ type Parser = fn(&Value) -> Option<Content>;
 
 /// The lists of a change, with the fields that hold the user's id and phone number.
 const LISTS: [(&str, &str, &str, Parser); 3] = [
-    ("messages", "from_user_id", "from", parse_message),
+    ("messages", "from_user_id", "from", |message| Some(parse_message(message))),
     ("message_echoes", "to_user_id", "to", parse_echo),
     ("statuses", "recipient_user_id", "recipient_id", parse_status),
 ];
@@ -22,7 +22,11 @@ pub(super) fn parse(body: &Value, phone_number_id: &str) -> Vec<InboundEvent> {
     for change in changes.filter(|change| change["metadata"]["phone_number_id"] == phone_number_id) {
         for (name, user_field, phone_field, parser) in LISTS {
             let (items, contacts) = (list(&change[name]), list(&change["contacts"]));
-            for item in items.iter().filter(|item| item["group_id"].is_null() && item["recipient_type"] != "group") {
+            for item in items {
+                if !item["group_id"].is_null() || item["recipient_type"] == "group" {
+                    events.extend((name == "messages").then(InboundEvent::in_group));
+                    continue;
+                }
                 let (Some(id), Some(content)) = (item["id"].as_str(), parser(item)) else { continue };
                 let (user_id, phone) = (text(&item[user_field]), text(&item[phone_field]));
                 let is_same = |contact: &&Value| match user_id.as_str() {
@@ -51,16 +55,19 @@ fn sender(contact: &Value, user_id: String, phone: &str) -> Sender {
     Sender { facts, ..Sender::new(user.unwrap_or_default()) }
 }
 
-fn parse_message(message: &Value) -> Option<Content> {
-    let kind = message["type"].as_str()?;
+fn parse_message(message: &Value) -> Content {
+    let kind = message["type"].as_str().unwrap_or("unknown");
     let body = &message[kind];
     let file = |name: &str| {
         let file = Media { id: text(&body["id"]), name: body["filename"].as_str().unwrap_or(name).into() };
         Content::Message { text: text(&body["caption"]), files: vec![file] }
     };
-    Some(match kind {
+    match kind {
         "image" | "audio" | "video" | "document" => file(&file_name(kind, &text(&body["mime_type"]))),
-        "edit" => Content::Edit { target: text(&body["original_message_id"]), text: message_text(&body["message"])? },
+        "edit" => match message_text(&body["message"]) {
+            Some(written) => Content::Edit { target: text(&body["original_message_id"]), text: written },
+            None => Content::Remark("The visitor edited a message, and its new version has no text.".into()),
+        },
         "revoke" => Content::Recall { target: text(&body["original_message_id"]) },
         "location" => {
             let [latitude, longitude, name, address] =
@@ -69,15 +76,20 @@ fn parse_message(message: &Value) -> Option<Content> {
         }
         "contacts" => Content::text(list(body).iter().map(contact_line).collect::<Vec<_>>().join("\n")),
         "order" => Content::text(order_text(body)),
-        // These need no reply, so they must not open a conversation.
-        "reaction" | "system" | "request_welcome" => return None,
+        "interactive" if body["type"] == "nfm_reply" => Content::text(form_text(&body["nfm_reply"])),
+        "reaction" => Content::Remark(match one_line(&text(&body["emoji"]), 64).as_str() {
+            "" => "The visitor removed a reaction.".into(),
+            emoji => format!("The visitor reacted to a message with {emoji}"),
+        }),
+        "system" => Content::Remark(format!("WhatsApp reports: {}", one_line(&text(&body["body"]), 300))),
+        "request_welcome" => Content::Remark("The visitor opened the chat.".into()),
         "unsupported" | "unknown" => Content::Unsupported(body["type"].as_str().unwrap_or("message").into()),
         _ => match (message_text(message), text(&message["context"]["referred_product"]["product_retailer_id"])) {
             (None, _) => Content::Unsupported(kind.into()),
             (Some(written), product) if product.is_empty() => Content::text(written),
             (Some(written), product) => Content::text(format!("[About the product {product}]\n{written}")),
         },
-    })
+    }
 }
 
 /// A message that staff sent from the WhatsApp Business app.
@@ -134,6 +146,18 @@ fn order_text(order: &Value) -> String {
     format!("[Order from the catalog {}]{items}\n{}", text(&order["catalog_id"]), text(&order["text"]))
         .trim_end()
         .into()
+}
+
+/// One line for each answer in a WhatsApp Flow or an address form.
+fn form_text(reply: &Value) -> String {
+    let raw = text(&reply["response_json"]);
+    let Ok(Value::Object(answers)) = serde_json::from_str::<Value>(&raw) else { return format!("[Form]\n{raw}") };
+    let line = |(name, value): (&String, &Value)| match value.as_str() {
+        Some(written) => format!("\n{name}: {written}"),
+        None => format!("\n{name}: {value}"),
+    };
+    let lines: String = answers.iter().filter(|(name, _)| name.as_str() != "flow_token").map(line).collect();
+    format!("[Form]{lines}")
 }
 
 fn contact_line(contact: &Value) -> String {

@@ -1,6 +1,7 @@
 //! Tests of WhatsApp against pywa.
 
 use super::*;
+use crate::inbound::Outcome;
 use crate::platforms::api::recording::{Recording, store};
 use crate::testing::{SESSION, file_part, ready, text_part};
 use crate::{Content, InboundEvent, Reference};
@@ -44,7 +45,29 @@ fn other_content_becomes_a_text_a_file_or_a_placeholder() {
     assert_eq!(recording.event("location").content, Content::text("[Location 52.52, 13.405] Shop"));
     assert_eq!(recording.event("contacts").content, Content::text("[Contact] Bo +15550101"));
     assert_eq!(recording.event("sticker").content, Content::Unsupported("sticker".into()));
-    assert_eq!(recording.inbound("reaction").events, []);
+}
+
+#[test]
+fn a_reaction_becomes_one_note_and_creates_no_customer() {
+    let (recording, fixture) = (recording(), recording().fixture());
+    let unknown = ready(crate::inbound::store(&fixture.host, &fixture.client(), recording.event("reaction")));
+    assert!(matches!(unknown, Ok(Outcome::LeftOut(_))), "{unknown:?}");
+    assert!(fixture.host.state().links.is_empty());
+    let stored = store(&fixture, ["text", "reaction", "reaction"].map(|name| recording.event(name)));
+    assert_eq!(stored.len(), 2);
+    assert!(stored[1].contains("Note") && stored[1].contains("reacted to a message with 👍"), "{stored:?}");
+}
+
+#[test]
+fn forms_notices_and_unreadable_messages_are_kept() {
+    let content = |message: Value| changed("text", |value| value["messages"] = json!([message])).remove(0).content;
+    let reply = json!({ "response_json": r#"{"comment":"Late","flow_token":"t","stars":2}"# });
+    let form = json!({ "id": "m", "type": "interactive", "interactive": { "type": "nfm_reply", "nfm_reply": reply } });
+    assert_eq!(content(form), Content::text("[Form]\ncomment: Late\nstars: 2"));
+    for kind in ["system", "reaction", "edit", "request_welcome"] {
+        assert!(matches!(content(json!({ "id": "m", "type": kind })), Content::Remark(_)), "{kind}");
+    }
+    assert_eq!(content(json!({ "id": "m" })), Content::Unsupported("message".into()));
 }
 
 #[test]
@@ -169,8 +192,12 @@ fn bad_items_and_lost_files_do_not_block_the_rest() {
 }
 
 #[test]
-fn group_messages_are_ignored() {
-    assert_eq!(changed("text", |value| value["messages"][0]["group_id"] = json!("g1")), []);
+fn group_messages_are_listed_without_their_sender() {
+    let fixture = recording().fixture();
+    let event = changed("text", |value| value["messages"][0]["group_id"] = json!("g1")).remove(0);
+    let outcome = ready(crate::inbound::store(&fixture.host, &fixture.client(), event));
+    assert!(matches!(outcome, Ok(Outcome::LeftOut(crate::LeftOut { session: None, .. }))), "{outcome:?}");
+    assert!(fixture.host.state().links.is_empty());
 }
 
 #[test]
