@@ -18,6 +18,10 @@ fn emails_from_groups_and_forms_belong_to_their_unverified_contact() {
         format!("From: help@shop.example\n{group}\nX-Original-Sender: mia@home.example"),
         format!("From: help@shop.example\n{group}\nX-Original-Sender: mia@home.example\nPrecedence: list"),
         format!("From: mia@home.example\n{group}\nPrecedence: list"),
+        "From: help@shop.example\nX-Original-Sender: forms@example.org\nReply-To: mia@home.example".to_owned(),
+        "From: forms@example.org\nX-Original-Sender: forms@example.org\nReply-To: mia@home.example".to_owned(),
+        "From: help@shop.example\nX-Original-Sender: mia@home.example\nReply-To: sales@shop.example".to_owned(),
+        "From: Mia Li mia@home.example".to_owned(),
         "From: mia@home.example\nReply-To: help@shop.example\nList-Post: <mailto:help@shop.example>".to_owned(),
     ] {
         let fixture = fixture();

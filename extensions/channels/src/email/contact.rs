@@ -22,7 +22,8 @@ pub(super) struct Contact {
     pub name: String,
 }
 
-/// The possible contacts, best first: a group's original sender, `Reply-To` (RFC 5322, section 3.6.2), and `From`.
+/// The possible contacts, best first: `Reply-To` (RFC 5322, section 3.6.2), a group's original sender, and `From`.
+/// A group can set `Reply-To` to any address of its owner, so one in the group's domain comes after the original sender.
 pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
     let mut group = addresses_in(email, &GROUP_HEADERS);
     let original = addresses_in(email, &[ORIGINAL_SENDER]).into_iter().find(|sender| !group.contains(sender));
@@ -30,13 +31,34 @@ pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
         group.extend(contacts(email.headers.to()).into_iter().map(|to| to.address));
     }
     let mut named = contacts(email.headers.reply_to());
-    named.extend(contacts(email.headers.from()).into_iter().take(1));
+    let reply_to = named.clone();
+    let from = contacts(email.headers.from()).into_iter().next().or_else(|| bare_sender(email));
+    // A group that rewrites `From` puts its own address there.
+    let rewritten = from.as_ref().map(|from| from.address.clone()).filter(|from| Some(from) != original.as_ref());
+    let has_original = original.is_some();
+    let is_outside =
+        |contact: &Contact| group.iter().chain(&rewritten).all(|known| domain(known) != domain(&contact.address));
+    let first = reply_to
+        .into_iter()
+        .filter(|contact| has_original && is_outside(contact) && Signed::parse(&contact.address).is_none());
+    named.extend(from);
     let original = original.map(|address| {
         let name = named.iter().find(|known| known.address == address).map(|known| known.name.clone());
         Contact { address, name: name.unwrap_or_default() }
     });
     named.retain(|contact| !group.contains(&contact.address) && Signed::parse(&contact.address).is_none());
-    original.into_iter().chain(named).collect()
+    first.chain(original).chain(named).collect()
+}
+
+fn domain(address: &str) -> &str {
+    address.rsplit('@').next().unwrap_or_default()
+}
+
+/// Reads a `From` that lacks its brackets, such as `Mia Li mia@example.org`.
+fn bare_sender(email: &Part<'_>) -> Option<Contact> {
+    let (_, value) = email.fields().find(|(name, _)| name.eq_ignore_ascii_case("From"))?;
+    let address = value.split_whitespace().find_map(normalized).filter(|_| !value.contains(['<', '"', '(']))?;
+    Some(Contact { address, name: String::new() })
 }
 
 pub(super) fn is_from_group(email: &Part<'_>) -> bool {
