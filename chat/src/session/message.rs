@@ -17,6 +17,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
+use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
 use proto::model::notice::Notice;
@@ -25,6 +26,8 @@ use proto::text::Text;
 
 /// Stored instead of a seq when a send was rejected. Real seqs start at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
+/// From this format version on, a platform's file is refused if its sender was erased while it was copied.
+const LATE_FILES_REFUSED_SINCE: u16 = 5;
 
 /// The sender, and the fields that identify the send.
 pub(crate) struct Sender {
@@ -107,6 +110,34 @@ impl Shard {
     }
 
     pub(crate) fn send(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        sender: Sender,
+        data: SendContent,
+    ) -> Result<Reply, ApplyError> {
+        if let SendContent::Message { attachments, .. } = &data
+            && sender.device == DEVICE_WITHOUT_BOTS
+            && self.is_after_erasure(rows, id, &sender)?
+        {
+            for file in attachments {
+                self.attachments.remove(rows, &mut self.work, &mut self.timers, &mut self.objects, (id, *file))?;
+            }
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        }
+        self.append_send(rows, id, sender, data)
+    }
+
+    /// Whether a new message from a platform has lost its sender. Only erasure removes a link.
+    fn is_after_erasure(&self, rows: &dyn Rows, id: SessionId, sender: &Sender) -> Result<bool, ApplyError> {
+        let is_unlinked = |session: &Session| session.link.get().is_none() && session.tokens.is_empty();
+        Ok(self.work.version >= LATE_FILES_REFUSED_SINCE
+            && sender.from == Party::Visitor
+            && self.with_session(rows, id, is_unlinked)? == Some(true)
+            && self.find_sent(rows, id, sender.from, DEVICE_WITHOUT_BOTS, sender.n, sender.cid.as_str())?.is_none())
+    }
+
+    fn append_send(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,

@@ -12,8 +12,8 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
-    ChannelChange, ChannelLink, DEVICE, DEVICE_LEFT_OUT, DeliveryState, Download, FailedSend, FailureReason,
-    QueuedSend, ReplyAddress,
+    ChannelChange, ChannelLink, DEVICE, DEVICE_LEFT_OUT, DEVICE_WITHOUT_BOTS, DeliveryState, Download, FailedSend,
+    FailureReason, QueuedSend, ReplyAddress,
 };
 use proto::model::desk::Channel;
 
@@ -203,6 +203,28 @@ fn a_file_that_was_queued_at_erasure_stays_erased() {
     world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
     world.apply(link(1));
     assert!(is_erased(&world));
+}
+
+#[test]
+fn a_download_that_ends_after_erasure_is_refused() {
+    for version in [4, 5] {
+        let mut world = world();
+        world.apply(Command::SetShardVersion { version });
+        world.apply(close(1, Party::System));
+        world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+        let (from, device, cid, text) = (Party::Visitor, DEVICE_WITHOUT_BOTS.into(), "c".into(), "a.png".into());
+        let late = Command::Send {
+            session: session(1),
+            from,
+            device,
+            n: 0,
+            cid,
+            text,
+            reply_to: None,
+            attachments: Vec::new(),
+        };
+        assert_eq!(world.reply(late) == Reply::Rejected(Rejection::UnknownSession), version == 5);
+    }
 }
 
 #[test]

@@ -401,6 +401,10 @@ pub async fn store_file(
     file: &Download,
     downloaded: Result<host::File, String>,
 ) -> Result<bool, Error> {
+    // The sender may have been erased during the download, and may even have written again since.
+    if host.find_message(session, &file.cid).await?.is_erased {
+        return Ok(false);
+    }
     let stored = match downloaded {
         Ok(bytes) => host.store_file(site, session, &file.cid, bytes).await,
         Err(why) => Err(Error::new(422, why)),
@@ -410,7 +414,12 @@ pub async fn store_file(
         Err(error) if error.is_temporary() => return Err(error),
         Err(error) => (format!("[The file {} could not be stored: {}]", file.name, error.detail), Vec::new()),
     };
-    send_with_handoff(host, session, file.cid.clone(), text, attachments).await
+    let sent = send_with_handoff(host, session, file.cid.clone(), text, attachments).await;
+    // A file that the session refuses because of an erasure must not be listed as left out.
+    if sent.is_err() && host.find_message(session, &file.cid).await?.is_erased {
+        return Ok(false);
+    }
+    sent
 }
 
 /// Stores a text, as several messages if it is long. Returns whether any of them is new.

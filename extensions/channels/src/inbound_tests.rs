@@ -184,3 +184,14 @@ fn a_message_that_its_platform_does_not_deliver_again_is_left_out() {
         assert_eq!(result, if is_left_out { Ok(true) } else { Err(429) }, "{platform}");
     }
 }
+
+#[test]
+fn a_file_that_was_erased_during_its_download_is_not_uploaded() {
+    let fixture = fixture();
+    let Ok(Outcome::Stored(session)) = deliver(&fixture, "m1", 0, Content::text("hi")) else { panic!("not stored") };
+    fixture.host.state().is_erased = true;
+    let file = Download { cid: derive_cid("m1"), id: "a".into(), name: "a.png".into(), since_ms: 0 };
+    let bytes = host::File { name: "a.png".into(), bytes: b"bytes".to_vec() };
+    assert_eq!(ready(store_file(&fixture.host, fixture.account.site, session, &file, Ok(bytes))), Ok(false));
+    assert!(fixture.host.state().files.is_empty());
+}
