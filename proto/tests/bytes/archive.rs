@@ -44,7 +44,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
 /// Version 5.
 pub fn confirm_used_sample() -> (&'static str, Command) {
     let change = ArchiveChange::ConfirmUsed { object: "c/1/s/1-2-h".into() };
-    ("archive confirm used", Command::Archive { session: SESSION, change })
+    ("archive confirm used", Command::Archive { session: SESSION, change: Box::new(change) })
 }
 
 pub fn events() -> Vec<(&'static str, ArchivedEvents)> {

@@ -175,7 +175,8 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let fields = json!({ "address": MAILBOX, "imap_server": listener.local_addr()?.to_string(), "password": "sesame" });
-    let server = tokio::spawn(async move {
+    let mut server = tokio::task::JoinSet::new();
+    server.spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let _ = serve_imap(stream).await;
         }
@@ -187,9 +188,7 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
         let events = history(&mail.cluster, &mail.owner, session).await.ok()?;
         (accounts.contains("try later") && events.contains("the second email")).then_some(())
     };
-    let result = wait::until("the first email is deferred and the second is stored", EMAIL_TIMEOUT, is_done).await;
-    server.abort();
-    result
+    wait::until("the first email is deferred and the second is stored", EMAIL_TIMEOUT, is_done).await
 }
 
 /// Puts an email into Dovecot's Maildir, which takes the time of arrival from the file.
