@@ -23,6 +23,7 @@ use proto::ids::{Epoch, NodeId, ReplicaId, ShardId};
 use proto::testing::mutants::Mutant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use storage::RaftLog;
 use tokio::sync::watch;
@@ -40,6 +41,8 @@ pub struct GroupConfig {
 
 /// Maximum number of quorum rounds for one read. A round is repeated if only answers to earlier calls arrived.
 const READ_ROUNDS_MAX: usize = 5;
+
+const DIVERGED_TEXT: &str = "it has acknowledged writes that its leader lacks, because another node was started from a disk snapshot without --from-snapshot. Only this data directory still has them, so keep a copy of it. Then move its `db` directory away and start the node";
 
 /// The leadership of a group, as seen by one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -69,6 +72,7 @@ pub struct Group {
     pub snapshots: Arc<SnapshotSender>,
     pub(super) limits: Arc<SnapshotLimits>,
     pub(super) floor: Arc<LogFloor>,
+    has_diverged: AtomicBool,
     answers: Arc<ResponseTimes>,
     leadership: watch::Receiver<Leadership>,
 }
@@ -104,8 +108,21 @@ impl Group {
         let raft = Raft::new(u64::from(replica.0), raft_config, networks, store, machine)
             .await
             .map_err(|error| error.to_string())?;
+        let has_diverged = AtomicBool::new(false);
         let (tx, leadership) = watch::channel(Leadership::default());
-        let group = Arc::new(Group { shard, replica, raft, core, log, snapshots, limits, floor, answers, leadership });
+        let group = Arc::new(Group {
+            shard,
+            replica,
+            raft,
+            core,
+            log,
+            snapshots,
+            limits,
+            floor,
+            has_diverged,
+            answers,
+            leadership,
+        });
         if from_snapshot {
             tasks.spawn(find_floor(group.clone(), transport));
         }
@@ -161,12 +178,22 @@ impl Group {
     /// Why this replica's raft stopped by itself, e.g. because a checkpoint could not be written. `None` while it runs,
     /// or after a requested shutdown.
     pub fn halted(&self) -> Option<String> {
+        if self.has_diverged.load(Ordering::Acquire) {
+            return Some(DIVERGED_TEXT.to_owned());
+        }
         let metrics = self.raft.metrics();
         let state = metrics.borrow_watched().running_state.clone();
         match state {
             Err(openraft::error::Fatal::Stopped) | Ok(()) => None,
             Err(fatal) => Some(fatal.to_string()),
         }
+    }
+
+    /// Stops this replica because it has applied entries that its leader lacks. Its data stays on the disk.
+    pub(super) async fn halt_as_diverged(&self) {
+        self.has_diverged.store(true, Ordering::Release);
+        // An error means that Raft has already stopped.
+        let _ = self.raft.shutdown().await;
     }
 
     /// Confirms leadership with a quorum, then waits until reads here include everything that was acknowledged before

@@ -2,13 +2,14 @@
 //! Invariant: the appends that arrive over one link for one group reach raft in the order in which they were sent.
 
 use super::group::Group;
-use super::types::{point, vote_row};
+use super::types::{TypeConfig, point, vote_row};
 use super::wire;
 use crate::transport::{Caller, Lane, Message, MessageKind, Peer};
 use bytes::Buf;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
+use openraft::raft::AppendEntriesRequest;
 use proto::codec::{self, Frozen};
 use proto::peer::{AppendReply, LeaderLostCall, LeaderLostReply, SnapshotReply, TransferCall, VoteCall};
 use proto::testing::failpoints::FailPoint;
@@ -81,6 +82,10 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
             *group.floor.refused_leader.lock() = Some((vote_row(&request.vote).replica, caller.peer.node));
             AppendReply::Gone
         }
+        Ok(request) if has_diverged(&group, &request) => {
+            group.halt_as_diverged().await;
+            AppendReply::Gone
+        }
         Ok(request) => {
             FailPoint::AppendReceived.pass();
             let committed = request.leader_commit;
@@ -94,6 +99,11 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
         }
     };
     answer(&caller, &message, &reply);
+}
+
+fn has_diverged(group: &Group, request: &AppendEntriesRequest<TypeConfig>) -> bool {
+    let entries = request.entries.iter().map(|entry| &entry.log_id);
+    request.prev_log_id.iter().chain(entries).any(|entry| group.core.contradicts(entry))
 }
 
 /// Answers a call for a replica that is not on this node.

@@ -110,6 +110,7 @@ mod tests {
     use crate::node::test_cluster::{SHARD, TestCluster};
     use crate::node::test_node::until;
     use crate::raft::types::log_id;
+    use proto::ids::META_SHARD;
     use proto::log::command::MetaCommand;
 
     fn at(term: u64, index: u64) -> Option<LogPoint> {
@@ -159,6 +160,19 @@ mod tests {
         let (_, leader) = until("a leader", || cluster.leader(SHARD)).await;
         assert!(leader.core.applied_index() > acknowledged);
         cluster.write(20).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_node_stops_if_its_leader_lacks_entries_that_it_has_applied() {
+        let (mut cluster, _) = with_node_3_rolled_back().await;
+        cluster.run(3).await.unwrap();
+        cluster.run(2).await.unwrap();
+        for shard in [META_SHARD, SHARD] {
+            until("a leader", || cluster.leader(shard)).await;
+        }
+        cluster.run(1).await.unwrap();
+        let reason = until("node 1 stops", || cluster.node(1).watch_shutdown().borrow().clone()).await;
+        assert!(reason.contains("--from-snapshot"), "{reason}");
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -63,6 +63,8 @@ pub struct ReplicaCore {
     applied: Mutex<(Option<super::types::LogId>, StoredMembership)>,
     /// Index of the last applied entry, readable without the lock.
     applied_index: AtomicU64,
+    /// Its term. It is stored before the index, so it is never too low for the index that was read.
+    applied_term: AtomicU64,
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index
     /// 0 is an entry too.
     checkpointed: AtomicU64,
@@ -77,6 +79,10 @@ pub struct ReplicaCore {
     pub blank_term: watch::Sender<u64>,
     pub history: ApplyHistory,
     pub catch_up: CatchUp,
+}
+
+fn term_of(entry: Option<&super::types::LogId>) -> u64 {
+    entry.map_or(0, |id| id.committed_leader_id().term)
 }
 
 impl ReplicaCore {
@@ -95,6 +101,7 @@ impl ReplicaCore {
             machine,
             engine,
             table,
+            applied_term: AtomicU64::new(term_of(applied.0.as_ref())),
             applied: Mutex::new(applied),
             applied_index: AtomicU64::new(index),
             checkpointed: AtomicU64::new(checkpointed),
@@ -110,6 +117,12 @@ impl ReplicaCore {
     /// Index of the last applied entry.
     pub fn applied_index(&self) -> u64 {
         self.applied_index.load(Ordering::Acquire)
+    }
+
+    /// Whether this replica has applied another entry at the index of a leader's entry. Raft rules that out unless a
+    /// voter has forgotten entries, so openraft does not check it.
+    pub fn contradicts(&self, entry: &super::types::LogId) -> bool {
+        entry.index <= self.applied_index() && term_of(Some(entry)) > self.applied_term.load(Ordering::Acquire)
     }
 
     /// Index of the last entry that a checkpoint holds; 0 before the first one.
@@ -222,6 +235,7 @@ impl StateMachine {
             }
         };
         applied.0 = Some(entry.log_id);
+        self.core.applied_term.store(at.term, Ordering::Release);
         self.core.applied_index.store(at.index, Ordering::Release);
         Ok(result)
     }
@@ -271,6 +285,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             FailPoint::AfterReload.pass();
             *applied = (meta.last_log_id, meta.last_membership);
             let index = applied.0.as_ref().map_or(0, |id| id.index);
+            core.applied_term.store(term_of(applied.0.as_ref()), Ordering::Release);
             core.applied_index.store(index, Ordering::Release);
             core.checkpointed.store(next_index(applied.0.as_ref()), Ordering::Release);
             Ok(())
