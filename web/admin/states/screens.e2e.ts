@@ -73,7 +73,7 @@ it('search finds and opens every setting by its name', async () => {
 it('marks only the keys that can still set passwords', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'api-keys' })
-  const marked = page.getByRole('listitem').filter({ hasText: 'Switch to a new key' })
+  const marked = page.getByRole('listitem').filter({ hasText: 'can create teammates with passwords' })
   await expect.poll(() => marked.locator('b').allTextContents()).toEqual(['crm'])
 })
 
