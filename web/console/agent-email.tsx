@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../api/schemas.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../ui/console-words.ts'
@@ -22,6 +22,7 @@ export function AgentEmail({ methods }: { methods: SignInMethods | null }) {
   const [saved, setSaved] = useState<Address | null>(null)
   const [email, setEmail] = useState('')
   const [result, setResult] = useState<ConsoleKey | { text: string } | null>(null)
+  const isBusy = useRef(false)
   const show = (address: Address) => {
     setSaved(address)
     setEmail(address.email ?? '')
@@ -34,14 +35,20 @@ export function AgentEmail({ methods }: { methods: SignInMethods | null }) {
   const canSave = isInactive || email.trim() !== (saved.email ?? '')
   const isBad = result !== null && result !== 'profile.saved'
   const save = async (form: HTMLFormElement) => {
+    if (isBusy.current) return
+    isBusy.current = true
     const values = Object.fromEntries(new FormData(form)) as Record<string, string>
     try {
       const confirmed = methods && hasFactor(methods) ? await confirmChange(api, methods, values) : null
       const body = { email: email.trim() || null, password: values.password, confirmation: confirmed?.confirmation }
       show(await api.write<Address>('PUT', 'me/email', body))
+      // The form stays open while the address is inactive, and a code works only once.
+      for (const field of form.querySelectorAll<HTMLInputElement>('input[name]')) field.value = ''
       setResult('profile.saved')
     } catch (error) {
       setResult((await problemOf(error)) ?? { text: await explain(tSignIn, error) })
+    } finally {
+      isBusy.current = false
     }
   }
   return (

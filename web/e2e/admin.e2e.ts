@@ -217,6 +217,8 @@ test('keys are shown once, and can be revoked', async () => {
   await open('API keys')
   await button('New key').click()
   await dialog().getByLabel('Name', { exact: true }).fill('crm')
+  await button('Create').click()
+  expect(await dialog().locator('[type=checkbox]:invalid').count()).toBeGreaterThan(0)
   await dialog().getByLabel('desk:read').check()
   await button('Create').click()
   const key = await dialog().locator('pre').innerText()

@@ -185,10 +185,18 @@ describe('second factors', () => {
     const codes = await saveRecoveryCodes(page)
     await page.getByLabel('Email address').fill('birch@shop.example')
     await page.getByLabel('Confirm with your password').fill(PASSWORD)
-    await enter(page, 'Code or recovery code', codes[1] ?? '')
+    await page.getByLabel('Code or recovery code').fill(codes[1] ?? '')
+    let confirmations = 0
+    page.on('request', request => {
+      if (request.url().endsWith('/me/sign-in/confirm')) confirmations++
+    })
+    await page.locator('form:has([type=email]) [type=submit]').dblclick()
     await see(page, "isn't active")
+    expect(confirmations).toBe(1)
+    await expect.poll(() => page.getByLabel('Code or recovery code').inputValue()).toBe('')
     // The site sends no email, so the form keeps asking for a confirmation.
     await page.getByLabel('Email address').fill('')
+    await page.getByLabel('Confirm with your password').fill(PASSWORD)
     await enter(page, 'Code or recovery code', codes[2] ?? '')
     await page.getByLabel('Confirm with your password').waitFor({ state: 'detached' })
     await change(page, 'Replace your recovery codes', codes[0])
@@ -334,7 +342,7 @@ describe('single sign-on', () => {
     const badge = (await teammateRow('fir')).getByText('SSO')
     await badge.waitFor()
     await click(owner, 'More actions for fir')
-    await owner.getByRole('menuitem', { name: 'Reset sign-in' }).click()
+    await owner.getByRole('menuitem', { name: 'Reset sign-in' }).dblclick()
     await click(owner, 'Reset sign-in')
     await badge.waitFor({ state: 'detached' })
     await toggleSetting(/^Trust the provider's second factor/)

@@ -34,7 +34,8 @@ export function Modal({ label, class: className, onClose, children }: ModalProps
         onClose()
       }}
       onClick={event => {
-        if (event.target === dialog.current) onClose()
+        // The second half of the double click that opened the dialog lands on the backdrop.
+        if (event.target === dialog.current && event.detail < 2) onClose()
       }}
     >
       {children}

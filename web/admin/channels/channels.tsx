@@ -28,7 +28,7 @@ export function Channels() {
 
 function AccountRow({ account }: { account: Account }) {
   const t = useChannelWords()
-  const { name, platform, on, error, failures } = account
+  const { name, platform, on, error, failures, left_out } = account
   const isFailing = !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (account.received_ms ?? 0) < error.at_ms)
   return (
     <div class="channel-row">
@@ -39,7 +39,8 @@ function AccountRow({ account }: { account: Account }) {
         {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('channel_account.active')}</span>}{' '}
         {failures.length > 0 && (
           <span class="tag danger">{t('channel_account.failed_count', { n: failures.length })}</span>
-        )}
+        )}{' '}
+        {left_out?.length > 0 && <span class="tag">{t('channel_account.left_out_count', { n: left_out.length })}</span>}
       </p>
       {on && <LastMessage account={account} />}
       <LastError account={account} />

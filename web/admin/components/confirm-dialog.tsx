@@ -3,7 +3,7 @@ import { Modal } from '../../ui/modal.tsx'
 import type { Confirmation } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 
-/** Asks for confirmation before something is discarded or removed. Escape cancels. */
+/** Confirms a removal or a discard. Escape cancels, and a double click that opens it does not answer. */
 export function ConfirmDialog() {
   const site = useSite()
   const [question, setQuestion] = useState<Confirmation | null>(null)
@@ -27,10 +27,10 @@ export function ConfirmDialog() {
       <h2>{question.title}</h2>
       {question.text && <p>{question.text}</p>}
       <p class="form-actions">
-        <button type="button" class="btn" data-first onClick={() => respond(false)}>
+        <button type="button" class="btn" data-first onClick={event => event.detail < 2 && respond(false)}>
           {question.cancelLabel}
         </button>
-        <button type="button" class="btn danger" onClick={() => respond(true)}>
+        <button type="button" class="btn danger" onClick={event => event.detail < 2 && respond(true)}>
           {question.confirmLabel}
         </button>
       </p>

@@ -237,10 +237,12 @@ interface CheckboxGroupProps {
   chosen: readonly string[]
   onChange: (chosen: string[]) => void
   hint?: string
+  /** If it is set, the form needs a selection, and shows this text without one. */
+  missingText?: string
 }
 
 /** A group of checkboxes, of which any number can be selected. */
-export function CheckboxGroup({ label, options, chosen, onChange, hint }: CheckboxGroupProps) {
+export function CheckboxGroup({ label, options, chosen, onChange, hint, missingText = '' }: CheckboxGroupProps) {
   return (
     <fieldset class="checkbox-group">
       <legend class="label">{label}</legend>
@@ -250,6 +252,7 @@ export function CheckboxGroup({ label, options, chosen, onChange, hint }: Checkb
           <label key={key}>
             <input
               type="checkbox"
+              ref={box => box?.setCustomValidity(chosen.length === 0 ? missingText : '')}
               checked={chosen.includes(key)}
               onChange={event =>
                 onChange(event.currentTarget.checked ? [...chosen, key] : chosen.filter(each => each !== key))

@@ -48,7 +48,7 @@ function Form({ settings }: { settings: Settings }) {
     const alsoErased = erased.length > 0 ? t('retention.expiry_warning', { list: erased.join(' · ') }) : ''
     const question = {
       title: isShorter ? t('retention.confirm', { n: value.retention_days }) : t('retention.expiry_confirm'),
-      text: [isShorter ? t('retention.warning') : '', alsoErased].join(' ').trim(),
+      text: [isShorter ? t('retention.warning') : '', alsoErased].join('\n').trim(),
       confirmLabel: t('action.save'),
       cancelLabel: t('cancel'),
     }

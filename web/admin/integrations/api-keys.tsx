@@ -116,6 +116,7 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
       <CheckboxGroup
         label={t('api_key.scopes')}
         hint={t('api_key.scopes_hint')}
+        missingText={t('api_key.scopes_missing')}
         options={SCOPES.map(scope => [scope, scope] as const)}
         chosen={scopes}
         onChange={setScopes}

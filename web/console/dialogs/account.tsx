@@ -195,7 +195,10 @@ function Password() {
   const t = useWords()
   const { desk } = useScreen()
   const [result, setResult] = useState<SaveResult>(null)
+  const isBusy = useRef(false)
   const change = async (form: HTMLFormElement) => {
+    if (isBusy.current) return
+    isBusy.current = true
     const { old = '', next = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>
     try {
       await desk.setPassword(old, next)
@@ -213,6 +216,8 @@ function Password() {
           PASSWORD_ERRORS[error instanceof ApiError ? error.status : 0] ??
           'sign_in.unreachable',
       })
+    } finally {
+      isBusy.current = false
     }
   }
   return (

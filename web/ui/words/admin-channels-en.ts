@@ -45,6 +45,7 @@ export const adminChannelsEn = {
   'channel_account.failures': 'Undelivered messages',
   'channel_account.failed_count': '{n} not delivered',
   'channel_account.left_out': 'Messages that were left out',
+  'channel_account.left_out_count': '{n} left out',
   'channel_account.left_out_hint': 'The last refused or automatic message of each sender.',
   'channel_account.left_out_more': 'Show more',
   'channel_account.open': 'Open conversation',

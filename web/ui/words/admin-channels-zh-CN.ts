@@ -44,6 +44,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.failures': '未送达的消息',
   'channel_account.failed_count': '{n} 条未送达',
   'channel_account.left_out': '未接收的消息',
+  'channel_account.left_out_count': '{n} 条未接收',
   'channel_account.left_out_hint': '每位发送者最近一条被拒收的消息或自动邮件。',
   'channel_account.left_out_more': '显示更多',
   'channel_account.open': '打开对话',

@@ -34,6 +34,7 @@ export const adminSystemsEn = {
   'api_key.new': 'New key',
   'api_key.new_title': 'New API key',
   'api_key.scopes': 'Permissions',
+  'api_key.scopes_missing': 'Select at least one permission.',
   'api_key.scopes_hint': 'Grant only the permissions this key needs.',
   'api_key.expiration': 'Expiration',
   'api_key.no_expiration': 'No expiration',

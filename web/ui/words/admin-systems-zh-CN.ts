@@ -34,6 +34,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'api_key.new': '新建密钥',
   'api_key.new_title': '新建 API 密钥',
   'api_key.scopes': '权限',
+  'api_key.scopes_missing': '请至少选择一项权限',
   'api_key.scopes_hint': '建议只授予必要的权限',
   'api_key.expiration': '有效期',
   'api_key.no_expiration': '永久有效',
