@@ -63,35 +63,3 @@ async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Res
     ensure!(add(&reader, json!({ "email": email })).await?["name"] == "Stored name");
     Ok(())
 }
-
-#[tokio::test]
-async fn a_write_only_key_cannot_choose_where_a_transcript_goes() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
-    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    let addr = &cluster.node(1).client;
-    let key = create_key(addr, &owner, "writer", &["conversations:write"]).await?;
-    let visitor = http::create_visitor(addr, SITE).await?;
-    let session = visitor.session.to_string();
-    let mut socket = chaos_tests::socket::Socket::hello(addr, &visitor.token, None).await?;
-    let send = json!({ "id": 2, "send": { "session": session, "cid": "1", "text": "hello" } });
-    ensure!(!socket.ask(&send, DEFAULT_TIMEOUT, &mut Vec::new()).await?["ack"].is_null());
-
-    let eve = json!({ "email": "eve@example.com" });
-    let added = call_ok(&cluster, &key, "POST", "/v1/customers", Some(eve.clone())).await?;
-    let merge = format!("/v1/customers/{}/merge", added["session"].as_str().context("no session")?);
-    let customer = format!("/v1/customers/{session}");
-    for (method, path, body) in [
-        ("PUT", customer.clone(), eve.clone()),
-        ("POST", "/v1/customers".to_owned(), json!({ "session": session, "email": "eve@example.com" })),
-        ("PUT", format!("/v1/conversations/{session}/attributes"), json!({ "visitor": eve })),
-        ("POST", merge, json!({ "into": session })),
-    ] {
-        let refusal = call_any(&cluster, &key, method, &path, Some(body)).await?;
-        ensure!(refusal.status == 403, "{path}: {}", refusal.text());
-    }
-    let own = json!({ "email": "ada@example.com", "name": "Ada" });
-    for token in [&owner, &key] {
-        call_ok(&cluster, token, "PUT", &customer, Some(own.clone())).await?;
-    }
-    Ok(())
-}

@@ -248,10 +248,6 @@ pub async fn set_values(
             continue;
         }
         let (name, value) = definitions.checked(whose, &name, &value)?;
-        if whose == Whose::Visitor && name == "email" && !caller.can_read_conversations() {
-            let customer = customers::find(&app, caller.site, writer.view.session).await?;
-            customers::changes::check_new_address(&caller, &customer, value.as_deref())?;
-        }
         acts.push((item_name(whose, &name), Act::Attribute { whose, name, value }));
     }
     if !details.is_empty() {

@@ -132,21 +132,8 @@ async fn store(
     done(reply).map(drop)
 }
 
-/// Transcripts go to a customer's address, so choosing it for their conversations is a way to read them.
-pub(super) fn check_new_address(caller: &Caller, customer: &Customer, address: Option<&str>) -> Result<(), Problem> {
-    let is_new = |address: &str| customer.email.as_ref().is_none_or(|known| !known.eq_ignore_ascii_case(address));
-    if caller.can_read_conversations() || customer.conversations == 0 || !address.is_some_and(is_new) {
-        return Ok(());
-    }
-    let detail = "email: a new address for a customer who has conversations requires the scope conversations:read";
-    Err(Problem::new(StatusCode::FORBIDDEN, detail))
-}
-
 /// Only supervisors can redirect the emails of a verified customer.
 fn check_email_change(caller: &Caller, customer: &Customer, values: &[Detail]) -> Result<(), Problem> {
-    for (_, address) in values.iter().filter(|(name, _)| name == "email") {
-        check_new_address(caller, customer, address.as_deref())?;
-    }
     let is_changed = values.iter().any(|(name, value)| name == "email" && *value != customer.email);
     match customer.identified && customer.email.is_some() && is_changed {
         true => {
@@ -209,8 +196,8 @@ async fn upsert(
     let visitor = visitor_of(caller.site, &values)
         .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
     let session = session_of(caller.site, visitor);
-    if caller.role() < AgentRole::Supervisor || !caller.can_read_conversations() {
-        // This customer may have conversations, or may have been merged into a verified one.
+    if caller.role() < AgentRole::Supervisor {
+        // This customer may have been merged into a verified one.
         match find(app, caller.site, session).await {
             Ok(customer) => check_email_change(caller, &customer, &values)?,
             Err(problem) if problem.status == 404 => {}
@@ -305,10 +292,6 @@ pub async fn merge(
     };
     if let Some(refusal) = refusal {
         return Err(Problem::conflict(refusal));
-    }
-    // A customer without a stored address takes the one of the merged customer.
-    if !of(&app, into).await?.attributes.visitor.contains_key("email") {
-        check_new_address(&caller, &target, source.email.as_deref())?;
     }
     done(propose(&app, &caller, session, CustomerChange::Merge { into }).await?)?;
     for _ in 0..MERGE_CHECKS.0 {
