@@ -150,6 +150,9 @@ async fn file_larger_than_the_http2_windows_uploads_and_downloads() -> anyhow::R
         let headers = [("authorization", bearer.as_str())];
         let stored = client.request(("POST", "/v1/attachments?name=lines.txt"), &headers, &file).await?;
         ensure!(stored.status().is_success(), "{stored:?}");
+        if stored.headers().get("connection").is_some_and(|value| value == "close") {
+            client = server.http1().await?;
+        }
         let stored: Value = serde_json::from_slice(stored.body())?;
         let read = client.request(("GET", stored["url"].as_str().context("no url")?), &headers, b"").await?;
         ensure!(*read.body() == file, "{}: {} of {} bytes", read.status(), read.body().len(), file.len());
