@@ -49,7 +49,7 @@ async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Res
         (format!("/v1/customers/{session}"), json!({ "phone": "34567" })),
         (format!("{conversation}/attributes"), json!({ "visitor": { "phone": "45678" } })),
     ] {
-        // The second request is a retry, whose response is read anew.
+        // The second request is a retry, so the server builds its response again.
         for _ in 0..2 {
             let written = call_with_key(addr, &key, "PUT", &path, Some(&body), Some(&path)).await?;
             ensure!(written.status == 200 && !written.text().contains("Stored"), "{path}: {}", written.text());
