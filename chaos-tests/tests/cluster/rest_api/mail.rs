@@ -13,6 +13,7 @@ mod presentation;
 mod replies;
 /// Limits of inbound email, and what happens beyond them.
 mod reply_limits;
+mod write_only_keys;
 
 use super::*;
 use base64ct::{Base64UrlUnpadded, Encoding};

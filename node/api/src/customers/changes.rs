@@ -293,6 +293,11 @@ pub async fn merge(
     if let Some(refusal) = refusal {
         return Err(Problem::conflict(refusal));
     }
+    // A verified customer can read the merged history, and the key's holder could be that customer.
+    if source.conversations > 0 && (target.identified || target.user.is_some()) && !caller.can_read_conversations() {
+        let detail = "merging conversations into a verified customer requires the scope conversations:read";
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    }
     done(propose(&app, &caller, session, CustomerChange::Merge { into }).await?)?;
     for _ in 0..MERGE_CHECKS.0 {
         if of(&app, into).await?.merged.contains(&session) {

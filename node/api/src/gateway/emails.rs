@@ -38,6 +38,9 @@ use utoipa::{IntoParams, ToSchema};
 /// Limits how many transcripts a node renders for visitors concurrently.
 static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
 
+/// The device name of the event that stores a confirmed address.
+pub(crate) const CONFIRM_DEVICE: &str = "confirm";
+
 /// The first version in which a transcript can cover a single conversation.
 const PARTS_SINCE: u16 = 2;
 
@@ -352,7 +355,7 @@ async fn confirmed(
     }
     let site = Some(view.site);
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
-    let (device, from) = ("confirm".into(), Party::System);
+    let (device, from) = (CONFIRM_DEVICE.into(), Party::System);
     let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
     for command in [Command::Email { change }, set_email] {
         match call_session(&app, session, ShardCall::Propose(command)).await {

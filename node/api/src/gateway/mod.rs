@@ -5,7 +5,7 @@
 
 mod login;
 mod open_routes;
-mod visitors;
+pub(crate) mod visitors;
 
 pub(crate) mod emails;
 mod experiments;

@@ -31,6 +31,8 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+/// The device name of the events that copy a verified identity to attributes.
+pub(crate) const IDENTITY_DEVICE: &str = "identity";
 /// Random IDs to try per shard. If only one shard is available, all tries miss it about once in nine million times.
 const ID_TRIES_PER_SHARD: u32 = 16;
 
@@ -182,7 +184,7 @@ async fn verified_visitor(
         if value.is_none() || known.get(name) == value.as_ref() {
             continue;
         }
-        let (device, n, from) = ("identity".into(), 0, Party::System);
+        let (device, n, from) = (IDENTITY_DEVICE.into(), 0, Party::System);
         let cid = format!("{}{name}", hex::encode(&proof[..16])).into();
         let act = Act::Attribute { whose: Whose::Visitor, name: name.to_owned(), value };
         call_shard(

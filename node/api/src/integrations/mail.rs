@@ -1,6 +1,7 @@
 //! The routes for a site's email settings, transcripts and queue. `node_services::email` composes and sends the emails.
 //! Invariant: a changed setting applies only to later messages.
 
+use super::transcript_recipient::check_not_chosen_by_key;
 use crate::members::password_links::addresses::approve_base_url;
 use crate::tenant::Tenant;
 use actix_web::http::{StatusCode, header};
@@ -270,12 +271,11 @@ pub async fn transcript(
         let text = "sending a transcript to an address other than the visitor's requires the role supervisor";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
-    if given.is_some() && given != known && !caller.can_read_conversations() {
-        let text = "sending a transcript to an address other than the visitor's requires the scope conversations:read";
-        return Err(Problem::new(StatusCode::FORBIDDEN, text));
-    }
     let recipient = given.or(known);
     if let Some(recipient) = &recipient {
+        if !caller.can_read_conversations() {
+            check_not_chosen_by_key(&app, &view, recipient).await?;
+        }
         audit_transcript(&app, &caller, &request, recipient).await?;
     }
     // Queue the email with an explicit address, because the visitor's address may change and the audit log records this

@@ -6,5 +6,6 @@ pub(crate) mod keys;
 pub(crate) mod mail;
 pub(crate) mod mail_replies;
 pub mod plugins;
+mod transcript_recipient;
 pub mod webhook_deliveries;
 pub mod webhooks;
