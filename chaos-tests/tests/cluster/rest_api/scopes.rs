@@ -63,3 +63,34 @@ async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Res
     ensure!(add(&reader, json!({ "email": email })).await?["name"] == "Stored name");
     Ok(())
 }
+
+#[tokio::test]
+async fn writing_a_redacted_response_back_removes_nothing() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(&cluster.node(1).client, &owner, "writer", &["conversations:write"]).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/attributes/visitor/plan", Some(json!({ "type": "text" }))).await?;
+    let ada = json!({ "email": "ada@example.com", "name": "Ada", "phone": "12345", "attributes": { "plan": "pro" } });
+    call_ok(&cluster, &owner, "POST", "/v1/customers", Some(ada.clone())).await?;
+
+    let seen = call_ok(&cluster, &key, "POST", "/v1/customers", Some(json!({ "email": ada["email"] }))).await?;
+    let session = seen["session"].as_str().context("no session")?;
+    let customer = format!("/v1/customers/{session}");
+    let details = json!({ "name": seen["name"], "email": seen["email"], "phone": seen["phone"] });
+    let mut whole = details.clone();
+    whole["attributes"] = seen["attributes"].clone();
+    for (method, path, body) in [
+        ("PUT", customer.clone(), whole.clone()),
+        ("POST", "/v1/customers".to_owned(), whole),
+        ("PUT", format!("/v1/conversations/{session}/attributes"), json!({ "visitor": details, "conversation": {} })),
+    ] {
+        call_ok(&cluster, &key, method, &path, Some(body)).await?;
+        let stored = call_ok(&cluster, &owner, "GET", &customer, None).await?;
+        let is_kept = ["name", "email", "phone", "attributes"].into_iter().all(|field| stored[field] == ada[field]);
+        ensure!(is_kept, "{path}: {stored}");
+    }
+    let removed = call_ok(&cluster, &key, "PUT", &customer, Some(json!({ "phone": null }))).await?;
+    let stored = call_ok(&cluster, &owner, "GET", &customer, None).await?;
+    ensure!(removed["phone"].is_null() && stored["phone"].is_null(), "null must still remove a value: {stored}");
+    Ok(())
+}

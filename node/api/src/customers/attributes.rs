@@ -11,7 +11,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
-use node_services::http::redaction::conversation_for;
+use node_services::http::redaction::{HIDDEN, conversation_for};
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
 use node_sockets::reads::customers::DETAILS;
@@ -243,7 +243,11 @@ pub async fn set_values(
     let definitions = Definitions::of(&app, caller.site).await?;
     let (mut acts, mut details) = (Vec::new(), Vec::new());
     for (whose, name, value) in given {
-        if whose == Whose::Visitor && DETAILS.contains(&name.as_str()) && definitions.find(whose, &name).is_none() {
+        let is_detail = whose == Whose::Visitor && DETAILS.contains(&name.as_str());
+        if is_detail && value == HIDDEN {
+            continue;
+        }
+        if is_detail && definitions.find(whose, &name).is_none() {
             details.push(customers::checked_detail(&name, &value)?);
             continue;
         }

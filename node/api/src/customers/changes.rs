@@ -14,7 +14,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
-use node_services::http::redaction::customer_for;
+use node_services::http::redaction::{HIDDEN, customer_for};
 use node_sockets::calls::sessions::{SessionPath, SessionState, known, of};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::Customer;
@@ -92,7 +92,9 @@ fn checked<const N: usize>(
     if attributes.len() > ATTRIBUTES_MAX {
         return Err(Problem::refused("attributes: must have at most 32 entries"));
     }
-    let details = details.into_iter().filter_map(|(name, value)| Some(checked_detail(name, &value?)));
+    let details = details
+        .into_iter()
+        .filter_map(|(name, value)| Some(checked_detail(name, &value.filter(|value| *value != HIDDEN)?)));
     let attribute = |(name, value): (String, Value)| {
         let is_blank = value.as_str().is_some_and(|text| text.trim().is_empty());
         definitions.checked(

@@ -7,14 +7,20 @@ use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use std::collections::BTreeMap;
 
+/// Replaces a contact detail that the caller did not send, whether or not one is stored. Writes ignore this value. Null
+/// would remove the detail when a program sends the response back.
+pub const HIDDEN: &str = "[hidden]";
+
 /// Without the read scope, the result has only the IDs and the `sent` values.
 pub fn customer_for(caller: &Caller, customer: Customer, sent: Vec<(String, Option<String>)>) -> Customer {
     if caller.can_read_conversations() {
         return customer;
     }
-    let mut attributes: BTreeMap<String, String> =
-        sent.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-    let [user, name, email, phone] = ["user", "name", "email", "phone"].map(|name| attributes.remove(name));
+    let mut sent: BTreeMap<String, Option<String>> = sent.into_iter().collect();
+    let user = sent.remove("user").flatten();
+    let [name, email, phone] =
+        ["name", "email", "phone"].map(|name| sent.remove(name).unwrap_or_else(|| Some(HIDDEN.to_owned())));
+    let attributes = sent.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
     Customer {
         session: customer.session,
         visitor: customer.visitor,
