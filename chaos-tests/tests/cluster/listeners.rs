@@ -150,13 +150,21 @@ pub fn filled(path: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_connection_is_not_reused_after_a_large_request() -> anyhow::Result<()> {
+async fn only_a_large_anonymous_request_ends_its_connection() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let mut connection = Connection::open(&cluster.node(1).client).await?;
-    for (bytes, is_closed) in [(1 << 10, false), (60 << 10, true)] {
-        let padding = "x".repeat(bytes);
-        let answer = connection.request("GET", "/v1/me", &[("X-Padding", padding.as_str())], b"").await?;
-        ensure!(answer.head.to_lowercase().contains("connection: close") == is_closed, "{}", answer.head);
+    let (_, token) = crate::rest_api::add_account(&cluster, SITE, "ann", "agent").await?;
+    let bearer = format!("Bearer {token}");
+    for (authorization, bytes, status, is_closed) in
+        [("none", 1 << 10, 401, false), ("none", 60 << 10, 401, true), (bearer.as_str(), 60 << 10, 200, false)]
+    {
+        let (mut connection, padding) = (Connection::open(&cluster.node(1).client).await?, "x".repeat(bytes));
+        let headers = [("Authorization", authorization), ("X-Padding", padding.as_str())];
+        // The client reconnects only after `Connection: close`, so the second request fails after any other close.
+        for _ in 0..2 {
+            let answer = connection.request("GET", "/v1/me", &headers, b"").await?;
+            let has_close = answer.head.to_lowercase().contains("connection: close");
+            ensure!(answer.status == status && has_close == is_closed, "{}", answer.head);
+        }
     }
     Ok(())
 }

@@ -138,6 +138,9 @@ pub async fn limit_body<B: MessageBody + 'static>(
     request.extensions_mut().insert(charge.clone());
     let connection = request.conn_data::<Rc<OpenConnection>>().cloned();
     let mut response = next.call(request).await?.map_into_boxed_body();
+    if let Some(connection) = connection.as_ref().filter(|_| charge.sender.get() == Sender::Member) {
+        connection.accept_buffers();
+    }
     let is_last = connection.is_some_and(|connection| !connection.is_reusable());
     if is_last {
         response.response_mut().head_mut().set_connection_type(ConnectionType::Close);

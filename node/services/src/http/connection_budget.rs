@@ -17,9 +17,9 @@ pub const HTTP1_BYTES: usize = 32 << 10;
 pub const TLS_BYTES: usize = 64 << 10;
 /// Received bytes are charged in steps of this size, so that small requests take no lock for it.
 const STEP_BYTES: usize = 16 << 10;
-/// A connection that has received more for one request is not reused. This leaves half a step for the next request's
-/// head, before a chat on it would lose its protection.
-const REUSABLE_BYTES_MAX: usize = STEP_BYTES + STEP_BYTES / 2;
+/// The room for the next request's head. A connection with less is not reused, because a chat on it would lose its
+/// protection.
+const HEAD_BYTES: usize = STEP_BYTES / 2;
 /// HTTP/1 buffers at most 16 pipelined requests and one incomplete request, of 128 KiB each.
 const BUFFERED_BYTES_MAX: usize = 17 * (128 << 10);
 /// The budgets for the listener, and for one public address.
@@ -62,6 +62,7 @@ impl ConnectionBudget {
             ticket: Cell::new(u64::MAX),
             received: Cell::new(0),
             buffered: Cell::new(0),
+            allowance: Cell::new(STEP_BYTES),
             uses: Cell::new([0; 2]),
         };
         connection.update(true);
@@ -122,6 +123,8 @@ pub struct OpenConnection {
     received: Cell<usize>,
     /// The highest value of `received` in whole steps, because buffers do not shrink.
     buffered: Cell<usize>,
+    /// A chat protects the connection while `buffered` is at most this.
+    allowance: Cell<usize>,
     /// How many uses of each kind are in progress.
     uses: Cell<[usize; 2]>,
 }
@@ -139,7 +142,13 @@ impl OpenConnection {
 
     /// Whether a chat would be protected if it were the next request. If not, close the connection after the response.
     pub(super) fn is_reusable(&self) -> bool {
-        self.buffered.get().max(self.received.get()) <= REUSABLE_BYTES_MAX
+        self.buffered.get().max(self.received.get()) <= self.allowance.get() + HEAD_BYTES
+    }
+
+    /// Accepts the buffers that a request of an agent, an API key or an operator has grown, so that the connection stays
+    /// reusable.
+    pub(super) fn accept_buffers(&self) {
+        self.allowance.set(self.buffered.get() + STEP_BYTES);
     }
 
     pub(super) fn begin_request(&self) {
@@ -170,7 +179,7 @@ impl OpenConnection {
     /// Replaces the charge. `is_active` moves the connection to the end of its queues.
     fn update(&self, is_active: bool) {
         let [trusted, chats] = self.uses.get();
-        let is_protected = trusted > 0 || chats > 0 && self.buffered.get() <= STEP_BYTES;
+        let is_protected = trusted > 0 || chats > 0 && self.buffered.get() <= self.allowance.get();
         let mut state = self.budget.0.lock();
         state.remove(self.ticket.get());
         if is_active {
@@ -235,10 +244,15 @@ mod tests {
     #[test]
     fn a_chat_on_a_reusable_connection_outlasts_a_flood() {
         let budget = Arc::new(ConnectionBudget::default());
-        let used = open(&budget, "", 2);
-        for (connection, body_bytes) in used.iter().zip([REUSABLE_BYTES_MAX, 2 * STEP_BYTES]) {
+        let used = open(&budget, "", 3);
+        let requests =
+            [(STEP_BYTES + HEAD_BYTES, false, true), (2 * STEP_BYTES, false, false), ((1 << 20) - 1, true, true)];
+        for (connection, (body_bytes, is_member, is_reusable)) in used.iter().zip(requests) {
             connection.receive(body_bytes);
-            assert_eq!(connection.is_reusable(), body_bytes == REUSABLE_BYTES_MAX);
+            if is_member {
+                connection.accept_buffers();
+            }
+            assert_eq!(connection.is_reusable(), is_reusable);
             connection.receive(4 << 10);
             connection.begin_request();
             connection.begin_use(Use::Chat);
