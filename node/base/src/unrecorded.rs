@@ -31,13 +31,15 @@ impl VisitorChange {
     }
 }
 
-pub fn push(change: VisitorChange) {
+/// Returns false if the queue is full.
+#[must_use]
+pub fn push(change: VisitorChange) -> bool {
     let mut queue = QUEUE.lock();
-    if queue.len() < UNRECORDED_MAX {
+    let has_room = queue.len() < UNRECORDED_MAX;
+    if has_room {
         queue.push_back(change);
-    } else {
-        tracing::error!(?change, "too many changes wait for the meta group; restoring a backup would undo this one");
     }
+    has_room
 }
 
 pub fn all() -> Vec<VisitorChange> {

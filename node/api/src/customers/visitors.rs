@@ -10,9 +10,10 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
+use node_services::auth::restore_record::record_for_restore;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
-use node_sockets::calls::meta::{propose, record_for_restore};
+use node_sockets::calls::meta::propose;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::connection::client_event;
@@ -47,7 +48,7 @@ async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Op
     let view = own(app, caller.site, session).await?;
     let command = Command::Block { session: view.session, until_ms };
     call_session(app, view.session, ShardCall::Propose(command)).await?;
-    record_for_restore(app, view.session, Some(until_ms.unwrap_or(0))).await;
+    record_for_restore(app, view.session, Some(until_ms.unwrap_or(0))).await?;
     Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
 }
 
@@ -178,9 +179,13 @@ pub async fn end_logins(
     if app.cluster.version() < 2 {
         return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
     }
-    for session in earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session) {
+    let sessions: Vec<SessionId> =
+        earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session).collect();
+    for &session in &sessions {
         call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
-        record_for_restore(&app, session, None).await;
+    }
+    for session in sessions {
+        record_for_restore(&app, session, None).await?;
     }
     Ok(HttpResponse::NoContent().finish())
 }

@@ -243,6 +243,11 @@ impl CurrentState {
         }
     }
 
+    /// Whether a list with this state makes a restore repeat the change.
+    pub fn includes(&self, change: &VisitorChange) -> bool {
+        self.unrecorded.contains(change) || self.access.includes(change)
+    }
+
     /// Whether the cluster was restored or recovered.
     pub fn is_descendant(&self) -> bool {
         self.lineage_ms > 0

@@ -24,7 +24,7 @@ pub use create::{BackupOptions, create};
 pub use manifest::{Group, Manifest, ids, new_id};
 pub use place::BackupLocation;
 pub use prune::{Pruned, prune};
-pub use recorder::{flush, list_failures, watch};
+pub use recorder::{flush, list_failures, list_unrecorded, watch};
 pub use restore::{Restored, find, restore};
 pub use verify::{Verified, verify};
 pub use work::{Job, JobState, Jobs};

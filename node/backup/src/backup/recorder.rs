@@ -9,6 +9,7 @@ use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::{isolation, unrecorded};
 use parking_lot::Mutex;
+use proto::ids::SessionId;
 use proto::log::command::MetaCommand;
 use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
 use proto::peer::MetaReply;
@@ -73,6 +74,20 @@ async fn propose_unrecorded(node: &ClusterNode) {
         }
         unrecorded::remove(change);
     }
+}
+
+/// Writes the session's sign-outs and blocks that the meta group lacks to the lists. Returns whether a list has them.
+pub async fn list_unrecorded(node: &ClusterNode, session: SessionId) -> bool {
+    if !is_listed(session) {
+        Box::pin(update(node, None, REFRESH_INTERVAL)).await;
+    }
+    is_listed(session)
+}
+
+fn is_listed(session: SessionId) -> bool {
+    let lists: Vec<Arc<CurrentState>> = ATTEMPTS.lock().values().filter_map(|last| last.written.clone()).collect();
+    let waiting = unrecorded::all();
+    waiting.iter().all(|change| change.session != session || lists.iter().any(|list| list.includes(change)))
 }
 
 /// Updates the lists once more before the node stops.
@@ -191,4 +206,33 @@ async fn share(node: &ClusterNode, locations: Vec<String>) {
         }
     }
     save_local_locations(node, &[]);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster::meta::MetaState;
+    use node_base::unrecorded::VisitorChange;
+
+    fn finish_attempt(is_written: bool) {
+        let written = is_written.then(|| Arc::new(CurrentState::of(&MetaState::default())));
+        ATTEMPTS.lock().insert("/backups".into(), Attempt { at: Instant::now(), written });
+    }
+
+    #[test]
+    fn a_sign_out_is_safe_only_once_a_list_or_the_meta_group_has_it() {
+        let (session, other) = (SessionId(1), SessionId(2));
+        let sign_out = |at_ms| VisitorChange { at_ms, session, blocked_until_ms: None };
+        finish_attempt(true);
+        assert!(unrecorded::push(sign_out(10)));
+        assert!(!is_listed(session) && is_listed(other), "the list is older than the sign-out");
+        finish_attempt(false);
+        assert!(!is_listed(session));
+        finish_attempt(true);
+        assert!(is_listed(session));
+        assert!(unrecorded::push(sign_out(20)));
+        assert!(!is_listed(session));
+        unrecorded::remove(sign_out(20));
+        assert!(is_listed(session));
+    }
 }

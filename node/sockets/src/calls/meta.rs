@@ -5,13 +5,10 @@ use crate::calls::quorum::no_majority;
 use actix_web::http::StatusCode;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
-use node_base::unrecorded::{self, VisitorChange};
 use proto::client::{ErrorCode, ErrorInfo};
-use proto::ids::{META_SHARD, SessionId, SiteId};
+use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::MetaCommand;
-use proto::model::restore_record::RESTORE_RECORDS_SINCE;
 use proto::peer::MetaReply;
 use std::time::Duration;
 
@@ -32,21 +29,6 @@ pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<Met
             Err(Problem::unavailable("the meta group has no leader right now: try again in a moment"))
         }
         Some(reply) => Ok(reply),
-    }
-}
-
-/// Records a visitor's sign-out or block, so that a restore repeats it. The change has already taken effect and must
-/// work while the meta group has no leader, so it is queued if that fails.
-/// `blocked_until_ms` is `None` for a sign-out.
-pub async fn record_for_restore(client: &ClusterClient, session: SessionId, blocked_until_ms: Option<u64>) {
-    let change = VisitorChange { at_ms: now_ms(), session, blocked_until_ms };
-    let is_needed = |state: &MetaState| {
-        state.version() >= RESTORE_RECORDS_SINCE && (!state.backup_locations().is_empty() || state.lineage.is_some())
-    };
-    if client.cluster.with_meta(is_needed) == Some(true)
-        && propose(client, MetaCommand::RecordForRestore { record: change.record() }).await.is_err()
-    {
-        unrecorded::push(change);
     }
 }
 
