@@ -169,6 +169,7 @@ impl Shard {
 impl Session {
     /// The identity that the site has signed. For a login from before version 5, only the user is certain: the session's
     /// ID is derived from it, whereas agents can change the name and the address.
+    #[expect(clippy::disallowed_methods, reason = "a proof opened this session, whose ID is derived from the user")]
     pub(crate) fn signed_identity(&self) -> Option<SignedIdentity> {
         if let Some(row) = &self.identity.row {
             return Some(row.identity.clone());

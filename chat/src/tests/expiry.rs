@@ -68,6 +68,7 @@ fn email(subject: &str) -> Command {
 }
 
 /// A verified customer with one closed conversation, and a marker in each kind of data.
+#[expect(clippy::disallowed_methods, reason = "test data")]
 fn with_customer() -> World {
     let identity = Box::new(SignedIdentity::from_proof("signed-user".into(), None, None));
     world(vec![

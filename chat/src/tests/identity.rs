@@ -21,6 +21,7 @@ pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
     (0..sessions, 0..6_u8).prop_map(|(id, token)| set_identity(id, token))
 }
 
+#[expect(clippy::disallowed_methods, reason = "test data")]
 fn mia() -> SignedIdentity {
     SignedIdentity::from_proof("u17".into(), None, Some("mia@home.example".into()))
 }
@@ -76,6 +77,7 @@ fn identity_needs_a_token_of_a_verified_session() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "test data")]
 fn login_from_version_4_has_only_its_user() {
     let mut world = world(4);
     world.apply(type_details(1));

@@ -70,6 +70,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "test data")]
     fn verified_values_win_over_all_attributes() {
         let mia = SignedIdentity::from_proof("mia".into(), None, Some("mia@home.example".into()));
         let expected = json!({
@@ -82,6 +83,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "test data")]
     fn typed_address_never_appears_beside_a_verified_user() {
         let mia = SignedIdentity::from_proof("mia".into(), None, None);
         assert_eq!(input(Some(mia), &[])["attributes"], json!({ "user": "mia", "plan": "pro" }));

@@ -126,6 +126,7 @@ fn try_module(args: TryArgs) -> anyhow::Result<()> {
         }
         (_, text, _) => (Hook::Filter { from: "visitor", kind: "message", text: text.unwrap_or_default() }, None, None),
     };
+    #[expect(clippy::disallowed_methods, reason = "a developer's test input, which reaches no cluster")]
     let identity = args.user.map(|user| SignedIdentity::from_proof(user, args.user_name, args.user_email));
     let (id, mut attributes) = (id.unwrap_or(SessionId(0)), Attributes::new(identity));
     args.attribute.iter().for_each(|(name, value)| attributes.set(Whose::Visitor, name, value));

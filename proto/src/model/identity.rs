@@ -22,9 +22,14 @@ pub struct SignedIdentity {
 }
 
 impl SignedIdentity {
-    /// The values must come from a proof whose signature was checked.
+    /// The values must come from a proof whose signature was checked. This crate has no keys and cannot check that, so
+    /// `clippy.toml` bans other calls.
     pub fn from_proof(user: String, name: Option<String>, email: Option<String>) -> SignedIdentity {
         SignedIdentity { user, name, email }
+    }
+
+    pub fn user(&self) -> &str {
+        &self.user
     }
 
     /// The value with one of the [`IDENTITY_NAMES`], if the proof included it.

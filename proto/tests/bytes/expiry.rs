@@ -8,6 +8,7 @@ use proto::log::command::{Command, ConfigChange, MetaCommand, SiteChange};
 use proto::model::expiry::ExpiryKind;
 use proto::model::identity::SignedIdentity;
 
+#[expect(clippy::disallowed_methods, reason = "test data")]
 pub fn command_samples() -> Vec<(&'static str, Command)> {
     let identity = Box::new(SignedIdentity::from_proof("u17".into(), None, Some("mia@home.example".into())));
     let expire = |kind| Command::Expire { session: SESSION, kind, before_ms: NOW_MS };
@@ -30,6 +31,7 @@ fn kind() -> impl Strategy<Value = ExpiryKind> {
     proptest::sample::select(ExpiryKind::ALL.to_vec())
 }
 
+#[expect(clippy::disallowed_methods, reason = "test data")]
 pub fn command() -> impl Strategy<Value = Command> {
     let identity = (word(), option::of(word()), option::of(word()))
         .prop_map(|(user, name, email)| Box::new(SignedIdentity::from_proof(user, name, email)));

@@ -27,7 +27,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
-use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE, SignedIdentity};
+use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -151,9 +151,9 @@ async fn verified_visitor(
     proven: VerifiedIdentity,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let visitor = crate::customers::derive_visitor_id(site, "user", &proven.user);
+    let VerifiedIdentity { identity, proof, until_ms, signed_by } = proven;
+    let visitor = crate::customers::derive_visitor_id(site, "user", identity.user());
     let session = session_of(site, visitor);
-    let VerifiedIdentity { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
     let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);
     let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
@@ -168,7 +168,6 @@ async fn verified_visitor(
         refused => return Err(error_of(&refused)),
     }
     let view = of(app, session).await.ok();
-    let identity = SignedIdentity::from_proof(user, name, email);
     let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
     if !is_stored && app.cluster.version() >= IDENTITY_SINCE {
         let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };

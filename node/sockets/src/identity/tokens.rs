@@ -6,6 +6,7 @@ use base64ct::{Base64UrlUnpadded, Encoding};
 use node_base::util::secrets::hash_token;
 use proto::client::limits::ATTRIBUTE_BYTES_MAX;
 use proto::log::command::{SecretBytes, TokenHash};
+use proto::model::identity::SignedIdentity;
 use ring::hmac;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -34,10 +35,7 @@ pub enum Given {
 /// A visitor whose identity was verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedIdentity {
-    /// The site's own ID for the user.
-    pub user: String,
-    pub name: Option<String>,
-    pub email: Option<String>,
+    pub identity: SignedIdentity,
     /// Identifies a token, so that a replay is detected. An HMAC can be reused until its key is removed, so it gets a
     /// new value each time.
     pub proof: TokenHash,
@@ -121,14 +119,9 @@ fn verify_hmac(
     getrandom::fill(&mut nonce)
         .map_err(|_| IdentityError::Unsigned("the node failed to generate random bytes: try again"))?;
     let proof = hash_token(&format!("hmac {nonce:?}"));
-    Ok(VerifiedIdentity {
-        user: user.to_owned(),
-        name: None,
-        email: None,
-        proof,
-        until_ms: now_ms,
-        signed_by: signed_by.1.clone(),
-    })
+    #[expect(clippy::disallowed_methods, reason = "the HMAC was checked above")]
+    let identity = SignedIdentity::from_proof(user.to_owned(), None, None);
+    Ok(VerifiedIdentity { identity, proof, until_ms: now_ms, signed_by: signed_by.1.clone() })
 }
 
 fn verify_token(
@@ -163,12 +156,14 @@ fn verify_token(
     let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| malformed())?;
     let until_s = valid_until_s(&claims, site, now_ms as f64 / 1_000.0)?;
     let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
+    let (user, name) = (value(user, "sub")?, text(&claims, "name")?.and_then(name_attribute));
+    let email = text(&claims, "email")?.map(|email| value(email, "email")).transpose()?;
+    #[expect(clippy::disallowed_methods, reason = "the signature was checked above")]
+    let identity = SignedIdentity::from_proof(user, name, email);
     Ok(VerifiedIdentity {
+        identity,
         proof: hash_token(&format!("jti {jti}")),
         until_ms: (until_s * 1_000.0) as u64,
-        user: value(user, "sub")?,
-        name: text(&claims, "name")?.and_then(name_attribute),
-        email: text(&claims, "email")?.map(|email| value(email, "email")).transpose()?,
         signed_by,
     })
 }
@@ -273,7 +268,7 @@ mod tests {
     fn token_signed_with_either_key_identifies_the_visitor() {
         for key in [1, 2] {
             let proven = check(token(&[key; 32], &json!({"alg": "HS256", "typ": "JWT"}), &claims(|_| {}))).unwrap();
-            assert_eq!((proven.user.as_str(), proven.name.as_deref(), proven.email), ("u17", Some("Zoë"), None));
+            assert_eq!(proven.identity.values().collect::<Vec<_>>(), [("user", "u17"), ("name", "Zoë")]);
         }
         let named = json!({"alg": "HS256", "kid": "new"});
         assert!(check(token(&[2; 32], &named, &claims(|_| {}))).is_ok());
@@ -304,18 +299,22 @@ mod tests {
             |change: fn(&mut Value)| check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(change))).unwrap();
         for nameless in [json!(""), json!(" "), Value::Null] {
             let claims = claims(|claims| claims["name"] = nameless);
-            assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap().name, None);
+            assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap().identity.get("name"), None);
         }
         let long = claims(|claims| claims["name"] = json!(thai));
-        assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &long)).unwrap().name.as_deref(), Some(thai));
-        let truncated = proven(|claims| claims["name"] = json!("ก".repeat(100))).name.unwrap();
-        assert_eq!(truncated, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "truncated at a character boundary");
-        assert_eq!(proven(|claims| claims["name"] = json!("Zoë\nMay")).name.as_deref(), Some("Zoë May"));
+        assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &long)).unwrap().identity.get("name"), Some(thai));
+        let truncated = proven(|claims| claims["name"] = json!("ก".repeat(100))).identity;
+        assert_eq!(
+            truncated.get("name").unwrap(),
+            "ก".repeat(ATTRIBUTE_BYTES_MAX / 3),
+            "truncated at a character boundary"
+        );
+        assert_eq!(proven(|claims| claims["name"] = json!("Zoë\nMay")).identity.get("name"), Some("Zoë May"));
         let until_ms = proven(|claims| claims["exp"] = json!(1_795_420_860.5)).until_ms;
         assert_eq!(until_ms, NOW_MS + 60_500 + 60_000);
-        assert_eq!(proven(|claims| claims["nbf"] = json!(1_795_420_800.25)).user, "u17");
-        assert_eq!(proven(|claims| claims["jti"] = json!("j".repeat(500))).user, "u17");
-        assert_eq!(proven(|claims| claims["iat"] = json!("who knows")).user, "u17");
+        assert_eq!(proven(|claims| claims["nbf"] = json!(1_795_420_800.25)).identity.get("user"), Some("u17"));
+        assert_eq!(proven(|claims| claims["jti"] = json!("j".repeat(500))).identity.get("user"), Some("u17"));
+        assert_eq!(proven(|claims| claims["iat"] = json!("who knows")).identity.get("user"), Some("u17"));
     }
 
     #[test]
@@ -385,7 +384,7 @@ mod tests {
         let given = |user: &str, hash: &str| Given::Hmac { user: user.to_owned(), hash: hash.to_owned() };
         let check = |given: Given| verify(&keys(), "shop", &given, NOW_MS);
         let first = check(given("u17", &hash)).unwrap();
-        assert_eq!(first.user, "u17");
+        assert_eq!(first.identity.get("user"), Some("u17"));
         assert_ne!(first.proof, check(given("u17", &hash.to_uppercase())).unwrap().proof);
         let odd = given("u17", &format!("{}é", &hash[..62]));
         for wrong in
