@@ -113,3 +113,17 @@ async fn operator_link_is_invalidated_with_its_token() -> anyhow::Result<()> {
     ensure!(use_link(&cluster, &link).await? == 422, "the link outlived the token");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_removed_agent_is_not_found_for_a_link_or_a_reset() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (agent, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{agent}"), None).await?;
+    for (method, path) in [("POST", "link"), ("DELETE", "sign-in"), ("DELETE", "second-factors"), ("DELETE", "logins")]
+    {
+        let refusal = call_any(&cluster, &owner, method, &format!("/v1/agents/{agent}/{path}"), None).await?;
+        ensure!(refusal.status == 404, "{path}: {}", refusal.text());
+    }
+    Ok(())
+}

@@ -167,7 +167,15 @@ async fn the_first_factor_ends_other_logins_and_guards_later_changes() -> anyhow
     // A login that has passed the factor keeps that proof when it changes the password.
     let change = json!({ "old": PASSWORD, "new": NEW_PASSWORD });
     let renewed = call_ok(&cluster, &token, "PUT", "/v1/me/password", Some(change)).await?;
-    ensure!(status_of(&cluster, renewed["token"].as_str().context("no token")?).await? == 200);
+    let renewed = renewed["token"].as_str().context("no token")?;
+    ensure!(status_of(&cluster, renewed).await? == 200);
+    // The change needs no code, because the new password alone neither signs in nor changes a factor.
+    let login = json!({ "site": SITE, "name": "ann", "password": NEW_PASSWORD });
+    let (status, refusal) = post(&cluster, 1, "/v1/agents/login", login).await?;
+    ensure!(status == 401 && refusal["ticket"].is_string(), "{refusal}");
+    let alone = Some(json!({ "password": NEW_PASSWORD }));
+    let refusal = call_any(&cluster, renewed, "POST", "/v1/me/sign-in/confirm", alone).await?;
+    ensure!(refusal.text().contains("problem:code-required"), "{}", refusal.text());
     Ok(())
 }
 

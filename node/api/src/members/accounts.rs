@@ -70,6 +70,7 @@ pub fn of_site(app: &App, caller: &Caller, path: &AgentPath) -> Result<AgentId, 
 /// # Errors
 /// The caller does not have, or has lost, permission for this change.
 pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountChange) -> Result<(), Problem> {
+    check_not_removed(app, agent)?;
     let may_lose_ownership = match &change {
         AccountChange::Role(role) => *role < AgentRole::Owner,
         AccountChange::Suspended(suspended) => *suspended,
@@ -85,6 +86,10 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
     }
     password_links::revoke_before(app, agent, &change).await?;
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await.map(drop)
+}
+
+pub(super) fn check_not_removed(app: &App, agent: AgentId) -> Result<(), Problem> {
+    if read_meta(app, |state| state.is_removed(agent))? { Err(Problem::not_found("no such agent")) } else { Ok(()) }
 }
 
 fn is_last_owner(state: &MetaState, agent: AgentId) -> bool {

@@ -99,7 +99,10 @@ async fn an_admins_link_or_reset_locks_out_the_earlier_holder() -> anyhow::Resul
         mail.request_reset(name).await?;
         ensure!(use_link(cluster, &mail.link_in(&address, "Reset your password").await?).await? == 200);
         let token = site.sign_in(holder.clone(), Value::Null).await?["token"].take();
-        ensure!(site.addresses().await?[0]["can_reset"] == true);
+        let address_view = site.addresses().await?[0].take();
+        ensure!(address_view["can_reset"] == true && address_view["self_saved"] == true, "{address_view}");
+        let linked = mail.call_ok("GET", "/v1/sign-in", None).await?["with_sso"].take();
+        ensure!(linked == json!([agent.to_string()]), "admins must see the link: {linked}");
 
         let path = format!("/v1/agents/{agent}/sign-in");
         match name {

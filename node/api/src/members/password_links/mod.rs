@@ -14,7 +14,7 @@ mod redeem;
 
 pub(crate) use redeem::{LinkUse, NewMethod};
 
-use super::accounts::{LoggedIn, of_site};
+use super::accounts::{LoggedIn, check_not_removed, of_site};
 use super::people::AgentPath;
 use crate::sign_in::{Denied, admit_with_link, check_passwords_allowed};
 use actix_web::HttpRequest;
@@ -93,6 +93,7 @@ pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Resu
 
 async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result<(Creator, ChangedBy), Problem> {
     catch_up(app).await;
+    check_not_removed(app, agent)?;
     let founder_token = read_meta(app, |state| state.cluster.as_ref().map(|row| row.admin_token))?;
     let local_token = *app.local_token.lock();
     let (creator, by) = match credential {
