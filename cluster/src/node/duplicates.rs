@@ -9,7 +9,7 @@
 
 use super::{ClusterNode, StartError};
 use crate::atomic_file;
-use crate::transport::{DUPLICATE_TEXT, Lane, MessageKind};
+use crate::transport::{DUPLICATE_TEXT, Incarnation, Lane, MessageKind};
 use futures_util::future::join_all;
 use proto::ids::{META_SHARD, NodeId};
 use proto::log::command::NodeAddress;
@@ -28,25 +28,6 @@ const GENERATION_INTERVAL: Duration = Duration::from_secs(5);
 const MARKER: &str = "duplicate";
 /// Has a line for this node and for each peer, with its ID and its latest incarnation.
 const INCARNATIONS: &str = "incarnations";
-
-/// Identifies a process and the age of its data. The upper half is the generation, and the lower half is random.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Incarnation(pub u64);
-
-impl Incarnation {
-    /// Release 0.3.0 and earlier always have generation 0, and do not accept announcements.
-    fn generation(self) -> u64 {
-        self.0 >> 32
-    }
-
-    fn next_generation(self) -> Incarnation {
-        Incarnation(self.0.saturating_add(1 << 32))
-    }
-
-    fn is_same_process(self, other: Incarnation) -> bool {
-        self.0 as u32 == other.0 as u32
-    }
-}
 
 /// The latest incarnation of each node.
 pub(super) type Incarnations = BTreeMap<NodeId, Incarnation>;

@@ -2,12 +2,11 @@
 //! Invariant: messages of one group and kind are passed on in the order in which they arrived.
 
 use super::ClusterNode;
-use super::duplicates::Incarnation;
 use super::identity::REMOVED_TEXT;
 use crate::raft::Group;
 use crate::raft::inbound::{AppendQueue, election, refuse, take_replica, wait_link_down};
 use crate::raft::snapshot_receiver::SnapshotQueue;
-use crate::transport::{Caller, Inbound, Lane, Message, MessageKind, Peer};
+use crate::transport::{Caller, Inbound, Incarnation, Lane, Message, MessageKind, Peer};
 use futures_util::future::BoxFuture;
 use proto::codec;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId, ShardId};

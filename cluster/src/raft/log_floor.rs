@@ -5,7 +5,7 @@
 //! Invariant: a replica supports no candidate and no leader until it knows its floor, and none below it afterward.
 
 use super::Group;
-use super::types::{LogId, Vote, point};
+use super::types::{LogId, Position, Vote, point, position};
 use crate::shard::election::poll_voter;
 use crate::transport::Transport;
 use parking_lot::Mutex;
@@ -17,13 +17,6 @@ use std::time::Duration;
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// A term and an index, which compare as Raft compares logs.
-type Position = (u64, u64);
-
-fn position(last: Option<LogPoint>) -> Position {
-    last.map_or((0, 0), |last| (last.term, last.index))
-}
 
 #[derive(Default)]
 pub(super) struct LogFloor {

@@ -177,6 +177,14 @@ pub fn from_log(entry: LogEntry) -> Result<Entry, String> {
     Ok(Entry { log_id: log_id(LogPoint { term: entry.term, index: entry.index }), payload })
 }
 
+/// A term and an index, which compare as Raft compares logs.
+pub(crate) type Position = (u64, u64);
+
+/// The position of a log that ends at `last`.
+pub(crate) fn position(last: Option<LogPoint>) -> Position {
+    last.map_or((0, 0), |last| (last.term, last.index))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 //! candidate.
 
 use crate::raft::Group;
-use crate::raft::types::point;
+use crate::raft::types::{point, position};
 use crate::transport::{Lane, MessageKind, Transport};
 use openraft::raft::TransferLeaderRequest;
 use proto::codec;
@@ -41,9 +41,9 @@ pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: Nod
         let answers = poll_voters(&group, &transport, leadership.epoch.0, &others).await;
         // This replica and every voter in `answers` have lost the leader.
         if (1 + answers.len()) * 2 > voters.len() {
-            let own_position = (group.last_log().as_ref().map(point).map(order), std::cmp::Reverse(my_id));
+            let own_position = (position(group.last_log().as_ref().map(point)), std::cmp::Reverse(my_id));
             let rank =
-                answers.iter().filter(|(id, last)| (last.map(order), std::cmp::Reverse(*id)) > own_position).count()
+                answers.iter().filter(|(id, last)| (position(*last), std::cmp::Reverse(*id)) > own_position).count()
                     as u32;
             tokio::time::sleep(STAGGER * rank).await;
             if group.leader_vote() != Some(vote) {
@@ -57,10 +57,6 @@ pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: Nod
         }
         tokio::time::sleep(STAGGER * 2).await;
     }
-}
-
-fn order(at: LogPoint) -> (u64, u64) {
-    (at.term, at.index)
 }
 
 /// Polls the other voters. Returns those that have also lost the leader, with their last log IDs.

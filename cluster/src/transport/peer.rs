@@ -2,6 +2,7 @@
 //! Invariant: every waiting call ends exactly once: with its answer, with the end of the link, or after its timeout.
 
 use super::frame::{LANE_BYTES_MAX, LANES, Lane, Message, MessageKind, put_message};
+use super::incarnation::Incarnation;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, NodeId};
@@ -138,8 +139,8 @@ impl Peer {
     /// Checks whether the current link belongs to a process other than `incarnation`, and whether that process still
     /// runs. Only a round trip proves that, because data from a process that has ended may still arrive.
     pub(super) async fn find_other_process(self: &Arc<Self>, incarnation: u64) -> Option<OtherProcess> {
-        // The lower half identifies the process.
-        let is_other = || self.incarnation.load(Ordering::SeqCst) as u32 != incarnation as u32;
+        let is_other =
+            || !Incarnation(self.incarnation.load(Ordering::SeqCst)).is_same_process(Incarnation(incarnation));
         if !is_other() {
             return None;
         }

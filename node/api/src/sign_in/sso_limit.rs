@@ -5,6 +5,7 @@ use crate::too_many;
 use lru::LruCache;
 use node_base::http::problem::Problem;
 use node_base::util::client_address::network_of;
+use node_base::util::window_count::WindowCount;
 use parking_lot::Mutex;
 use proto::ids::SiteId;
 use std::net::IpAddr;
@@ -21,8 +22,8 @@ const IN_PROGRESS_MAX: usize = 256;
 /// The maximum number of counters. A new one replaces the least recently used.
 const COUNTERS_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("not zero");
 
-/// The end of the window, and the failures in it. Each sign-in in progress holds one reference.
-type Counter = Arc<Mutex<Option<(Instant, u32)>>>;
+/// The failures in a row. Each sign-in in progress holds one reference.
+type Counter = Arc<Mutex<WindowCount>>;
 type Counters = LruCache<(SiteId, Option<IpAddr>), Counter>;
 
 pub struct SsoLimit(Mutex<Counters>);
@@ -45,9 +46,8 @@ impl SsoLimit {
     /// The address has too many failures, or too many sign-ins in progress.
     pub fn admit(&self, site: SiteId, address: Option<IpAddr>, now: Instant) -> Result<SsoAttempt, Problem> {
         let counter = self.0.lock().get_or_insert((site, address.map(network_of)), Arc::default).clone();
-        let failures = *counter.lock();
-        if let Some((until, _)) = failures.filter(|(until, count)| now < *until && *count >= FAILURES_MAX) {
-            return Err(too_many("too many failed sign-ins", until - now));
+        if let Some(wait) = counter.lock().wait(FAILURES_MAX, now) {
+            return Err(too_many("too many failed sign-ins", wait));
         }
         // The cache holds a reference, too.
         if Arc::strong_count(&counter) > IN_PROGRESS_MAX + 1 {
@@ -66,11 +66,11 @@ impl SsoAttempt {
 impl Drop for SsoAttempt {
     fn drop(&mut self) {
         let mut failures = self.counter.lock();
-        let (until, count) = match *failures {
-            Some((until, count)) if self.started < until => (until, count),
-            _ => (self.started + WINDOW, 0),
-        };
-        *failures = (!self.has_passed).then_some((until, count + 1));
+        if self.has_passed {
+            *failures = WindowCount::default();
+        } else {
+            failures.add(WINDOW, self.started);
+        }
     }
 }
 

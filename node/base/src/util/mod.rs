@@ -13,3 +13,4 @@ pub mod secrets;
 pub mod sparse_map;
 pub mod tcp_connection;
 pub mod time;
+pub mod window_count;

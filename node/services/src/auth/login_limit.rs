@@ -5,6 +5,7 @@
 use node_base::util::background::half_core_count;
 use node_base::util::client_address::network_of;
 use node_base::util::secrets;
+use node_base::util::window_count::WindowCount;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::TokenHash;
@@ -72,7 +73,7 @@ impl Account<'_> {
 
 /// The counters of one node, for names that exist and for names that do not.
 pub struct LoginLimit {
-    failed: Mutex<HashMap<TokenHash, Failures>>,
+    failed: Mutex<HashMap<TokenHash, WindowCount>>,
     /// When an account last logged in from an address.
     known: Mutex<HashMap<TokenHash, Instant>>,
     checks: Arc<Semaphore>,
@@ -89,11 +90,6 @@ impl Default for LoginLimit {
             queues: Mutex::default(),
         }
     }
-}
-
-struct Failures {
-    count: u32,
-    since: Instant,
 }
 
 /// A counted attempt.
@@ -152,28 +148,18 @@ impl LoginLimit {
         let added = attempt.keys().count();
         let mut failed = self.failed.lock();
         if failed.len() + added > COUNTS_MAX {
-            failed.retain(|_, failures| now.duration_since(failures.since) < WINDOW);
+            failed.retain(|_, failures| !failures.has_ended(now));
             if failed.len() + added > COUNTS_MAX && !is_known && !failed.contains_key(&address_key) {
                 return Err(WINDOW);
             }
         }
         // All limits are checked before any counter grows, so that a refused attempt does not use up the allowance of
         // others.
-        for (key, limit) in attempt.keys() {
-            let age = failed.get(&key).map(|failures| (now.duration_since(failures.since), failures.count));
-            if let Some((age, count)) = age
-                && age < WINDOW
-                && count >= limit
-            {
-                return Err(WINDOW - age);
-            }
+        if let Some(wait) = attempt.keys().find_map(|(key, limit)| failed.get(&key)?.wait(limit, now)) {
+            return Err(wait);
         }
         for (key, _) in attempt.keys() {
-            let failures = failed.entry(key).or_insert(Failures { count: 0, since: now });
-            if now.duration_since(failures.since) >= WINDOW {
-                *failures = Failures { count: 0, since: now };
-            }
-            failures.count += 1;
+            failed.entry(key).or_default().add(WINDOW, now);
         }
         Ok(attempt)
     }
@@ -199,11 +185,8 @@ impl LoginLimit {
     fn undo_in(&self, key: Option<TokenHash>) {
         let mut failed = self.failed.lock();
         let Some(key) = key else { return };
-        if let Some(failures) = failed.get_mut(&key) {
-            failures.count = failures.count.saturating_sub(1);
-            if failures.count == 0 {
-                failed.remove(&key);
-            }
+        if failed.get_mut(&key).map(WindowCount::undo) == Some(0) {
+            failed.remove(&key);
         }
     }
 

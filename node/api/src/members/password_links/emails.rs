@@ -12,6 +12,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use lru::LruCache;
 use node_base::http::problem::Problem;
 use node_base::util::client_address;
+use node_base::util::window_count::WindowCount;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::email::{LinkEmail, LinkPurpose, address, site_email_settings};
@@ -208,7 +209,7 @@ fn email_unavailable() -> Problem {
 struct Quota<K> {
     uses_max: u32,
     window: Duration,
-    counters: Mutex<LruCache<K, (Instant, u32)>>,
+    counters: Mutex<LruCache<K, WindowCount>>,
 }
 
 impl<K: Hash + Eq> Quota<K> {
@@ -220,14 +221,11 @@ impl<K: Hash + Eq> Quota<K> {
     /// The quota is used up. The error is the time until the window ends.
     fn take(&self, key: K, now: Instant) -> Result<(), Duration> {
         let mut counters = self.counters.lock();
-        let (start, uses) = counters.get_or_insert_mut(key, || (now, 0));
-        if now.duration_since(*start) >= self.window {
-            (*start, *uses) = (now, 0);
+        let uses = counters.get_or_insert_mut(key, WindowCount::default);
+        if let Some(wait) = uses.wait(self.uses_max, now) {
+            return Err(wait);
         }
-        if *uses >= self.uses_max {
-            return Err(self.window - now.duration_since(*start));
-        }
-        *uses += 1;
+        uses.add(self.window, now);
         Ok(())
     }
 }

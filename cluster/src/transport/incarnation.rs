@@ -1,0 +1,20 @@
+//! The number by which peers tell the processes of one node apart.
+
+/// Identifies a process and the age of its data. The upper half is the generation, and the lower half is random.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Incarnation(pub u64);
+
+impl Incarnation {
+    /// Release 0.3.0 and earlier always have generation 0, and do not accept announcements.
+    pub fn generation(self) -> u64 {
+        self.0 >> 32
+    }
+
+    pub fn next_generation(self) -> Incarnation {
+        Incarnation(self.0.saturating_add(1 << 32))
+    }
+
+    pub fn is_same_process(self, other: Incarnation) -> bool {
+        self.0 as u32 == other.0 as u32
+    }
+}
