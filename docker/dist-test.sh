@@ -40,7 +40,13 @@ for file in "$@"; do
   case $file in
     *.deb) cp "$file" "$root/srv/everdesk.deb" ;;
     *.tar.gz) tar -C "$root/srv" --strip-components 1 -xzf "$file" ;;
-    *) cp "$file" "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/srv/" ;;
+    *)
+      cp "$file" "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/srv/"
+      # The unit hides home directories, and with them the build cache.
+      bash "$repository/docker/copy-libraries.sh" "$file" "$work/libraries"
+      find "$work/libraries" -type f -exec mv -t "$root/usr/local/lib" {} +
+      ldconfig -r "$root" 2>/dev/null
+      ;;
   esac
   systemd-nspawn --directory "$root" --boot --private-network --register=no --keep-unit --console=passive --quiet >/dev/null 2>&1 &
   container=$!

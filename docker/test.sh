@@ -114,10 +114,11 @@ make_base_image() {
 build_with_host_binary() {
   mkdir -p "$work/binary"
   strip --strip-debug --wildcard -N 'GCC_except_table*' -N 'anon.*' -o "$work/binary/everdesk" "$EVERDESK_BIN"
-  printf 'FROM scratch\nCOPY everdesk /everdesk\n' | docker build --quiet -t everdesk-binary -f - "$work/binary" >/dev/null
+  bash docker/copy-libraries.sh "$EVERDESK_BIN" "$work/binary/libraries"
+  printf 'FROM scratch\nCOPY everdesk /everdesk\nCOPY libraries /libraries\n' | docker build --quiet -t everdesk-binary -f - "$work/binary" >/dev/null
   made_images+=(everdesk-binary)
   { grep '^ARG ' docker/Dockerfile; awk '/^FROM .* AS assemble$/ { on = 1 } on' docker/Dockerfile; } \
-    | sed 's/--from=build /--from=everdesk-binary /' >"$work/Dockerfile"
+    | sed 's|^COPY --from=build |COPY --from=everdesk-binary /libraries/ /\nCOPY --from=everdesk-binary |' >"$work/Dockerfile"
   docker build --file "$work/Dockerfile" --tag "$image" . >"$work/build.log" 2>&1 || { tail -n 20 "$work/build.log" >&2; fail "docker build"; }
 }
 
