@@ -48,7 +48,7 @@ pub use session::history::{HistoryPage, HistoryRange};
 pub use session::session_of;
 pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;
-pub use site::resources::{check_personal_limits, resource_owner};
+pub use site::personal::{check_personal_limits, resource_owner};
 pub use state::backup_rows::is_backed_up;
 pub use state::kinds::{Kind as RowKind, item_lifecycle};
 pub use state::reads::{AgentView, BotView, CursorView, DeskView, OpenView, SeatView, SessionView};

@@ -226,12 +226,15 @@ pub const RESOURCE_BYTES_MAX: u64 = 1 << 20;
 pub const RESOURCE_ITEM_BYTES_MAX: usize = 16 << 10;
 /// The count, and the total size in bytes, of one agent's personal canned replies or views.
 pub const PERSONAL_RESOURCES_MAX: (usize, u64) = (200, 128 << 10);
-/// The same limits for all agents of a site combined. The rest of the site's limit is reserved for shared resources.
-pub const ALL_PERSONAL_RESOURCES_MAX: (usize, u64) = (900, 896 << 10);
+/// The count, and the total size in bytes, of a site's agent pictures. The same count applies to agents' addresses.
+/// It is twice the number of agents that a site can have, because operators can add more.
+pub const AGENT_RESOURCES_MAX: (u64, u64) = (20_000, 1 << 30);
+/// The total size of the email addresses of a site's agents, in bytes. They are read in one call.
+pub const AGENT_EMAILS_BYTES_MAX: u64 = 8 << 20;
+/// The count, and the total size in bytes, of a site's blocklist entries.
+pub const BLOCKLIST_MAX: (u64, u64) = (10_000, 2 << 20);
 /// The size of one agent's picture in its text encoding, in bytes.
 pub const RESOURCE_PICTURE_BYTES_MAX: usize = 48 << 10;
-/// The total size of a site's agent pictures, in bytes.
-pub const RESOURCE_PICTURES_BYTES_MAX: u64 = 48 << 20;
 /// The name of a resource, in bytes of UTF-8.
 pub const RESOURCE_NAME_BYTES_MAX: usize = 128;
 

@@ -2,4 +2,5 @@
 
 pub(crate) mod audit;
 pub(crate) mod bots;
+pub(crate) mod personal;
 pub(crate) mod resources;

@@ -1,12 +1,16 @@
 //! The resources of a site, in the shard of its desk: canned replies, macros, triggers and more.
-//! Invariant: the number and size of a site's resources of one kind are limited.
+//! Invariant: the number and size of a site's resources of one kind are limited, per agent for personal ones.
+//!
+//! From version 5 on, an agent's own resources are stored under a personal kind, with the agent's ID as a key prefix.
+//! Older ones move there when the site next stores a resource of their kind. Each name is in only one of the two.
 
+use super::personal::{check_personal_limits, item_bytes, resource_owner};
 use crate::apply::Shard;
 use crate::lifecycle::Erase;
 use crate::limits::{
-    ALL_PERSONAL_RESOURCES_MAX, BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX, KNOWLEDGE_MAX, PERSONAL_RESOURCES_MAX,
-    RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PAGE_BYTES,
-    RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
+    AGENT_EMAILS_BYTES_MAX, AGENT_RESOURCES_MAX, BLOCKLIST_MAX, BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX,
+    KNOWLEDGE_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX,
+    RESOURCE_PAGE_BYTES, RESOURCE_PICTURE_BYTES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::MemorySize;
@@ -16,12 +20,15 @@ use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId};
 use proto::model::bot::ResourcePage;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// From this version on, shards enforce the limits of personal resources. Nodes check them in every version.
 const PERSONAL_LIMITS_SINCE: u16 = 4;
+/// The total size of a site's agent pictures, in bytes.
+const PICTURES_BYTES_MAX_BEFORE_VERSION_5: u64 = 48 << 20;
 
 /// The site, the kind, and the hash of the resource's name.
 pub(crate) type ItemKey = (SiteId, ItemKind, u128);
@@ -39,7 +46,17 @@ impl MemorySize for ResourceUsageRow {
 }
 
 fn key_of(site: SiteId, kind: ItemKind, name: &str) -> ItemKey {
-    (site, kind, xxh3_128(name.as_bytes()))
+    let hash = xxh3_128(name.as_bytes());
+    match resource_owner(kind, name).filter(|_| kind.is_personal()) {
+        Some(agent) => (site, kind, *hashes_of(agent).start() | (hash >> 64)),
+        None => (site, kind, hash),
+    }
+}
+
+/// The hashes of an agent's resources of a personal kind.
+fn hashes_of(agent: AgentId) -> RangeInclusive<u128> {
+    let first = u128::from(agent.0) << 64;
+    first..=(first | u128::from(u64::MAX))
 }
 
 /// Parses a resource that holds a pair of numbers, such as how often a trigger fired and was answered.
@@ -49,46 +66,18 @@ pub(super) fn counts_of(text: &str) -> (u64, u64) {
 }
 
 /// Returns the limits of a kind: the bytes per resource, the number of resources, and their total bytes.
-fn limits_of(kind: ItemKind) -> (usize, u64, u64) {
+fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
+    let is_raised = version >= LARGE_TEAMS_SINCE;
     match kind {
-        ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_PICTURES_BYTES_MAX),
+        _ if kind.is_personal() => (RESOURCE_ITEM_BYTES_MAX, u64::MAX, u64::MAX),
+        ItemKind::Picture if is_raised => (RESOURCE_PICTURE_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_RESOURCES_MAX.1),
+        ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, PICTURES_BYTES_MAX_BEFORE_VERSION_5),
+        ItemKind::AgentEmail if is_raised => (RESOURCE_ITEM_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_EMAILS_BYTES_MAX),
+        ItemKind::Blocked if is_raised => (RESOURCE_ITEM_BYTES_MAX, BLOCKLIST_MAX.0, BLOCKLIST_MAX.1),
         ItemKind::Knowledge => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
         ItemKind::BotModel => (BOT_MODEL_PIECE_BYTES_MAX, RESOURCE_ITEMS_MAX, BOT_MODELS_BYTES_MAX),
         _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_BYTES_MAX),
     }
-}
-
-fn item_bytes(item: &Item) -> u64 {
-    (item.name.len() + item.text.len()) as u64
-}
-
-/// The agent who owns a personal canned reply or view. Their names have the form `AGENT/NAME`.
-pub fn resource_owner(kind: ItemKind, name: &str) -> Option<AgentId> {
-    let (owner, _) = name.split_once('/').filter(|_| matches!(kind, ItemKind::Canned | ItemKind::View))?;
-    owner.parse().ok()
-}
-
-/// Checks that `item` fits in addition to the `stored` resources of its kind. An agent who is over the limit can still
-/// shorten a resource.
-/// # Errors
-/// The reason for the refusal.
-pub fn check_personal_limits(kind: ItemKind, stored: &[Item], item: &Item) -> Result<(), &'static str> {
-    let Some(agent) = resource_owner(kind, &item.name) else { return Ok(()) };
-    if stored.iter().any(|old| old.name == item.name && old.text.len() >= item.text.len()) {
-        return Ok(());
-    }
-    let exceeds = |counts: &dyn Fn(AgentId) -> bool, (items_max, bytes_max): (usize, u64)| {
-        let others = stored.iter().filter(|old| old.name != item.name);
-        let items = others.filter(|old| resource_owner(kind, &old.name).is_some_and(counts)).chain([item]);
-        items.clone().count() > items_max || items.map(item_bytes).sum::<u64>() > bytes_max
-    };
-    if exceeds(&|owner| owner == agent, PERSONAL_RESOURCES_MAX) {
-        return Err("you can have at most 200 personal entries, 128 KiB in total: delete some first");
-    }
-    if exceeds(&|_| true, ALL_PERSONAL_RESOURCES_MAX) {
-        return Err("the site has reached its limit of personal entries: delete some, or use a shared one");
-    }
-    Ok(())
 }
 
 impl Shard {
@@ -102,43 +91,92 @@ impl Shard {
         text: Option<String>,
     ) -> Result<Reply, ApplyError> {
         let is_name = (1..=RESOURCE_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control);
-        let (item_bytes_max, items_max, all_bytes_max) = limits_of(kind);
-        if !is_name || text.as_ref().is_some_and(|text| text.len() > item_bytes_max) {
+        let owner = resource_owner(kind, &name);
+        let is_too_long = text.as_ref().is_some_and(|text| text.len() > limits_of(kind, self.work.version).0);
+        if !is_name || is_too_long || (kind.is_personal() && owner.is_none()) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("a site resource")));
         }
-        let key = key_of(site, kind, &name);
+        if text.is_some() {
+            self.move_personal_resources(rows, site, kind)?;
+        }
+        let key = self.locate_item(rows, site, kind, &name)?;
         let before = self.item(rows, key)?;
-        let usage = self.resource_usage(rows, site, kind)?;
         let item = text.map(|text| Item { name, text });
         if before == item {
             return Ok(Reply::Done);
         }
-        let count = usage.items + u64::from(item.is_some()) - u64::from(before.is_some());
-        let bytes = usage.bytes + item.as_ref().map_or(0, item_bytes) - before.as_ref().map_or(0, item_bytes);
-        if item.is_some() && (count > items_max || bytes > all_bytes_max) {
+        let usage = self.usage_after(rows, key, before.as_ref(), item.as_ref())?;
+        let (_, items_max, all_bytes_max) = limits_of(key.1, self.work.version);
+        if item.is_some() && (usage.items > items_max || usage.bytes > all_bytes_max) {
             return Ok(Reply::Rejected(Rejection::LimitReached("site resources")));
         }
-        if self.work.version >= PERSONAL_LIMITS_SINCE
-            && let Some(item) = item.as_ref().filter(|item| resource_owner(kind, &item.name).is_some())
-            && let Err(reason) = check_personal_limits(kind, &self.items(rows, site, kind)?, item)
-        {
-            return Ok(Reply::Rejected(Rejection::LimitReached(reason)));
+        // Before version 5, shards did not limit an agent's subscriptions.
+        let is_limited = self.work.version >= PERSONAL_LIMITS_SINCE && key.1 != ItemKind::PushSubscription;
+        if is_limited && let (Some(item), Some(agent)) = (&item, owner) {
+            let stored = self.scan_items(rows, site, key.1, key.1.is_personal().then_some(agent))?;
+            if let Err(reason) = check_personal_limits(self.work.version, kind, &stored, item) {
+                return Ok(Reply::Rejected(Rejection::LimitReached(reason)));
+            }
         }
-        self.work.journal.note_bytes(
-            Note::Resources,
-            u64::from(site.0),
-            &proto::codec::encode_bare(&(kind, key.2, &item)),
-        );
         if item.is_none() && item_lifecycle(kind).erase != Erase::Never {
             self.work.erased.add_site(site);
         }
-        let tick = self.work.tick;
-        self.resource_usage.put((site, kind), tick, ResourceUsageRow { items: count, bytes });
-        self.items.put(key, tick, item.map(|item| ItemRow { item }));
+        self.store_item(key, item, usage);
         if kind == ItemKind::Knowledge {
             self.raise_revision(rows, site)?;
         }
         Ok(Reply::Done)
+    }
+
+    /// The kind in which this shard stores the agents' own resources of `kind`, if it keeps them apart.
+    fn personal_kind(&self, kind: ItemKind) -> Option<ItemKind> {
+        kind.personal().filter(|_| self.work.version >= LARGE_TEAMS_SINCE)
+    }
+
+    /// The key at which a resource is stored, or would be.
+    fn locate_item(&self, rows: &dyn Rows, site: SiteId, kind: ItemKind, name: &str) -> Result<ItemKey, ApplyError> {
+        let key = key_of(site, kind, name);
+        match self.personal_kind(kind).filter(|_| resource_owner(kind, name).is_some()) {
+            Some(personal) if self.item(rows, key)?.is_none() => Ok(key_of(site, personal, name)),
+            _ => Ok(key),
+        }
+    }
+
+    /// Moves the resources that earlier versions stored with the shared ones, even those over today's limits.
+    fn move_personal_resources(&mut self, rows: &dyn Rows, site: SiteId, kind: ItemKind) -> Result<(), ApplyError> {
+        let Some(personal) = self.personal_kind(kind) else { return Ok(()) };
+        let stored = self.scan_items(rows, site, kind, None)?;
+        for item in stored.into_iter().filter(|item| resource_owner(kind, &item.name).is_some()) {
+            let (from, to) = (key_of(site, kind, &item.name), key_of(site, personal, &item.name));
+            let usage = self.usage_after(rows, from, Some(&item), None)?;
+            self.store_item(from, None, usage);
+            let usage = self.usage_after(rows, to, None, Some(&item))?;
+            self.store_item(to, Some(item), usage);
+        }
+        Ok(())
+    }
+
+    /// The usage of the key's kind once `item` has replaced `before`.
+    fn usage_after(
+        &self,
+        rows: &dyn Rows,
+        (site, kind, _): ItemKey,
+        before: Option<&Item>,
+        item: Option<&Item>,
+    ) -> Result<ResourceUsageRow, ApplyError> {
+        let usage = self.resource_usage(rows, site, kind)?;
+        Ok(ResourceUsageRow {
+            items: usage.items + u64::from(item.is_some()) - u64::from(before.is_some()),
+            bytes: usage.bytes + item.map_or(0, item_bytes) - before.map_or(0, item_bytes),
+        })
+    }
+
+    fn store_item(&mut self, key: ItemKey, item: Option<Item>, usage: ResourceUsageRow) {
+        let (site, kind, hash) = key;
+        let noted = proto::codec::encode_bare(&(kind, hash, &item));
+        self.work.journal.note_bytes(Note::Resources, u64::from(site.0), &noted);
+        self.resource_usage.put((site, kind), self.work.tick, usage);
+        self.items.put(key, self.work.tick, item.map(|item| ItemRow { item }));
     }
 
     pub(crate) fn put_resources(
@@ -205,10 +243,11 @@ impl Shard {
         kind: ItemKind,
         name: &str,
     ) -> Result<Option<Item>, ApplyError> {
-        self.item(rows, key_of(site, kind, name))
+        self.item(rows, self.locate_item(rows, site, kind, name)?)
     }
 
     /// The resources of one kind whose names have a hash of at least `from`, up to about [`RESOURCE_PAGE_BYTES`].
+    /// Those that are stored per agent are in the pages of the personal kind.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn resource_page(
@@ -252,27 +291,62 @@ impl Shard {
         Ok(ResourcePage { items: found.into_values().collect(), next })
     }
 
-    /// All resources of a site of one kind, sorted by name.
+    /// All resources of a site of one kind, including those of every agent, sorted by name.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn items(&self, rows: &dyn Rows, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, ApplyError> {
+        let mut items = self.scan_items(rows, site, kind, None)?;
+        if let Some(personal) = self.personal_kind(kind) {
+            items.extend(self.scan_items(rows, site, personal, None)?);
+        }
+        items.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(items)
+    }
+
+    /// The shared resources of one kind and those of `agent`, sorted by name. Other agents' resources are included as
+    /// long as they have not moved to the personal kind, so the caller must filter.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn items_for(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+        agent: Option<AgentId>,
+    ) -> Result<Vec<Item>, ApplyError> {
+        let mut items = self.scan_items(rows, site, kind, None)?;
+        if let Some(personal) = self.personal_kind(kind).filter(|_| agent.is_some()) {
+            items.extend(self.scan_items(rows, site, personal, agent)?);
+        }
+        items.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(items)
+    }
+
+    /// The resources that are stored under exactly this kind. Pass an agent only with a personal kind.
+    fn scan_items(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+        agent: Option<AgentId>,
+    ) -> Result<Vec<Item>, ApplyError> {
+        let (prefix, hashes) = match agent {
+            Some(agent) => (keys::personal_items(site, kind, agent), hashes_of(agent)),
+            None => (keys::items(site, kind), 0..=u128::MAX),
+        };
         let mut found: BTreeMap<ItemKey, Item> = BTreeMap::new();
-        rows::each(rows, "item", &keys::items(site, kind), limits_of(kind).1 as usize, |_, row: ItemRow| {
+        let rows_max = usize::try_from(limits_of(kind, LARGE_TEAMS_SINCE).1).unwrap_or(usize::MAX);
+        rows::each(rows, "item", &prefix, rows_max, |_, row: ItemRow| {
             found.insert(key_of(site, kind, &row.item.name), row.item);
             Ok(())
         })?;
-        let cached = self
-            .items
-            .range((site, kind, 0))
-            .take_while(|((key_site, key_kind, _), _)| (*key_site, *key_kind) == (site, kind));
-        for (key, row) in cached {
+        let last = (site, kind, *hashes.end());
+        for (key, row) in self.items.range((site, kind, *hashes.start())).take_while(|(key, _)| **key <= last) {
             match row {
                 Some(row) => drop(found.insert(*key, row.item.clone())),
                 None => drop(found.remove(key)),
             }
         }
-        let mut items: Vec<Item> = found.into_values().collect();
-        items.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(items)
+        Ok(found.into_values().collect())
     }
 }

@@ -23,7 +23,8 @@ mod tests {
     fn backup_has_email_keys_but_no_push_keys() {
         for kind in ItemKind::ALL {
             for key in [keys::item((SiteId(3), kind, 9)), keys::resource_usage(SiteId(3), kind)] {
-                assert_eq!(is_backed_up(&key), kind != ItemKind::PushSubscription);
+                let is_push = matches!(kind, ItemKind::PushSubscription | ItemKind::PersonalPushSubscription);
+                assert_eq!(is_backed_up(&key), !is_push);
             }
         }
         assert!(is_backed_up(&keys::email_preferences(SessionId(1))), "replies to earlier emails need this row");

@@ -59,7 +59,7 @@ pub(crate) fn webhook(webhook: WebhookId) -> Vec<u8> {
 /// The prefix of all webhooks' rows.
 pub(crate) const WEBHOOKS: &[u8] = &[Kind::Webhook as u8];
 
-/// A resource of a site: `ItemRow`.
+/// A resource of a site: `ItemRow`. For a personal kind, the upper half of `name` is the agent's ID.
 pub(crate) fn item((site, kind, name): (SiteId, ItemKind, u128)) -> Vec<u8> {
     key(Kind::Item, &[&site.0.to_be_bytes(), &[kind as u8], &name.to_be_bytes()])
 }
@@ -67,6 +67,11 @@ pub(crate) fn item((site, kind, name): (SiteId, ItemKind, u128)) -> Vec<u8> {
 /// The prefix of all resources of one kind.
 pub(crate) fn items(site: SiteId, kind: ItemKind) -> Vec<u8> {
     key(Kind::Item, &[&site.0.to_be_bytes(), &[kind as u8]])
+}
+
+/// The prefix of one agent's resources of a personal kind.
+pub(crate) fn personal_items(site: SiteId, kind: ItemKind, agent: AgentId) -> Vec<u8> {
+    key(Kind::Item, &[&site.0.to_be_bytes(), &[kind as u8], &agent.0.to_be_bytes()])
 }
 
 /// The number and size of a site's resources of one kind: `ResourceUsageRow`.

@@ -66,10 +66,12 @@ crate::row_kinds! {
 pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
     let (erase, expire) = match kind {
         ItemKind::Canned
+        | ItemKind::PersonalCanned
         | ItemKind::Macro
         | ItemKind::Attribute
         | ItemKind::Blocked
         | ItemKind::View
+        | ItemKind::PersonalView
         | ItemKind::Trigger
         | ItemKind::Appearance
         | ItemKind::Picture
@@ -78,13 +80,14 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::BotModel
         | ItemKind::AgentEmail
         | ItemKind::Sla => (Erase::Site, Expire::Never),
-        ItemKind::PushSubscription => (Erase::Site, Expire::Automatic),
+        ItemKind::PushSubscription | ItemKind::PersonalPushSubscription => (Erase::Site, Expire::Automatic),
         // The reason for a failed delivery can quote the visitor's address.
         ItemKind::ChannelState => (Erase::Copy, Expire::Automatic),
         ItemKind::Review => (Erase::Never, Expire::Automatic),
         ItemKind::TriggerCount | ItemKind::Revision | ItemKind::TokenCount => (Erase::Never, Expire::Never),
     };
     // Subscriptions are left out with the site's private key, because a browser accepts no other key.
-    let restore = if kind == ItemKind::PushSubscription { Restore::Omitted } else { Restore::Copied };
+    let is_subscription = matches!(kind, ItemKind::PushSubscription | ItemKind::PersonalPushSubscription);
+    let restore = if is_subscription { Restore::Omitted } else { Restore::Copied };
     Lifecycle { erase, expire, restore, ..Kind::Item.lifecycle() }
 }

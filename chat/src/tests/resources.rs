@@ -1,9 +1,12 @@
 //! Tests of a site's resources.
 
 use super::world::*;
-use crate::limits::{RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX};
+use crate::limits::{
+    AGENT_RESOURCES_MAX, BLOCKLIST_MAX, PERSONAL_RESOURCES_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX,
+    RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX,
+};
 use crate::{Rejection, Reply};
-use proto::ids::SiteId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::Command;
 use proto::model::resources::{Item, ItemKind};
 
@@ -106,4 +109,114 @@ fn personal_resources_leave_room_for_others_from_version_4() {
     let stored: Vec<usize> = (2..=8).map(|agent| fill(&mut world, agent)).collect();
     assert_eq!(stored, [16, 16, 16, 16, 16, 15, 0]);
     assert!(put(&mut world, "/shared", &text) && put(&mut world, "t2/team", &text));
+}
+
+/// The kinds that agents can own, with the separator after the agent's ID.
+const OWNED: [(ItemKind, char); 3] =
+    [(ItemKind::Canned, '/'), (ItemKind::View, '/'), (ItemKind::PushSubscription, '.')];
+
+fn upgrade(world: &mut World, version: u16) {
+    assert_eq!(world.reply(Command::SetShardVersion { version }), Reply::Done);
+}
+
+fn names_for(world: &World, kind: ItemKind, agent: Option<u64>) -> Vec<String> {
+    let items = world.shard.items_for(&world.rows, SITE, kind, agent.map(AgentId)).unwrap();
+    items.into_iter().map(|item| item.name).collect()
+}
+
+#[test]
+fn every_agent_of_a_large_team_has_their_own_resources() {
+    for (kind, separator) in OWNED {
+        let mut world = World::single_shard();
+        upgrade(&mut world, 5);
+        let mut put = |name: &str| world.reply(put_resource(SITE, kind, name, Some("x"))) == Reply::Done;
+        assert!((1..=2_000).all(|agent| put(&format!("a{agent}{separator}one"))) && put("shared"));
+        let stored = (0..300).take_while(|number| put(&format!("a3000{separator}{number}"))).count();
+        assert_eq!(stored, PERSONAL_RESOURCES_MAX.0);
+        for evicted in [false, true] {
+            if evicted {
+                world.checkpoint_and_evict();
+            }
+            assert_eq!(names_for(&world, kind, Some(256)), [format!("a256{separator}one"), "shared".into()]);
+            assert_eq!(names_for(&world, kind, None), ["shared"]);
+            assert_eq!(names(&world, SITE, kind).len(), 2_001 + stored);
+        }
+        world.apply(put_resource(SITE, kind, &format!("a256{separator}one"), None));
+        assert_eq!(names_for(&world, kind, Some(256)), ["shared"]);
+    }
+}
+
+#[test]
+fn personal_resources_of_earlier_versions_stay_whole_when_they_move() {
+    for ((kind, separator), cold) in OWNED.into_iter().flat_map(|owned| [(owned, false), (owned, true)]) {
+        let mut world = World::single_shard();
+        // The site is full, and each agent has more than a later version allows.
+        let name = |number: u64| format!("a{}{separator}{number}", 1 + number % 2);
+        for number in 0..RESOURCE_ITEMS_MAX {
+            let text = format!("text {number}");
+            assert_eq!(world.reply(put_resource(SITE, kind, &name(number), Some(&text))), Reply::Done);
+        }
+        let mut expected = world.shard.items(&world.rows, SITE, kind).unwrap();
+        upgrade(&mut world, 5);
+        // The first change deletes a resource that has not moved, and the second one moves the rest.
+        for (changed, text) in [(name(0), None), (name(2), Some("short")), (name(1), None)] {
+            if cold {
+                world.checkpoint_and_evict();
+            }
+            assert_eq!(world.reply(put_resource(SITE, kind, &changed, text)), Reply::Done);
+            let at = expected.iter().position(|item| item.name == changed).unwrap();
+            match text {
+                Some(text) => expected[at].text = text.into(),
+                None => drop(expected.remove(at)),
+            }
+            assert_eq!(world.shard.items(&world.rows, SITE, kind).unwrap(), expected);
+            let own = names_for(&world, kind, Some(1)).into_iter().filter(|name| name.starts_with("a1"));
+            assert_eq!(own.count(), 499);
+        }
+        assert!(names_for(&world, kind, None).is_empty());
+        assert_eq!(world.reply(put_resource(SITE, kind, "shared", Some("x"))), Reply::Done);
+        world.checkpoint_and_evict();
+        assert_eq!(world.rows.count(b'I'), expected.len() + 1, "no copy is left behind");
+    }
+}
+
+#[test]
+fn pages_of_a_personal_kind_let_a_site_delete_every_agents_resources() {
+    let mut world = World::single_shard();
+    upgrade(&mut world, 5);
+    let text = "x".repeat(8_000);
+    for agent in 1..=100 {
+        world.apply(put_resource(SITE, ItemKind::Canned, &format!("a{agent}/one"), Some(&text)));
+    }
+    world.checkpoint_and_evict();
+    let (kind, mut next, mut sizes) = (ItemKind::PersonalCanned, Some(0), Vec::new());
+    while let Some(from) = next {
+        let page = world.shard.resource_page(&world.rows, SITE, kind, from).unwrap();
+        sizes.push(page.items.len());
+        let items = page.items.into_iter().map(|item| (item.name, None)).collect();
+        assert_eq!(world.reply(Command::PutResources { site: SITE, kind, items }), Reply::Done);
+        next = page.next;
+    }
+    world.checkpoint_and_evict();
+    assert!(sizes.len() > 1 && sizes.iter().sum::<usize>() == 100, "{sizes:?}");
+    assert_eq!(world.rows.count(b'I'), 0);
+}
+
+#[test]
+fn pictures_addresses_and_blocklists_fit_a_large_team_from_version_5() {
+    let limits = [
+        (ItemKind::Picture, AGENT_RESOURCES_MAX.0),
+        (ItemKind::AgentEmail, AGENT_RESOURCES_MAX.0),
+        (ItemKind::Blocked, BLOCKLIST_MAX.0),
+    ];
+    for (kind, raised) in limits {
+        let mut world = World::single_shard();
+        for (version, expected) in [(4, RESOURCE_ITEMS_MAX), (5, raised)] {
+            upgrade(&mut world, version);
+            let mut put = |number: &u64| world.reply(put_resource(SITE, kind, &format!("a{number}"), Some("x")));
+            assert_eq!((0..=raised).take_while(|number| put(number) == Reply::Done).count() as u64, expected);
+        }
+        world.checkpoint_and_evict();
+        assert_eq!(names(&world, SITE, kind).len() as u64, raised);
+    }
 }

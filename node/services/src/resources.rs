@@ -5,11 +5,11 @@ use crate::app::App;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::shards::{call_shard, done};
+use node_sockets::calls::shards::{call_shard, done, resources_call};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::bot::BOTS_SINCE;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
 use proto::peer::{ShardCall, ShardReply};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -21,11 +21,23 @@ const TITLE_BYTES_MAX: usize = 100;
 const BATCH_BYTES: usize = 128 << 10;
 const BATCH_ITEMS_MAX: usize = 256;
 
-/// All entries of a kind, by name.
+/// All entries of a kind that agents cannot own, by name.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn all<T: DeserializeOwned>(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<(String, T)>, Problem> {
     items(app, site, kind).await.map(parse)
+}
+
+/// The shared entries of a kind and those of `agent`, by name. The caller must leave out any of other agents.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn all_for<T: DeserializeOwned>(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    agent: Option<AgentId>,
+) -> Result<Vec<(String, T)>, Problem> {
+    items_for(app, site, kind, agent).await.map(parse)
 }
 
 pub(crate) fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
@@ -34,8 +46,12 @@ pub(crate) fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
 }
 
 pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
+    items_for(app, site, kind, None).await
+}
+
+async fn items_for(app: &App, site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> Result<Vec<Item>, Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
-    match done(call_shard(app, shard, ShardCall::Resources { site, kind }).await)? {
+    match done(call_shard(app, shard, resources_call(&app.cluster, site, kind, agent)).await)? {
         ShardReply::Resources(items) => Ok(items),
         _ => Err(node_sockets::calls::meta::unexpected()),
     }
@@ -64,11 +80,12 @@ pub async fn put<T: Serialize>(
     if kind.version() > app.cluster.version() {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
-    let stored = remove_orphans(app, site, kind).await?;
+    let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, &name)).await?;
     let name =
         chat::text::find_name(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
     if let Some(text) = text.clone() {
-        chat::check_personal_limits(kind, &stored, &Item { name: name.clone(), text }).map_err(Problem::refused)?;
+        let item = Item { name: name.clone(), text };
+        chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
     }
     write(app, site, kind, name.clone(), text).await.map(|()| name)
 }
@@ -79,18 +96,29 @@ async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Opti
     done(call_shard(app, shard, ShardCall::Propose(command)).await).map(drop)
 }
 
-/// Deletes the picture and the personal entries of an agent who was removed.
+/// Deletes the picture and the personal entries of an agent who was removed, and any that earlier removals left behind.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_agent_resources(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
     write(app, site, ItemKind::Picture, agent.to_string(), None).await?;
-    remove_orphans(app, site, ItemKind::Canned).await?;
-    remove_orphans(app, site, ItemKind::View).await.map(drop)
+    for (kind, personal) in [(ItemKind::Canned, ItemKind::PersonalCanned), (ItemKind::View, ItemKind::PersonalView)] {
+        remove_orphans(app, site, kind, None).await?;
+        if app.cluster.version() >= LARGE_TEAMS_SINCE {
+            let is_removed = |owner: AgentId| app.cluster.with_meta(|state| state.is_removed(owner)) == Some(true);
+            remove_where(app, site, personal, |name| chat::resource_owner(kind, name).is_some_and(is_removed)).await?;
+        }
+    }
+    Ok(())
 }
 
-/// Deletes the personal entries of all removed agents, and returns the other entries of the kind.
-async fn remove_orphans(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
-    let stored = items(app, site, kind).await?;
+/// Reads the entries for `reader`, deletes those of removed agents among them, and returns the others.
+async fn remove_orphans(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    reader: Option<AgentId>,
+) -> Result<Vec<Item>, Problem> {
+    let stored = items_for(app, site, kind, reader).await?;
     let (orphans, kept): (Vec<Item>, Vec<Item>) = read_meta(app, |state| {
         let is_orphan =
             |item: &Item| chat::resource_owner(kind, &item.name).is_some_and(|agent| state.is_removed(agent));
@@ -107,7 +135,7 @@ async fn remove_orphans(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<I
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
     for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
-        if kind.version() >= BOTS_SINCE {
+        if app.cluster.version() >= BOTS_SINCE {
             remove_where(app, site, kind, |_| true).await?;
             continue;
         }
@@ -118,7 +146,7 @@ pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Removes the resources of a paged kind for whose names `should_remove` returns true.
+/// Removes the resources of a kind for whose names `should_remove` returns true.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_where(

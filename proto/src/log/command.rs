@@ -274,7 +274,6 @@ impl Command {
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
-            | Command::PutResources { .. }
             | Command::SetSla { .. }
             | Command::VisitorLeft { .. }
             | Command::NoteWithFiles { .. }
@@ -288,6 +287,7 @@ impl Command {
             Command::Archive { change, .. } => change.version(),
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
+            Command::PutResources { kind, .. } => kind.version().max(4),
             Command::Act { act: Act::Ask { .. }, .. } => 2,
             _ => VERSION_FIRST,
         }

@@ -5,6 +5,9 @@
 use crate::version::VERSION_FIRST;
 use bincode::{Decode, Encode};
 
+/// From this version on, personal resources are stored per agent, and the limits of a site fit a large team.
+pub const LARGE_TEAMS_SINCE: u16 = 5;
+
 /// The kind of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum ItemKind {
@@ -47,10 +50,16 @@ pub enum ItemKind {
     Sla,
     /// A channel account's cursor, last error or failed delivery, named `ACCOUNT/WHAT`. Version 4.
     ChannelState,
+    /// The shard stores an agent's own `Canned` under this kind. Version 5.
+    PersonalCanned,
+    /// The shard stores an agent's own `View` under this kind. Version 5.
+    PersonalView,
+    /// The shard stores an agent's `PushSubscription` under this kind. Version 5.
+    PersonalPushSubscription,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 19] = [
+    pub const ALL: [ItemKind; 22] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -70,6 +79,9 @@ impl ItemKind {
         ItemKind::AgentEmail,
         ItemKind::Sla,
         ItemKind::ChannelState,
+        ItemKind::PersonalCanned,
+        ItemKind::PersonalView,
+        ItemKind::PersonalPushSubscription,
     ];
 
     /// The version that introduced the kind.
@@ -85,8 +97,24 @@ impl ItemKind {
             | ItemKind::Review
             | ItemKind::TokenCount
             | ItemKind::AgentEmail => 4,
+            ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
             _ => VERSION_FIRST,
         }
+    }
+
+    /// The kind that stores the agents' own resources of this kind, if they can have any.
+    pub fn personal(self) -> Option<ItemKind> {
+        match self {
+            ItemKind::Canned => Some(ItemKind::PersonalCanned),
+            ItemKind::View => Some(ItemKind::PersonalView),
+            ItemKind::PushSubscription => Some(ItemKind::PersonalPushSubscription),
+            _ => None,
+        }
+    }
+
+    /// Whether this kind stores only agents' own resources.
+    pub fn is_personal(self) -> bool {
+        matches!(self, ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription)
     }
 }
 

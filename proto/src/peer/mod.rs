@@ -261,6 +261,12 @@ pub enum ShardCall {
     BotDesk {
         site: SiteId,
     },
+    /// Like `Resources`, but without those that are stored per agent for other agents. Since version 5.
+    ResourcesFor {
+        site: SiteId,
+        kind: ItemKind,
+        agent: Option<AgentId>,
+    },
 }
 
 impl ShardCall {

@@ -5,6 +5,7 @@ use super::samples::SITE;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
+use proto::ids::AgentId;
 use proto::log::command::Command;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
@@ -16,6 +17,17 @@ pub fn command_sample() -> (&'static str, Command) {
 
 pub fn call() -> (&'static str, ShardCall) {
     ("shelf", ShardCall::Resources { site: SITE, kind: ItemKind::Attribute })
+}
+
+/// These calls also pin the variant numbers of the personal kinds.
+pub fn personal_calls() -> Vec<(&'static str, ShardCall)> {
+    let page = |kind| ShardCall::ResourcePage { site: SITE, kind, from: 0 };
+    vec![
+        ("resources for", ShardCall::ResourcesFor { site: SITE, kind: ItemKind::View, agent: Some(AgentId(300)) }),
+        ("page of personal replies", page(ItemKind::PersonalCanned)),
+        ("page of personal views", page(ItemKind::PersonalView)),
+        ("page of personal subscriptions", page(ItemKind::PersonalPushSubscription)),
+    ]
 }
 
 pub fn reply() -> (&'static str, ShardReply) {
@@ -36,7 +48,11 @@ pub fn command() -> impl Strategy<Value = Command> {
 }
 
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {
-    (site(), kind()).prop_map(|(site, kind)| ShardCall::Resources { site, kind })
+    let agent = option::of(any::<u64>().prop_map(AgentId));
+    prop_oneof![
+        (site(), kind()).prop_map(|(site, kind)| ShardCall::Resources { site, kind }),
+        (site(), kind(), agent).prop_map(|(site, kind, agent)| ShardCall::ResourcesFor { site, kind, agent }),
+    ]
 }
 
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {

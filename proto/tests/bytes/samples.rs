@@ -360,6 +360,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.push(emails::call());
     calls.push(report::call_by_quarter_hour());
     calls.extend(bots::call_samples());
+    calls.extend(resources::personal_calls());
     calls
 }
 

@@ -90,7 +90,7 @@ async fn adding_many_agents_at_once_needs_bounded_memory() -> anyhow::Result<()>
 }
 
 #[tokio::test]
-async fn personal_replies_are_limited_and_deleted_with_their_agent() -> anyhow::Result<()> {
+async fn personal_replies_are_limited_per_agent() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let put = async |token: &str, number: usize, mine: bool| {
@@ -103,11 +103,18 @@ async fn personal_replies_are_limited_and_deleted_with_their_agent() -> anyhow::
     }
     let refused = put(&ann_token, 16, true).await?;
     ensure!(refused.status == 422 && refused.text().contains("personal entries"), "{}", refused.text());
-    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
-    // These fit only if ann's replies were deleted.
+    // Personal replies take no room from the shared ones.
     for number in 0..125 {
         ensure!(put(&owner, number, false).await?.status == 200, "reply {number}");
     }
+    ensure!(put(&owner, 0, true).await?.status == 200);
+    let count = async |token: &str| {
+        let text = call_any(&cluster, token, "GET", "/v1/canned", None).await?.text();
+        anyhow::Ok(text.matches("\"shortcut\"").count())
+    };
+    ensure!((count(&ann_token).await?, count(&owner).await?) == (125 + 16, 125 + 1));
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    ensure!(count(&owner).await? == 125 + 1, "the removal must keep everyone else's replies");
     Ok(())
 }
 

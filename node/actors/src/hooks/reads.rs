@@ -15,6 +15,9 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         ShardCall::Hours { site } => desk::hours(shard, *site),
         ShardCall::Feed { site, after, limit } => desk::feed(shard, *site, *after, *limit).await,
         ShardCall::Resources { site, kind } => desk::resources(shard, *site, *kind).await,
+        ShardCall::ResourcesFor { site, kind, agent } => {
+            shard.read_or_halt(|state, rows| state.items_for(rows, *site, *kind, *agent), ShardReply::Resources).await
+        }
         ShardCall::ResourcePage { site, kind, from } => {
             shard
                 .read_or_halt(|state, rows| state.resource_page(rows, *site, *kind, *from), ShardReply::ResourcePage)

@@ -125,8 +125,8 @@ fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -
 
 /// The replies that the caller may see, with their shortcuts. Their own come first.
 async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, StoredReply)>, Problem> {
-    let all: Vec<(String, StoredReply)> = resources::all(app, caller.site, ItemKind::Canned).await?;
     let me = agent_of(caller);
+    let all: Vec<(String, StoredReply)> = resources::all_for(app, caller.site, ItemKind::Canned, me).await?;
     let is_visible = |reply: &StoredReply| reply.agent.is_none() || reply.agent == me;
     let mut visible_replies: Vec<(String, StoredReply)> = all
         .into_iter()

@@ -85,8 +85,8 @@ fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> 
 }
 
 pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
-    let all: Vec<(String, StoredView)> = resources::all(&app, caller.site, ItemKind::View).await?;
     let me = agent_of(&caller);
+    let all: Vec<(String, StoredView)> = resources::all_for(&app, caller.site, ItemKind::View, me).await?;
     let is_visible = |(_, stored_view): &(String, StoredView)| stored_view.agent.is_none() || stored_view.agent == me;
     let view = |(name, StoredView { filters, agent }): (String, StoredView)| SavedView {
         name: resources::unprefixed_name(&name),

@@ -301,8 +301,8 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
         password_links::addresses::remove(app, site, agent).await?;
         resources::remove_agent_resources(app, site, agent).await
     };
-    // The removal must not depend on the desk's shard. Leftover data is never shown, and the next write of a canned
-    // reply or view deletes the leftovers of its kind.
+    // The removal must not depend on the desk's shard. Leftover data is never shown, and the site's next removal of
+    // an agent deletes leftover canned replies and views.
     if let Err(problem) = deleted.await {
         tracing::warn!(%agent, reason = problem.detail, "failed to delete the data of a removed agent");
     }

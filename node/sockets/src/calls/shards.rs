@@ -5,8 +5,9 @@ use actix_web::http::StatusCode;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
-use proto::ids::{SessionId, ShardId};
+use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
+use proto::model::resources::{ItemKind, LARGE_TEAMS_SINCE};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
@@ -14,6 +15,16 @@ use std::sync::Arc;
 pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall) -> ShardReply {
     let router = client.cluster.router.clone();
     client.on_cluster_runtime(async move { router.call(shard, call).await }).await.unwrap_or(ShardReply::Unknown)
+}
+
+/// The call that reads a site's shared resources of one kind and those of `agent`. The reply can also have other
+/// agents' resources.
+pub fn resources_call(node: &ClusterNode, site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> ShardCall {
+    if kind.personal().is_some() && node.version() >= LARGE_TEAMS_SINCE {
+        ShardCall::ResourcesFor { site, kind, agent }
+    } else {
+        ShardCall::Resources { site, kind }
+    }
 }
 
 /// The shard of a session, agent or desk, if this node leads it. `kind` names it in the refusal.

@@ -5,15 +5,17 @@
 use super::signature::SiteKey;
 use crate::calls::agents::{Logins, LoginsRequest};
 use crate::calls::ask::ask_leader;
+use crate::calls::shards::resources_call;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
+use cluster::shard::Shard;
 use node_base::sign_in::{Standing, standing_of};
 use node_base::util::secrets::Proof;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target, TokenHash};
 use proto::model::agent::login_name;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 
@@ -107,13 +109,27 @@ impl PushSettings {
     }
 }
 
-/// Reads a site's push settings. Returns `None` if the desk's shard has no leader.
-pub async fn read(node: &ClusterNode, site: SiteId) -> Option<PushSettings> {
+/// Reads a site's key, and at least the browsers of `agent`. Returns `None` if the desk's shard has no leader.
+pub async fn read(node: &ClusterNode, site: SiteId, agent: Option<AgentId>) -> Option<PushSettings> {
     let shard = node.router.shard_of(Target::Desk(site));
-    match node.router.call(shard, ShardCall::Resources { site, kind: ItemKind::PushSubscription }).await {
+    match node.router.call(shard, resources_call(node, site, ItemKind::PushSubscription, agent)).await {
         ShardReply::Resources(items) => Some(PushSettings::of(items)),
         _ => None,
     }
+}
+
+/// Finds the subscriptions with the same endpoint among those that are stored per agent, except the agent's own.
+async fn of_other_agents(node: &ClusterNode, site: SiteId, browser: &Browser) -> Option<Vec<Browser>> {
+    let (shard, kind) = (node.router.shard_of(Target::Desk(site)), ItemKind::PersonalPushSubscription);
+    let (mut found, mut next) = (Vec::new(), (node.version() >= LARGE_TEAMS_SINCE).then_some(0));
+    while let Some(from) = next {
+        let reply = node.router.call(shard, ShardCall::ResourcePage { site, kind, from }).await;
+        let ShardReply::ResourcePage(page) = reply else { return None };
+        let browsers = PushSettings::of(page.items).browsers.into_iter();
+        found.extend(browsers.filter(|known| known.agent != browser.agent && known.endpoint == browser.endpoint));
+        next = page.next;
+    }
+    Some(found)
 }
 
 fn change(site: SiteId, name: String, text: Option<String>) -> Command {
@@ -127,8 +143,9 @@ async fn put(node: &ClusterNode, site: SiteId, name: String, text: Option<String
 
 /// Stores a browser, and removes the ones that it replaces.
 pub async fn allow(node: &ClusterNode, site: SiteId, browser: &Browser) -> ShardReply {
-    let Some(settings) = read(node, site).await else { return ShardReply::Unknown };
-    for replaced in settings.replaced_by(browser) {
+    let Some(settings) = read(node, site, Some(browser.agent)).await else { return ShardReply::Unknown };
+    let Some(others) = of_other_agents(node, site, browser).await else { return ShardReply::Unknown };
+    for replaced in settings.replaced_by(browser).into_iter().chain(others) {
         put(node, site, replaced.name(), None).await;
     }
     let text = serde_json::to_string(browser).expect("a browser is plain data");
@@ -143,18 +160,18 @@ pub async fn forbid(node: &ClusterNode, site: SiteId, agent: AgentId, login: &st
 /// Whether the browser of a login gets notifications. Returns `None` if the desk's shard has no leader.
 pub async fn has(node: &ClusterNode, site: SiteId, agent: AgentId, login: &str) -> Option<bool> {
     let name = name(agent, login);
-    Some(read(node, site).await?.browsers.iter().any(|browser| browser.name() == name))
+    Some(read(node, site, Some(agent)).await?.browsers.iter().any(|browser| browser.name() == name))
 }
 
 /// Returns a site's key pair, and creates it on first use. Returns `None` if the desk's shard has no leader or cannot
 /// store more.
 pub async fn site_key(node: &ClusterNode, site: SiteId) -> Option<SiteKey> {
-    if let Some(key) = read(node, site).await?.key {
+    if let Some(key) = read(node, site, None).await?.key {
         return Some(key);
     }
     put(node, site, KEY.to_owned(), Some(SiteKey::generate_encoded()?)).await;
     // Another node may have created one concurrently, so use the one that was stored.
-    read(node, site).await?.key
+    read(node, site, None).await?.key
 }
 
 /// Returns an agent's browsers whose login is still valid, and removes the agent's other browsers from the site.
@@ -186,8 +203,7 @@ pub fn local_recipients(node: &ClusterNode) -> Vec<AgentId> {
         if shard.serving().is_none() {
             continue;
         }
-        let Ok(items) = shard.peek(|state, rows| state.items(rows, site, ItemKind::PushSubscription)) else { continue };
-        for browser in PushSettings::of(items).browsers {
+        for browser in local_browsers(&shard, site).unwrap_or_default() {
             if node.with_meta(|state| browser.is_revoked_in(state)) == Some(true) {
                 shard.propose(&change(site, browser.name(), None), ReplyTo::Nobody);
             } else {
@@ -198,6 +214,20 @@ pub fn local_recipients(node: &ClusterNode) -> Vec<AgentId> {
     agents.sort_unstable();
     agents.dedup();
     agents
+}
+
+/// Reads all browsers of a site in pages, between which the shard can apply commands.
+fn local_browsers(shard: &Shard, site: SiteId) -> Result<Vec<Browser>, chat::ApplyError> {
+    let mut browsers = Vec::new();
+    for kind in [ItemKind::PushSubscription, ItemKind::PersonalPushSubscription] {
+        let mut next = Some(0);
+        while let Some(from) = next {
+            let page = shard.peek(|state, rows| state.resource_page(rows, site, kind, from))?;
+            browsers.extend(PushSettings::of(page.items).browsers);
+            next = page.next;
+        }
+    }
+    Ok(browsers)
 }
 
 #[cfg(test)]

@@ -98,7 +98,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
 fn clean_up(hub: &Arc<Hub>, site: SiteId, agent: AgentId) {
     let Some(node) = hub.node() else { return };
     hub.spawn(async move {
-        if let Some(settings) = browsers::read(&node, site).await {
+        if let Some(settings) = browsers::read(&node, site, Some(agent)).await {
             browsers::with_login(&node, site, agent, settings.browsers).await;
         }
     });
@@ -147,7 +147,9 @@ impl Sender {
         if is_agent_active(node, notice.agent).await {
             return;
         }
-        let Some(settings) = browsers::read(node, notice.site).await else { return count("failed") };
+        let Some(settings) = browsers::read(node, notice.site, Some(notice.agent)).await else {
+            return count("failed");
+        };
         if !settings.browsers.iter().any(|browser| browser.agent == notice.agent) {
             return hub.notices.forget(notice.agent);
         }
