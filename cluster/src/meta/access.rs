@@ -14,8 +14,12 @@ use std::collections::BTreeMap;
 
 /// Maximum number of admin API tokens.
 const API_TOKENS_MAX: usize = 1_000;
-/// Maximum number of stored settings.
+/// Maximum number of stored settings, not counting the quotas of sites.
 const SETTINGS_MAX: usize = 256;
+/// A storage quota is stored as a setting whose name is this prefix followed by the site's ID.
+pub const QUOTA_SETTING_PREFIX: &str = "storage_quota_mib.";
+/// From this version on, quotas do not count toward `SETTINGS_MAX`. The number of sites limits them.
+const QUOTAS_EXEMPT_SINCE: u16 = 5;
 /// Longest name and value of a setting, in bytes.
 const SETTING_BYTES_MAX: usize = 256;
 /// Maximum number of stored idempotency keys. At the limit, the site with the most keys loses its oldest finished one.
@@ -75,7 +79,8 @@ impl MetaState {
         let too_long =
             name.len() > SETTING_BYTES_MAX || value.as_ref().is_some_and(|text| text.len() > SETTING_BYTES_MAX);
         let is_new = value.is_some() && !self.settings.contains_key(&name);
-        if too_long || is_new && self.settings.len() >= SETTINGS_MAX {
+        let is_full = || self.settings.keys().filter(|known| self.is_counted(known)).count() >= SETTINGS_MAX;
+        if too_long || is_new && self.is_counted(&name) && is_full() {
             return refused("a setting must be at most 256 bytes, and the cluster can have at most 256 settings");
         }
         self.changed(Kind::Setting, name.as_bytes());
@@ -84,6 +89,12 @@ impl MetaState {
             None => drop(self.settings.remove(&name)),
         }
         MetaReply::Done
+    }
+
+    /// Whether a setting counts toward `SETTINGS_MAX`.
+    fn is_counted(&self, name: &str) -> bool {
+        let site = name.strip_prefix(QUOTA_SETTING_PREFIX).and_then(|id| id.parse::<SiteId>().ok());
+        self.version() < QUOTAS_EXEMPT_SINCE || site.is_none_or(|site| !self.sites.contains_key(&site))
     }
 
     /// Whether a write with this idempotency key is stored.
@@ -311,6 +322,22 @@ mod tests {
         state.apply(8, MetaCommand::RevokeApiToken { name: "ci".into() });
         assert!(state.api_tokens.is_empty());
         assert_eq!(state.apply(9, create(2, "ci")), MetaReply::Done);
+    }
+
+    #[test]
+    fn quotas_of_sites_do_not_count_as_settings_from_version_5() {
+        for (version, quotas, others) in [(4, SETTINGS_MAX, 0), (5, 300, SETTINGS_MAX)] {
+            let mut state = super::super::state::tests::cluster();
+            state.cluster.as_mut().unwrap().version = version;
+            for number in 0..300 {
+                state.apply(1, MetaCommand::AddSite { name: format!("site{number}") });
+            }
+            let sites: Vec<SiteId> = state.sites.keys().copied().take(300).collect();
+            let mut set = |name: String| state.set_setting(name, Some("1".into())) == MetaReply::Done;
+            assert_eq!(sites.iter().filter(|site| set(format!("{QUOTA_SETTING_PREFIX}{site}"))).count(), quotas);
+            assert_eq!((0..300).filter(|number| set(format!("other{number}"))).count(), others);
+            assert!(!set(format!("{QUOTA_SETTING_PREFIX}{}", SiteId(9_999))), "there is no such site");
+        }
     }
 
     #[test]

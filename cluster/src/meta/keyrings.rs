@@ -7,10 +7,13 @@ use super::rows::ErasureRow;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
 use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
+use proto::model::resources::LARGE_TEAMS_SINCE;
 use proto::peer::MetaReply;
 
 const KEYS_MAX: usize = 500;
-const DEVICES_PER_SITE_MAX: usize = 1_000;
+/// Two for each agent that a site can have. The keyring must fit in one row.
+const DEVICES_PER_SITE_MAX: usize = 20_000;
+const DEVICES_PER_SITE_MAX_BEFORE_VERSION_5: usize = 1_000;
 const DEVICES_PER_AGENT_MAX: usize = 8;
 /// From this version on, the time of a new setup is recorded. Key numbers restart at 1, so they cannot tell the setups
 /// apart.
@@ -30,7 +33,7 @@ impl MetaState {
             return refused("no such agent");
         }
         let mut row = self.keyrings.get(&site).cloned().unwrap_or_default();
-        if let Err(reason) = apply(&mut row, change) {
+        if let Err(reason) = apply(&mut row, change, self.version()) {
             return refused(reason);
         }
         let were_deleted = self.keyring(site).is_some_and(|before| before.keys.is_empty());
@@ -53,7 +56,7 @@ impl MetaState {
     }
 }
 
-fn apply(row: &mut KeyringRow, change: KeyringChange) -> Result<(), &'static str> {
+fn apply(row: &mut KeyringRow, change: KeyringChange, version: u16) -> Result<(), &'static str> {
     let keyring = &mut row.keyring;
     match change {
         KeyringChange::AddKey(new) => add_key(keyring, new)?,
@@ -63,7 +66,7 @@ fn apply(row: &mut KeyringRow, change: KeyringChange) -> Result<(), &'static str
         KeyringChange::Enable(enabled) => keyring.enabled = enabled,
         KeyringChange::Reset if keyring.enabled => return Err("turn off encryption before you delete its keys"),
         KeyringChange::Reset => *keyring = Keyring::default(),
-        KeyringChange::AddDevice { agent, name, public_key } => add_device(row, agent, name, public_key)?,
+        KeyringChange::AddDevice { agent, name, public_key } => add_device(row, agent, name, public_key, version)?,
         KeyringChange::Approve { device, approval } => {
             if approval.number != keyring.newest() {
                 return Err("the approval must be for the newest key");
@@ -95,14 +98,28 @@ fn add_key(keyring: &mut Keyring, new: NewSiteKey) -> Result<(), &'static str> {
     Ok(())
 }
 
-fn add_device(row: &mut KeyringRow, agent: AgentId, name: String, public_key: Binary) -> Result<(), &'static str> {
+fn add_device(
+    row: &mut KeyringRow,
+    agent: AgentId,
+    name: String,
+    public_key: Binary,
+    version: u16,
+) -> Result<(), &'static str> {
     let devices = &mut row.keyring.devices;
     let own = || devices.iter().filter(|device| device.agent == agent);
     if own().any(|device| device.public_key == public_key) {
         return Ok(());
     }
-    if own().count() >= DEVICES_PER_AGENT_MAX || devices.len() >= DEVICES_PER_SITE_MAX {
-        return Err("an agent can have at most 8 devices, and a site 1,000: remove unused ones");
+    let (site_max, reason) = if version >= LARGE_TEAMS_SINCE {
+        (DEVICES_PER_SITE_MAX, "an agent can have at most 8 devices, and a site 20,000: remove unused ones")
+    } else {
+        (
+            DEVICES_PER_SITE_MAX_BEFORE_VERSION_5,
+            "an agent can have at most 8 devices, and a site 1,000: remove unused ones",
+        )
+    };
+    if own().count() >= DEVICES_PER_AGENT_MAX || devices.len() >= site_max {
+        return Err(reason);
     }
     row.last_device = row.last_device.saturating_add(1);
     devices.push(AgentDevice { device: row.last_device, agent, name, public_key, approval: None });
@@ -113,5 +130,33 @@ fn remove_devices(keyring: &mut Keyring, is_removed: impl Fn(&AgentDevice) -> bo
     let newest = keyring.newest();
     for device in keyring.devices.extract_if(.., |device| is_removed(device)) {
         keyring.rotation_needed |= device.approval.is_some_and(|approval| approval.number == newest);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::model::end_to_end::{Approval, KEY_BYTES_MAX};
+
+    #[test]
+    fn devices_of_a_large_team_fit_in_one_row_from_version_5() {
+        for (version, devices_max) in [(4, 1_000), (5, DEVICES_PER_SITE_MAX as u64)] {
+            let device = |number| AgentDevice {
+                device: number,
+                agent: AgentId(number),
+                name: "n".repeat(64),
+                public_key: Binary(vec![1; 65]),
+                approval: Some(Approval {
+                    number: 500,
+                    wrapped: Binary(vec![2; KEY_BYTES_MAX]),
+                    signature: Binary(vec![3; 64]),
+                }),
+            };
+            let mut row = KeyringRow::default();
+            row.keyring.devices.extend((1..devices_max).map(device));
+            let added = [4, 5].map(|key| add_device(&mut row, AgentId(1), "new".into(), Binary(vec![key]), version));
+            assert_eq!(added.map(|result| result.is_ok()), [true, false], "version {version}");
+            assert!(proto::codec::encode_bare(&row).len() < 10 << 20, "a row can have 16 MiB, including the site keys");
+        }
     }
 }

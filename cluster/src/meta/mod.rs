@@ -32,7 +32,7 @@ mod trust;
 mod versions;
 mod webhooks;
 
-pub use access::IDEMPOTENCY_BODY_BYTES_MAX;
+pub use access::{IDEMPOTENCY_BODY_BYTES_MAX, QUOTA_SETTING_PREFIX};
 pub use audit_queue::prepend_queued_audit;
 pub use kinds::{Kind as MetaRowKind, is_backed_up};
 pub use machine::MetaMachine;

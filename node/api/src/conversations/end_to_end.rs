@@ -172,9 +172,15 @@ async fn change(app: &App, caller: &Caller, change: KeyringChange) -> Answer<Key
 
 async fn visible_keyring(app: &App, caller: &Caller) -> Result<Keyring, Problem> {
     catch_up(app).await;
-    let mut keyring = read_meta(app, |state| state.keyring(caller.site).cloned())?.unwrap_or_default();
-    keyring.devices.retain(|device| caller.role() == Owner || caller.party() == Party::Agent(device.agent));
-    Ok(keyring)
+    let is_visible = |agent| caller.role() == Owner || caller.party() == Party::Agent(agent);
+    // A large team has thousands of devices, so only the visible ones are copied.
+    let visible = |keyring: &Keyring| Keyring {
+        signing_key: keyring.signing_key.clone(),
+        keys: keyring.keys.clone(),
+        devices: keyring.devices.iter().filter(|device| is_visible(device.agent)).cloned().collect(),
+        ..*keyring
+    };
+    Ok(read_meta(app, |state| state.keyring(caller.site).map(visible))?.unwrap_or_default())
 }
 
 async fn find_device(app: &App, caller: &Caller, number: &str) -> Result<u64, Problem> {

@@ -5,6 +5,7 @@
 use crate::calls::ask::ask_every_node;
 use crate::push::Hub;
 use actix_web::http::StatusCode;
+use cluster::meta::QUOTA_SETTING_PREFIX;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
@@ -18,8 +19,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// A quota is stored as a setting whose name is this prefix followed by the site's id.
-const SETTING_PREFIX: &str = "storage_quota_mib.";
 /// Time between two measurements.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(3);
 /// A measurement pauses this many times as long as it works, so that it takes at most 2 % of a core.
@@ -100,14 +99,14 @@ pub fn warnings(hub: &Hub, node: &ClusterNode) -> Vec<String> {
 
 fn sites_with_quota(node: &ClusterNode) -> Vec<SiteId> {
     let sites = node.with_meta(|state| {
-        state.settings.keys().filter_map(|name| name.strip_prefix(SETTING_PREFIX)?.parse().ok()).collect()
+        state.settings.keys().filter_map(|name| name.strip_prefix(QUOTA_SETTING_PREFIX)?.parse().ok()).collect()
     });
     sites.unwrap_or_default()
 }
 
 /// The name of the setting that stores the quota.
 pub fn setting(site: SiteId) -> String {
-    format!("{SETTING_PREFIX}{site}")
+    format!("{QUOTA_SETTING_PREFIX}{site}")
 }
 
 pub fn quota_bytes(node: &ClusterNode, site: SiteId) -> Option<u64> {
