@@ -238,8 +238,8 @@ pub const RESOURCE_PICTURE_BYTES_MAX: usize = 48 << 10;
 /// The name of a resource, in bytes of UTF-8.
 pub const RESOURCE_NAME_BYTES_MAX: usize = 128;
 
-/// How long rollups are kept, in hours: 400 days.
-pub const ROLLUP_RETENTION_HOURS: u32 = 400 * 24;
+/// How long rollups are kept, in hours: five years.
+pub const ROLLUP_RETENTION_HOURS: u32 = 5 * 366 * 24;
 /// Labels per site that get their own rollup in one hour on one shard. Further labels share one rollup.
 pub const ROLLUP_LABELS_MAX: u64 = 256;
 /// Old rollups deleted per command. The next command deletes the rest.

@@ -19,6 +19,9 @@ use proto::peer::report::{HOUR_MS, Metrics, QUARTER_MS, QUARTERS, ReportKind, ho
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
 
+/// How long earlier versions keep rollups, in hours.
+const RETENTION_HOURS_BEFORE_VERSION_5: u32 = 400 * 24;
+
 /// The subject of a rollup, and its hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RollupKey {
@@ -367,7 +370,8 @@ impl Shard {
 
     /// Deletes rollups that are too old, a limited number at a time.
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
-        let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_RETENTION_HOURS);
+        let kept_hours = if self.work.version >= 5 { ROLLUP_RETENTION_HOURS } else { RETENTION_HOURS_BEFORE_VERSION_5 };
+        let first_kept = hour_of(self.work.clock_ms).saturating_sub(kept_hours);
         let mut old = BTreeSet::new();
         for kind in ReportKind::ALL {
             let room = ROLLUP_SWEEP_MAX.saturating_sub(old.len());

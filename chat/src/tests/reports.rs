@@ -366,8 +366,8 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
 }
 
 #[test]
-fn rollups_older_than_400_days_are_deleted_in_batches() {
-    for cold in [false, true] {
+fn rollups_are_deleted_in_batches_after_400_days_or_five_years() {
+    for (cold, version, kept_hours) in [(false, 1, 400 * 24), (true, 1, 400 * 24), (true, 5, ROLLUP_RETENTION_HOURS)] {
         let mut world = World::single_shard();
         let many = ROLLUP_SWEEP_MAX as u64 + 100;
         world.apply(open(1));
@@ -384,7 +384,8 @@ fn rollups_older_than_400_days_are_deleted_in_batches() {
         world.deliver_all();
         let rows = |world: &World| hourly_sums(world, ReportKind::Agent).len() as u64;
         assert_eq!(rows(&world), many);
-        world.now_ms = u64::from(ROLLUP_RETENTION_HOURS) * HOUR_MS;
+        world.apply(Command::SetShardVersion { version });
+        world.now_ms = u64::from(kept_hours) * HOUR_MS;
         // Other timers are due by then, too.
         (0..5).for_each(|_| drop(world.apply(Command::Tick)));
         assert_eq!(rows(&world), many, "rollups at the retention limit are kept");

@@ -11,7 +11,7 @@ use chaos_tests::smtp::SmtpServer;
 const CERTIFICATE_VALID_S: u64 = 100 * 365 * 86_400;
 /// The time allowed for ordering a certificate, or for a move to the archive.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(120);
-/// Nodes keep report data for 400 days.
+/// Released nodes keep report data for 400 days.
 const REPORTS_COMPARED_MS: u64 = 390 * 86_400_000;
 /// Fields that are not recorded, because they hold measurements or counts for recent days.
 const RECENT: [&str; 4] = ["tokens_today", "answered", "handed_off", "used_bytes"];

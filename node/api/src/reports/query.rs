@@ -14,8 +14,8 @@ use proto::peer::report::{HOUR_MS, ReportKind};
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
-/// Maximum number of hours in a report, which is as many as are stored.
-const HOURS_MAX: u32 = chat::limits::ROLLUP_RETENTION_HOURS;
+/// Maximum number of hours in a report. It can start at any time that is still stored.
+const HOURS_MAX: u32 = 400 * 24;
 /// Maximum number of hours in a report by team, agent or label, which can have thousands of rows per hour.
 const GROUPED_HOURS_MAX: u32 = 100 * 24;
 /// How many hours a report covers if no start is given.
