@@ -14,6 +14,8 @@ bin=${EVERDESK_BIN:?run this script with make run3 or make node}
 nodes=(1 2 3)
 ready_wait_s=${EVERDESK_READY_WAIT_S:-60}
 stop_wait_s=15
+# The nodes share this machine, so none may size its cache as if it were alone.
+export EVERDESK_DB_CACHE_MIB=${EVERDESK_DB_CACHE_MIB:-64}
 declare -A pid_of=()
 stopping=
 

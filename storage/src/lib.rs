@@ -50,7 +50,7 @@ pub use priority::{BACKGROUND_NICE, lower_thread_priority};
 pub use raft_log::{BODY_BYTES_MAX, LogOptions, LogState, Opened, RaftLog};
 pub use raft_log_open::RETIRED_TEXT;
 pub use rocks::RocksEngine;
-pub use rocks_options::RocksOptions;
+pub use rocks_options::{CACHE_MIB_MIN, RocksOptions};
 pub use scrub::{Erasure, Scrub, ScrubMark};
 pub use snapshot::{CHUNK_BYTES_MAX, StateSnapshot, decode_chunk};
 pub use state_table::{Installer, ROW_KEY_BYTES_MAX, ROW_VALUE_BYTES_MAX, StateTable};

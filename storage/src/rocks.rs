@@ -64,7 +64,7 @@ impl RocksEngine {
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
-        start_compaction_thread()?;
+        start_compaction_threads(&options)?;
         crate::record_types::repair(dir)?;
         let db = DB::open_cf_descriptors(&db_options(dir, &options), dir, families)
             .map_err(|error| from_rocks("open", &error))?;
@@ -382,15 +382,15 @@ pub(crate) fn from_rocks(what: &'static str, error: &rocksdb::Error) -> StorageE
     }
 }
 
-/// Starts the compaction thread with a lower priority, because a compaction keeps a core busy for seconds and no
-/// message waits for it. RocksDB's own setting supports only the lowest priority, so the thread inherits its priority
-/// from one of ours. Flushes run on another thread.
-fn start_compaction_thread() -> Result<(), StorageError> {
+/// Starts the compaction threads with a lower priority, because a compaction keeps a core busy for seconds and no
+/// message waits for it. RocksDB's own setting supports only the lowest priority, so the threads inherit their priority
+/// from one of ours. Flushes run on other threads.
+fn start_compaction_threads(options: &RocksOptions) -> Result<(), StorageError> {
     let mut env = Env::new().map_err(|error| from_rocks("open", &error))?;
     std::thread::scope(|scope| {
         scope.spawn(|| {
             crate::lower_thread_priority();
-            env.set_background_threads(1);
+            env.set_background_threads(options.compaction_threads());
         });
     });
     Ok(())

@@ -19,6 +19,13 @@ use crate::engine::Family;
 
 const MIB: usize = 1 << 20;
 
+/// The smallest block cache, in MiB.
+pub const CACHE_MIB_MIN: usize = 16;
+/// By default, a node's memory is this many times its block cache.
+const CACHE_SHARE: u64 = 8;
+/// The most threads for flushes and compactions.
+const BACKGROUND_JOBS_MAX: usize = 8;
+
 /// The number of flushed files that starts a compaction (RocksDB's default is 4). Each compaction rewrites the level
 /// below, so it should merge a lot of new data. Together with uncompressed flushes, this gave a fifth more throughput
 /// over 30 s at 4,096 messages in flight (one run each).
@@ -69,6 +76,24 @@ impl Default for RocksOptions {
             open_files_max: 512,
             background_jobs_max: 2,
         }
+    }
+}
+
+impl RocksOptions {
+    /// The options for a node with this many cores, and this much memory if that is known.
+    pub fn for_machine(cores: usize, memory_bytes: Option<u64>) -> RocksOptions {
+        let defaults = RocksOptions::default();
+        let share = memory_bytes.and_then(|bytes| usize::try_from(bytes / CACHE_SHARE).ok());
+        RocksOptions {
+            block_cache_bytes: share.map_or(defaults.block_cache_bytes, |bytes| bytes.max(CACHE_MIB_MIN * MIB)),
+            background_jobs_max: (cores / 2).clamp(2, BACKGROUND_JOBS_MAX) as i32,
+            ..defaults
+        }
+    }
+
+    /// RocksDB uses a quarter of its background jobs for flushes, and the rest for compactions.
+    pub(crate) fn compaction_threads(&self) -> i32 {
+        (self.background_jobs_max - (self.background_jobs_max / 4).max(1)).max(1)
     }
 }
 
@@ -153,4 +178,24 @@ pub(crate) fn pressure(family: Family, flushed_files: u64, debt_bytes: u64) -> f
     let share = |value: u64, (from, to): (u64, u64)| (value.clamp(from, to) - from) as f64 / (to - from) as f64;
     let files = (L0_PRESSURE_TRIGGER as u64, L0_SLOWDOWN_TRIGGER as u64);
     share(flushed_files / file_parts(family) as u64, files).max(share(debt_bytes, DEBT_PRESSURE_BYTES))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cache_and_background_jobs_grow_with_the_machine() {
+        for (cores, memory_bytes, expected) in [
+            (1, None, (64, 2, 1)),
+            (2, Some(64 << 20), (16, 2, 1)),
+            (4, Some(8 << 30), (1_024, 2, 1)),
+            (8, Some(16 << 30), (2_048, 4, 3)),
+            (96, Some(1 << 30), (128, 8, 6)),
+        ] {
+            let options = RocksOptions::for_machine(cores, memory_bytes);
+            let sizes = (options.block_cache_bytes / MIB, options.background_jobs_max, options.compaction_threads());
+            assert_eq!(sizes, expected);
+        }
+    }
 }

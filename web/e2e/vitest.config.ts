@@ -14,6 +14,7 @@ export default defineConfig({
     // On a busy test machine, nodes must not shed load or replace a leader that is only waiting for the CPU.
     env: {
       EVERDESK_LOAD_SHEDDING: '0',
+      EVERDESK_DB_CACHE_MIB: '64',
       ...(!process.env.MEASURE && { EVERDESK_ELECTION_MIN_MS: '1000', EVERDESK_ELECTION_MAX_MS: '1500' }),
     },
     expect: { poll: { timeout: 15_000 } },

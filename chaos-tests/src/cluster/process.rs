@@ -55,6 +55,8 @@ impl NodeProcess {
             .env("EVERDESK_RATE_LIMITS", "off")
             // A busy test machine must not switch features off. `--load-shedding` overrides this.
             .env("EVERDESK_LOAD_SHEDDING", "0")
+            // Many nodes share this machine. Released binaries ignore the variable, but would refuse the flag.
+            .env("EVERDESK_DB_CACHE_MIB", "64")
             .stdin(Stdio::null())
             .stdout(open()?)
             .stderr(open()?)

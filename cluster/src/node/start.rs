@@ -50,6 +50,7 @@ pub struct NodeConfig {
     pub shards: u32,
     pub timings: RaftTimings,
     pub compaction: Compaction,
+    pub database: RocksOptions,
     /// A node that was unreachable for this long counts as dead.
     pub dead_after: Duration,
     /// The location of this machine, e.g. its rack. Empty if unknown.
@@ -285,12 +286,12 @@ impl ClusterNode {
 }
 
 async fn open_storage(config: &NodeConfig, known: Option<Identity>) -> Result<Storage, StartError> {
-    let dir = config.data_dir.clone();
+    let (dir, options) = (config.data_dir.clone(), config.database.clone());
     let open = move || {
         // Open the watermarks first, because they distinguish a new directory from one whose database was deleted.
         let watermarks = Watermarks::open(&dir)?;
         check_watermarks(known.as_ref(), &watermarks)?;
-        let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default()).map_err(explain_damage)?;
+        let engine = RocksEngine::open(&dir.join("db"), options).map_err(explain_damage)?;
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|error| storage::exit_on_fatal(error));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
         Ok(Storage { engine, writer })

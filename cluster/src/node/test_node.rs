@@ -85,6 +85,7 @@ pub(crate) fn config(data_dir: &Path, peer: String, compaction: Compaction) -> N
         shards: 1,
         timings: RaftTimings::default(),
         compaction,
+        database: Default::default(),
         dead_after: Duration::from_secs(300),
         zone: String::new(),
         from_snapshot: false,

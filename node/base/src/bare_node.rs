@@ -27,6 +27,7 @@ pub async fn start(dir: &Path, hooks: impl FnOnce(Weak<ClusterNode>) -> Arc<dyn 
         shards: 1,
         timings: RaftTimings::default(),
         compaction: Default::default(),
+        database: Default::default(),
         dead_after: Duration::from_secs(300),
         zone: String::new(),
         from_snapshot: false,

@@ -9,12 +9,16 @@ use node_base::util::egress::AllowedNet;
 use node_base::util::secrets::Secret;
 use node_listeners::https::HttpsSettings;
 use node_services::email::SmtpSettings;
+use node_services::health::memory;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
+use storage::{CACHE_MIB_MIN, RocksOptions};
 
 /// The maximum number of threads of one kind.
 const THREADS_MAX: usize = 256;
+/// The largest database cache, in MiB.
+const CACHE_MIB_MAX: usize = 1 << 20;
 
 /// Start a node. The first start creates a cluster, or joins one if you pass `--join`. Later starts resume from the data directory.
 #[derive(Debug, Clone, clap::Args)]
@@ -90,6 +94,9 @@ pub struct Config {
     /// Number of threads that run the replicas. Default: one for every two cores.
     #[arg(long, env = "EVERDESK_RAFT_THREADS", help_heading = "Tuning")]
     pub raft_threads: Option<usize>,
+    /// Size of the database cache, in MiB. Default: an eighth of the machine's memory, or of the container's limit if that is lower.
+    #[arg(long, env = "EVERDESK_DB_CACHE_MIB", help_heading = "Tuning", value_name = "MIB")]
+    pub db_cache_mib: Option<usize>,
     /// Host name or IP address to advertise to other nodes and clients when this node listens on all interfaces (0.0.0.0).
     #[arg(long, env = "EVERDESK_ADVERTISE_HOST", help_heading = "Network", value_name = "HOST")]
     pub advertise_host: Option<String>,
@@ -171,6 +178,9 @@ impl Config {
                 return invalid(format!("{flag} must be 1 to {THREADS_MAX}"));
             }
         }
+        if self.db_cache_mib.is_some_and(|mib| !(CACHE_MIB_MIN..=CACHE_MIB_MAX).contains(&mib)) {
+            return invalid(format!("--db-cache-mib must be {CACHE_MIB_MIN} to {CACHE_MIB_MAX}"));
+        }
         if self.grpc_listen.is_some_and(|address| !address.ip().is_loopback()) && self.https.address().is_none() {
             return invalid("--grpc-listen requires --domain or --tls-cert, unless its address is loopback".into());
         }
@@ -212,6 +222,14 @@ impl Config {
             election_min: Duration::from_millis(self.election_min_ms),
             election_max: Duration::from_millis(self.election_max_ms),
         }
+    }
+
+    /// The database options for this machine or container.
+    pub fn database(&self) -> RocksOptions {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let options = RocksOptions::for_machine(cores, memory::limit_bytes());
+        let block_cache_bytes = self.db_cache_mib.map_or(options.block_cache_bytes, |mib| mib << 20);
+        RocksOptions { block_cache_bytes, ..options }
     }
 
     /// The address to advertise for a listener that is bound to `bound`.
@@ -272,8 +290,17 @@ mod tests {
     }
 
     #[test]
+    fn database_cache_is_an_eighth_of_the_memory_unless_it_is_set() {
+        assert_eq!(config(&["--db-cache-mib", "100"]).database().block_cache_bytes, 100 << 20);
+        let unset = Config { db_cache_mib: None, ..config(&[]) };
+        let expected = memory::limit_bytes().map_or(64 << 20, |bytes| bytes / 8);
+        assert_eq!(unset.database().block_cache_bytes as u64, expected);
+    }
+
+    #[test]
     fn invalid_settings_are_named_in_the_error() {
-        let faulty: [(&[&str], &str); 9] = [
+        let faulty: [(&[&str], &str); 10] = [
+            (&["--db-cache-mib", "0"], "--db-cache-mib"),
             (&["--shards", "0"], "--shards"),
             (&["--shards", "65"], "--shards"),
             (&["--http-workers", "0"], "--http-workers"),

@@ -203,6 +203,7 @@ fn start_cluster(
         shards: config.shards,
         timings: config.timings(),
         compaction: cluster::config::Compaction { day: services.aging.day, ..Default::default() },
+        database: config.database(),
         dead_after: Duration::from_secs(config.dead_after_s),
         zone: config.zone.clone(),
         from_snapshot: config.from_snapshot,

@@ -1,6 +1,6 @@
 //! Rewrites the files that hold old versions of erased rows.
 //! Invariant: the work depends on the files that are affected, not on the number of erasures in them. It is done
-//! in steps, because the only compaction thread must also keep up with new writes.
+//! in steps, because a small node's only compaction thread must also keep up with new writes.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

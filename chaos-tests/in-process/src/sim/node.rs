@@ -177,6 +177,7 @@ impl Machine {
             join,
             shards: self.shards,
             timings: Default::default(),
+            database: Default::default(),
             // Checkpoints come often, so that faults also hit purges and snapshots.
             compaction: Compaction {
                 checkpoint_every: Duration::from_millis(500),

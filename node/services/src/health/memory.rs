@@ -36,11 +36,21 @@ impl AllocatorStats {
 /// The process's anonymous memory, in percent of its cgroup's limit or of the machine's memory.
 /// Mapped and cached files do not count, because the kernel can drop them.
 pub fn used_percent() -> u64 {
-    let read = |path| read_to_string(path).unwrap_or_default();
-    let used = proc_bytes(&read("/proc/self/status"), "RssAnon:").unwrap_or(0);
-    let cgroup_bytes = cgroup_limit(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup"));
-    let limit = cgroup_bytes.into_iter().chain(proc_bytes(&read("/proc/meminfo"), "MemTotal:")).min();
-    limit.and_then(|limit| (used * 100).checked_div(limit)).unwrap_or(0).min(100)
+    let used = proc_bytes(&read_or_empty("/proc/self/status"), "RssAnon:").unwrap_or(0);
+    limit_bytes().and_then(|limit| (used * 100).checked_div(limit)).unwrap_or(0).min(100)
+}
+
+/// The memory that this process may use: its cgroup's limit or the machine's memory, whichever is lower.
+pub fn limit_bytes() -> Option<u64> {
+    lowest_limit(Path::new("/sys/fs/cgroup"), &read_or_empty("/proc/self/cgroup"), &read_or_empty("/proc/meminfo"))
+}
+
+fn lowest_limit(mount: &Path, memberships: &str, meminfo: &str) -> Option<u64> {
+    cgroup_limit(mount, memberships).into_iter().chain(proc_bytes(meminfo, "MemTotal:")).min()
+}
+
+fn read_or_empty(path: &str) -> String {
+    read_to_string(path).unwrap_or_default()
 }
 
 /// Reads a line such as `VmRSS: 12 kB`.
@@ -85,5 +95,20 @@ mod tests {
             "a container sees its group as the root"
         );
         assert_eq!(cgroup_limit(mount.path(), "0::/\n"), None);
+    }
+
+    #[test]
+    fn container_limit_applies_only_below_the_machines_memory() {
+        for (membership, file, limit, expected) in [
+            ("0::/\n", "memory.max", "536870912\n", 512 << 20),
+            ("0::/\n", "memory.max", "max\n", 8 << 30),
+            ("4:memory:/docker/1\n", "memory/memory.limit_in_bytes", "536870912\n", 512 << 20),
+            ("4:memory:/docker/1\n", "memory/memory.limit_in_bytes", "9223372036854771712\n", 8 << 30),
+        ] {
+            let mount = tempfile::tempdir().unwrap();
+            std::fs::create_dir(mount.path().join("memory")).unwrap();
+            std::fs::write(mount.path().join(file), limit).unwrap();
+            assert_eq!(lowest_limit(mount.path(), membership, "MemTotal: 8388608 kB\n"), Some(expected), "{limit}");
+        }
     }
 }
