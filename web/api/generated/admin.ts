@@ -869,6 +869,9 @@ export interface components {
             about: "zone_majority";
             shards: string[];
             zone: string;
+        } | {
+            about: "webhooks_behind";
+            names: string[];
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

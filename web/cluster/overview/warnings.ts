@@ -87,6 +87,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.behind', { node, shards: joinWithAnd(t, cause.shards) })
     case 'nodes_required':
       return t('warning.do_not_stop', { nodes: joinWithOr(t, cause.nodes) })
+    case 'webhooks_behind':
+      return t('warning.webhooks_behind', { names: joinWithAnd(t, cause.names) })
     case 'zone_majority':
       return t('warning.zone', { zone: cause.zone, shards: joinWithAnd(t, cause.shards) })
   }

@@ -34,6 +34,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.unresponsive_clients': '{node} 上有 {n} 个客户端无响应，请检查客户端与节点之间的网络',
   'warning.email':
     '{node} 无法发送邮件：SMTP 服务器拒绝了账号或发件人地址（{why}）。请检查 --smtp-url、密码和 --mail-from，邮件将在恢复后补发',
+  'warning.webhooks_behind':
+    '以下 Webhook 或插件已积压超过 50 万个事件：{names}。积压达到 100 万个后将跳过事件，请修复或停用',
   'warning.founder_token':
     '{node} 已被移除，但其磁盘上的创建者令牌在所有节点上仍然有效。请运行以下命令轮换：everdesk admin credentials renew founder-token',
   'warning.shedding': '{node} 过载，已启用 {level} 级降级。进行中的对话可以继续',

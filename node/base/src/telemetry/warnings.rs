@@ -142,6 +142,11 @@ pub enum Warning {
         #[schema(value_type = Vec<String>, example = json!(["g0"]))]
         shards: Vec<ShardId>,
     },
+    /// These webhooks or plug-ins are so far behind that they may soon skip events.
+    WebhooksBehind {
+        /// The first ten, as `SITE/NAME`.
+        names: Vec<String>,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -212,6 +217,7 @@ impl fmt::Display for Warning {
             Warning::MissingSecrets { count, names } => write_missing_secrets(out, *count, names),
             Warning::ReplicaCopy { shard, copy } => write!(out, "copying {shard}: {copy}"),
             Warning::ReplicasBehind { shards } => write!(out, "catching up on {}", names(shards)),
+            Warning::WebhooksBehind { names } => write!(out, "{WEBHOOKS_BEHIND}: {}", names.join(", ")),
             Warning::NodesRequired { nodes } => write!(out, "Do not stop {}", names(nodes).replace(", ", " or ")),
             Warning::ZoneMajority { zone, shards } => {
                 write!(out, "Zone {zone:?} holds most of the voters of {} and must not fail", names(shards))
@@ -222,6 +228,8 @@ impl fmt::Display for Warning {
 
 const HTTPS_MISSING: &str =
     "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority";
+const WEBHOOKS_BEHIND: &str =
+    "these webhooks or plug-ins are over 500,000 events behind, and skip events at 1,000,000, so fix or disable them";
 const RESTORED_COPY: &str =
     "This cluster is a restored copy, which sends and polls nothing: run `everdesk backup promote` to go live";
 const FOREIGN_ARCHIVE: &str = "Erasure and retention do not delete the original cluster's archive objects: once it is stopped permanently, run `everdesk backup promote`";

@@ -4,6 +4,7 @@
 
 mod delivery;
 pub mod delivery_log;
+mod lag;
 mod signature;
 
 pub use delivery::is_subscribed;
@@ -26,7 +27,7 @@ use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// Time between two checks of the webhooks and of the shards that this node leads.
@@ -85,7 +86,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     // A delivery carries a signature, but not the secret.
     let mut senders = EgressClients::new(Redirects::AnyOrigin);
-    let mut cleaned_up = None;
+    let (mut cleaned_up, mut lag_checked) = (None, Instant::now());
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
@@ -116,6 +117,10 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
         }
         for (target, tasks) in targets.values_mut() {
             tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, target.clone()));
+        }
+        if lag_checked.elapsed() >= lag::CHECK_INTERVAL {
+            lag::check(&node, targets.values().map(|(target, _)| &**target));
+            lag_checked = Instant::now();
         }
     }
 }
