@@ -8,6 +8,8 @@ x-environment: &environment
   EVERDESK_NODES: everdesk-1 everdesk-2 everdesk-3
   # Generated on the shared volume by the first node to start.
   EVERDESK_ADMIN_TOKEN_FILE: /run/everdesk/admin-token
+  # The nodes share one machine. Remove this if you give each container a memory limit.
+  EVERDESK_DB_CACHE_MIB: "64"
 
 x-node: &node
   image: ${EVERDESK_IMAGE:-everdesk}

@@ -3,6 +3,8 @@
 
 use super::world::*;
 use crate::limits::{AGENT_TIME_MS_MAX, ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_MAX};
+use crate::reports::rollup::RollupKey;
+use crate::state::keys;
 use crate::{Reply, Shard};
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, Party};
@@ -366,8 +368,28 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
 }
 
 #[test]
-fn rollups_are_deleted_in_batches_after_400_days_or_five_years() {
-    for (cold, version, kept_hours) in [(false, 1, 400 * 24), (true, 1, 400 * 24), (true, 5, ROLLUP_RETENTION_HOURS)] {
+fn rollups_are_kept_for_five_years_from_version_5() {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 5 });
+    world.apply(open(1));
+    world.apply(say(1, VISITOR, 1, "hello"));
+    world.apply(close(1, VISITOR));
+    world.deliver_all();
+    let first = keys::rollup(RollupKey { site: SITE, kind: ReportKind::Site, hour: 0, id: 0 });
+    for (n, hour, is_kept) in [(2, ROLLUP_RETENTION_HOURS - 3, true), (3, ROLLUP_RETENTION_HOURS + 1, false)] {
+        // A message schedules a sweep for the end of its hour.
+        world.now_ms = u64::from(hour) * HOUR_MS;
+        world.apply(say(1, VISITOR, n, "there again"));
+        world.now_ms += 2 * HOUR_MS;
+        (0..5).for_each(|_| drop(world.apply(Command::Tick)));
+        world.checkpoint_and_evict();
+        assert_eq!(crate::Rows::get(&world.rows, &first).unwrap().is_some(), is_kept, "hour {hour}");
+    }
+}
+
+#[test]
+fn rollups_older_than_400_days_are_deleted_in_batches_before_version_5() {
+    for cold in [false, true] {
         let mut world = World::single_shard();
         let many = ROLLUP_SWEEP_MAX as u64 + 100;
         world.apply(open(1));
@@ -384,8 +406,7 @@ fn rollups_are_deleted_in_batches_after_400_days_or_five_years() {
         world.deliver_all();
         let rows = |world: &World| hourly_sums(world, ReportKind::Agent).len() as u64;
         assert_eq!(rows(&world), many);
-        world.apply(Command::SetShardVersion { version });
-        world.now_ms = u64::from(kept_hours) * HOUR_MS;
+        world.now_ms = 400 * 24 * HOUR_MS;
         // Other timers are due by then, too.
         (0..5).for_each(|_| drop(world.apply(Command::Tick)));
         assert_eq!(rows(&world), many, "rollups at the retention limit are kept");

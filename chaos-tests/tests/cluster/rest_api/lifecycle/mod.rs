@@ -253,6 +253,27 @@ async fn retention_removes_old_conversations_from_every_store() -> anyhow::Resul
     check(&site, &site.shop.cluster, None, Column::Retention).await
 }
 
+#[tokio::test]
+async fn removing_an_agent_deletes_only_their_replies_and_views() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+    for (token, name) in [(&owner, "olga"), (&ann_token, "ann")] {
+        let reply = json!({ "text": format!("zq{name}reply"), "mine": true });
+        call_ok(&cluster, token, "PUT", "/v1/canned/hi", Some(reply)).await?;
+        let view = json!({ "filters": { "q": format!("zq{name}view") }, "mine": true });
+        call_ok(&cluster, token, "PUT", "/v1/views/mine", Some(view)).await?;
+    }
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    let backup = backup_dir(&cluster);
+    cluster.command(&["backup", "create", &backup], "").await?;
+    let content = decode::directory(Path::new(&backup))?;
+    let content = String::from_utf8_lossy(&content);
+    let found = ["zqolgareply", "zqolgaview", "zqannreply", "zqannview"].map(|marker| content.contains(marker));
+    ensure!(found == [true, true, false, false], "{found:?}");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn erasing_a_site_leaves_no_marker_in_any_store() -> anyhow::Result<()> {
     let site = Filled::start(&[]).await?;
