@@ -7,7 +7,7 @@ use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::channel::{ChannelChange, DEVICE};
 
-/// The device under which a session remembers the cids of the files that were queued for download.
+/// The device under which a session remembers the cids of the files and held messages that were queued.
 pub const DEVICE_QUEUED: &str = "queued";
 
 /// The plain text that a command would add to a session, and the fields that identify its send.
@@ -93,8 +93,9 @@ impl<'a> Message<'a> {
             }
             // An email's subject is filtered before it becomes part of the reply address.
             ChannelChange::Open { .. } => None,
+            // A held message is admitted when it leaves the queue. Until then, no route returns it.
+            ChannelChange::QueueDownload(_) => None,
             ChannelChange::Amend { text: None, .. }
-            | ChannelChange::QueueDownload(_)
             | ChannelChange::Downloaded { .. }
             | ChannelChange::Sent { .. }
             | ChannelChange::Failed { .. }

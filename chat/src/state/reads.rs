@@ -15,7 +15,9 @@ use proto::ids::{AgentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::agent::Login;
-use proto::model::channel::{ChannelLink, DEVICE, DEVICE_EMAIL, DEVICE_LEFT_OUT, DEVICE_WITHOUT_BOTS, InboundState};
+use proto::model::channel::{
+    ChannelLink, DEVICE, DEVICE_EMAIL, DEVICE_LEFT_OUT, DEVICE_WITHOUT_BOTS, Download, InboundState,
+};
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
 use proto::model::identity::SignedIdentity;
 use proto::peer::search::Standing;
@@ -368,8 +370,9 @@ impl Shard {
         let state = self.with_session(rows, id, |session| {
             // Only erasure removes a link.
             let is_linked = session.link.get().is_some();
-            // A file that has left the queue without becoming a message was erased, or is listed as left out.
-            let is_queued = session.link.get().is_some_and(|link| link.downloads.iter().any(|file| file.cid == cid));
+            // A file or held message that has left the queue without being stored was erased, or is listed as left out.
+            let is_wanted = |file: &Download| file.cid == cid || file.cid == Download::held_cid(cid);
+            let is_queued = session.link.get().is_some_and(|link| link.downloads.iter().any(is_wanted));
             let is_gone = was_left_out && !is_linked || was_queued && !is_queued;
             InboundState {
                 is_erased: earlier.as_ref().map_or(is_gone, |(_, seq)| *seq <= session.erased),

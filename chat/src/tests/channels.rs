@@ -192,17 +192,19 @@ fn erased_and_left_out_messages_are_recognized_after_erasure() {
 }
 
 #[test]
-fn a_file_that_was_queued_at_erasure_stays_erased() {
-    let mut world = world();
-    world.apply(change(1, ChannelChange::QueueDownload(download())));
-    let (device, cid) = (admission::DEVICE_QUEUED.into(), "c".into());
-    world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
-    let is_erased = |world: &World| world.shard.inbound_state(&world.rows, session(1), "c").unwrap().is_erased;
-    assert!(!is_erased(&world));
-    world.apply(close(1, Party::System));
-    world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
-    world.apply(link(1));
-    assert!(is_erased(&world));
+fn a_file_or_held_message_that_was_queued_at_erasure_stays_erased() {
+    for queued in [download(), Download { cid: Download::held_cid("c"), ..download() }] {
+        let mut world = world();
+        world.apply(change(1, ChannelChange::QueueDownload(queued)));
+        let (device, cid) = (admission::DEVICE_QUEUED.into(), "c".into());
+        world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
+        let is_erased = |world: &World| world.shard.inbound_state(&world.rows, session(1), "c").unwrap().is_erased;
+        assert!(!is_erased(&world));
+        world.apply(close(1, Party::System));
+        world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+        world.apply(link(1));
+        assert!(is_erased(&world) && link_of(&world).is_none_or(|link| link.downloads.is_empty()));
+    }
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Decides whether a message from a platform or a mail server is stored, before anything about its sender is written.
-//! Invariant: a message is stored, refused temporarily, or left out with a reason. One that was erased stays erased when
-//! it is delivered again.
+//! Invariant: a message is stored, held, refused temporarily, or left out with a reason. One that was erased stays
+//! erased when it is delivered again.
 
 use crate::inbound::{derive_cid, derive_visitor_id, open, propose};
-use crate::{Account, Sender};
+use crate::{Account, LeftOut, Sender};
 use host::{Error, Host, Visitor};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -13,22 +13,6 @@ use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
 use proto::peer::ShardReply;
 
 const DAY_MS: u64 = 86_400_000;
-
-/// A message that did not become part of a conversation. It holds nothing that the sender wrote.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeftOut {
-    pub reason: String,
-    /// The sender's session. `None`: there is no sender to whom we could reply.
-    pub session: Option<SessionId>,
-    /// The note about it in that session.
-    pub seq: Option<u64>,
-}
-
-impl LeftOut {
-    pub fn without_sender(reason: impl Into<String>) -> LeftOut {
-        LeftOut { reason: reason.into(), session: None, seq: None }
-    }
-}
 
 /// What a visitor wrote.
 #[derive(Debug, Default)]
@@ -72,22 +56,22 @@ pub(crate) async fn admit(
     Ok(true)
 }
 
-/// Records in the sender's session that the message with this cid was left out, without opening a conversation. Agents
-/// get a note with `content`, or else one note a day for each reason.
+/// Records in the sender's session that a message was left out, without opening a conversation. Agents get a
+/// note with `content`, or else one note a day for each reason.
 /// # Errors
 /// A temporary failure: the message must be delivered again.
 pub(crate) async fn leave_out(
     host: &impl Host,
     (account, from): (&Account, &Sender),
-    (cid, state): (&str, &InboundState),
-    reason: String,
+    state: &InboundState,
+    left_out: LeftOut,
     content: Option<&str>,
 ) -> Result<LeftOut, Error> {
     // The link lets a supervisor find and erase the sender. An existing one keeps its thread.
     if !state.is_linked && unless_final(open(host, account, from).await)?.is_none() {
-        return Ok(LeftOut::without_sender(reason));
+        return Ok(left_out);
     }
-    let session = visitor_of(account, &from.user).session;
+    let (session, LeftOut { cid, reason, .. }) = (visitor_of(account, &from.user).session, &left_out);
     remember(host, session, DEVICE_LEFT_OUT, cid).await?;
     let (key, mut text) = match content {
         Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
@@ -101,7 +85,7 @@ pub(crate) async fn leave_out(
         Some(ShardReply::Sent { seq, .. }) => Some(seq),
         _ => None,
     };
-    Ok(LeftOut { reason, session: Some(session), seq })
+    Ok(LeftOut { session: Some(session), seq, ..left_out })
 }
 
 /// Adds a private note, once for each `key`. It opens no conversation.
@@ -139,7 +123,7 @@ fn parts(mut rest: &str) -> Vec<&str> {
 }
 
 /// Turns a final error into `None`.
-fn unless_final<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+pub(crate) fn unless_final<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Err(error) if !error.is_temporary() => Ok(None),
         result => result.map(Some),

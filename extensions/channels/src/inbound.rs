@@ -2,18 +2,20 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{LeftOut, Written, add_note, admit, leave_out, remember, visitor_of};
+use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
+pub use crate::event::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
+use crate::held::hold;
 use crate::wire::one_line;
-use crate::{Account, Client, Failure, Reference};
+use crate::{Account, Client, Failure, LeftOut, Reason, Reference};
 use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
-use host::{Error, Host, Response};
+use host::{Error, Host};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::bot::HandoffReason;
-use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download, FailureReason, ReplyAddress};
-use proto::model::notice::{Notice, SystemNote};
+use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download};
+use proto::model::notice::SystemNote;
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::pin::pin;
@@ -24,121 +26,6 @@ const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of files that are stored per message.
 const FILES_MAX: usize = 10;
 
-/// An authentic callback.
-#[derive(Debug, Default)]
-pub struct Inbound {
-    /// What the platform expects once the events are stored.
-    pub response: Response,
-    pub events: Vec<InboundEvent>,
-    /// Set if new messages must be fetched: the `hint` for `Platform::poll`.
-    pub poll: Option<String>,
-}
-
-/// Why a callback is not authentic, for admins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rejected(pub &'static str);
-
-/// The result of a poll.
-#[derive(Debug, Default)]
-pub struct Page {
-    pub events: Vec<InboundEvent>,
-    pub cursor: String,
-    pub has_more: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct InboundEvent {
-    /// The platform's id of the message, edit or recall. It must be the same in every delivery.
-    pub id: String,
-    pub from: Sender,
-    /// The platform's time, in milliseconds since 1970. 0: unknown.
-    pub at_ms: u64,
-    pub content: Content,
-}
-
-impl InboundEvent {
-    /// Stands for any message in a group chat.
-    pub fn in_group() -> InboundEvent {
-        let content = Content::Skipped("it was sent in a group, and only private chats are supported");
-        InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content }
-    }
-}
-
-/// The visitor that an event is about.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Sender {
-    /// The platform's permanent id of the user.
-    pub user: String,
-    pub to: ReplyAddress,
-    /// Such as `name`, `phone` and `language`. Empty values are skipped.
-    pub facts: Vec<(&'static str, String)>,
-}
-
-impl Sender {
-    /// A user whose id is also the address for replies.
-    pub fn new(user: impl Into<String>) -> Sender {
-        let user = user.into();
-        let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: true };
-        Sender { user, to, facts: Vec::new() }
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Content {
-    /// Each file becomes a message of its own, after the text.
-    Message {
-        text: String,
-        files: Vec<Media>,
-    },
-    /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
-    Unsupported(String),
-    /// Something that needs no reply, such as a reaction. It becomes a private note, and opens no conversation.
-    Remark(String),
-    /// A message that the channel does not accept. The account's page lists this reason, but not the sender.
-    Skipped(&'static str),
-    /// Changes the message with the id `target`.
-    Edit {
-        target: String,
-        text: String,
-    },
-    Recall {
-        target: String,
-    },
-    /// A reply that staff sent from the platform's own app.
-    Echo(String),
-    /// A private note in any session of the account's site, such as the result of an approval. It has no sender.
-    Note {
-        session: SessionId,
-        text: String,
-        /// Replaces the text in an end-to-end encrypted conversation.
-        notice: Notice,
-    },
-    Receipt {
-        target: Reference,
-        is_read: bool,
-    },
-    /// The platform could not deliver a message that it had accepted.
-    Failed {
-        target: Reference,
-        reason: FailureReason,
-        detail: String,
-    },
-}
-
-impl Content {
-    pub fn text(text: impl Into<String>) -> Content {
-        Content::Message { text: text.into(), files: Vec::new() }
-    }
-}
-
-/// A file at the platform.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Media {
-    /// Whatever `Platform::download` needs. It is stored, so it must not contain a secret.
-    pub id: String,
-    pub name: String,
-}
-
 /// The result of storing an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
@@ -147,6 +34,8 @@ pub enum Outcome {
     /// A new message that must get no automatic reply, such as an email from a group.
     StoredWithoutReply,
     Duplicate,
+    /// The message waits in its session, and is stored later.
+    Held,
     /// An edit, a recall, an echo, a remark, a note or a receipt.
     Applied,
     /// One of the site's messages was not delivered.
@@ -201,7 +90,16 @@ pub async fn change(
 /// Stores an event.
 /// # Errors
 /// A temporary failure: the platform must deliver the event again.
-pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEvent) -> Result<Outcome, Error> {
+pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
+    store_event(host, client, event, false).await
+}
+
+pub(crate) async fn store_event(
+    host: &impl Host,
+    client: &Client<'_>,
+    mut event: InboundEvent,
+    is_held: bool,
+) -> Result<Outcome, Error> {
     if host.takeover(visitor_of(client.account, &event.from.user).session).has_erased(event.at_ms) {
         return Ok(Outcome::Duplicate);
     }
@@ -228,7 +126,7 @@ pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEven
             };
         }
     };
-    Box::pin(store_message(host, client, event, written)).await
+    Box::pin(store_message(host, client, event, written, is_held)).await
 }
 
 async fn store_message(
@@ -236,15 +134,22 @@ async fn store_message(
     client: &Client<'_>,
     event: InboundEvent,
     written: Option<Written>,
+    is_held: bool,
 ) -> Result<Outcome, Error> {
     let (account, from, cid) = (client.account, event.from.clone(), derive_cid(&event.id));
     let (visitor, age_ms) = (visitor_of(account, &from.user), host.now_ms().saturating_sub(event.at_ms));
     let is_last_delivery = account.platform.spec().last_delivery_ms.is_some_and(|last_ms| age_ms >= last_ms);
+    let last_delivery = (is_last_delivery && !is_held).then(|| event.clone());
     let may_be_answered = host.takeover(visitor.session).follows(event.at_ms);
     let mut state = host.find_message(visitor.session, &cid).await?;
+    // Only erasure removes the link of a held message.
+    if is_held && !state.is_linked {
+        return Ok(Outcome::Duplicate);
+    }
     // A remark creates no customer, so it cannot bring back one who was erased.
     if matches!(event.content, Content::Remark(_)) && !state.is_linked {
-        return Ok(Outcome::LeftOut(LeftOut::without_sender("it is a reaction or a notice from an unknown user")));
+        let reason = "it is a reaction or a notice from an unknown user";
+        return Ok(Outcome::LeftOut(LeftOut::new(&cid, Reason::UnknownUser, reason)));
     }
     // An edit that arrived before its original is stored under the original's cid.
     if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
@@ -258,18 +163,27 @@ async fn store_message(
         if !is_admitted {
             return Ok(Outcome::Duplicate);
         }
-        open(host, account, &from).await?;
+        if !is_held {
+            open(host, account, &from).await?;
+        }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
         Box::pin(try_store(host, client, event, earlier)).await
     };
     let stored: Result<Outcome, Error> = stored.await;
-    match stored {
-        Ok(Outcome::Stored(_)) if may_be_answered => Ok(Outcome::StoredWithoutReply),
-        Err(error) if !error.is_temporary() || is_last_delivery && !error.is_outage() => {
-            leave_out(host, (account, &from), (cid.as_str(), &state), error.detail, None).await.map(Outcome::LeftOut)
-        }
-        result => result,
+    let error = match stored {
+        Ok(Outcome::Stored(_)) if may_be_answered => return Ok(Outcome::StoredWithoutReply),
+        Err(error) if !error.is_temporary() || last_delivery.is_some() && !error.is_outage() => error,
+        result => return result,
+    };
+    if let Some(event) = last_delivery.filter(|_| error.is_temporary())
+        && Box::pin(hold(host, account, event)).await?
+    {
+        return Ok(Outcome::Held);
     }
+    if is_held && host.find_message(visitor.session, &cid).await?.is_erased {
+        return Ok(Outcome::Duplicate);
+    }
+    leave_out(host, (account, &from), &state, LeftOut::refused(&cid, &error), None).await.map(Outcome::LeftOut)
 }
 
 /// The session of a message's sender must be open. `earlier` is the device of an earlier delivery, because a session
@@ -306,7 +220,7 @@ async fn try_store(
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
         Content::Remark(text) => add_note(host, account.site, session, &id, text).await.map(|_| Outcome::Applied),
-        Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::without_sender(reason))),
+        Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::new(&id, Reason::Group, reason))),
         Content::Edit { target, text } => {
             let edit =
                 ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: Some(text.clone()) };
@@ -412,6 +326,7 @@ pub async fn store_file(
     let (text, attachments) = match stored {
         Ok(attachment) => (String::new(), vec![attachment]),
         Err(error) if error.is_temporary() => return Err(error),
+        Err(error) if file.is_held() => (format!("[A message could not be stored: {}]", error.detail), Vec::new()),
         Err(error) => (format!("[The file {} could not be stored: {}]", file.name, error.detail), Vec::new()),
     };
     let sent = send_with_handoff(host, session, file.cid.clone(), text, attachments).await;

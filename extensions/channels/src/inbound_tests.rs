@@ -73,9 +73,10 @@ fn only_a_temporary_failure_is_an_error() {
     deliver(&fixture, "m1", 0, photo("")).unwrap();
     assert!(messages(&fixture)[0].starts_with("channel-direct [The file a.png could not be stored"));
     fixture.host.state().moderation_error = Some(Error::new(403, "blocked"));
-    let left_out = LeftOut { reason: "blocked".into(), session: Some(fixture.host.state().links[0].0), seq: Some(2) };
+    let session = Some(fixture.host.state().links[0].0);
     for id in ["m2", "m3"] {
-        assert_eq!(deliver(&fixture, id, 0, Content::text("hi")), Ok(Outcome::LeftOut(left_out.clone())));
+        let left_out = LeftOut { session, seq: Some(2), ..LeftOut::new(&derive_cid(id), Reason::Blocked, "blocked") };
+        assert_eq!(deliver(&fixture, id, 0, Content::text("hi")), Ok(Outcome::LeftOut(left_out)));
     }
     assert!(messages(&fixture)[1].contains("A message was refused: blocked."));
     fixture.host.state().moderation_error = Some(Error::new(503, "no leader"));
@@ -169,20 +170,6 @@ fn a_message_that_is_delivered_again_after_a_restore_keeps_its_device() {
         (device.as_str() != DEVICE).then(|| Err(Error::new(503, "another device would store it again")))
     }));
     assert_eq!(deliver(&fixture, "m1", 1_500, Content::text("hi")), Ok(Outcome::Duplicate));
-}
-
-#[test]
-fn a_message_that_its_platform_does_not_deliver_again_is_left_out() {
-    for (platform, age_ms, is_left_out) in
-        [("wechat", 0, true), ("feishu", 15_000, false), ("feishu", 25_000_000, true), ("whatsapp", 25_000_000, false)]
-    {
-        let fixture = Fixture::new(platform, &[]);
-        fixture.host.state().now_ms = 1 + age_ms;
-        fixture.host.state().moderation_error = Some(Error::new(429, "too fast"));
-        let result = deliver(&fixture, "m1", 1, Content::text("hi"));
-        let result = result.map(|outcome| matches!(outcome, Outcome::LeftOut(_))).map_err(|error| error.status);
-        assert_eq!(result, if is_left_out { Ok(true) } else { Err(429) }, "{platform}");
-    }
 }
 
 #[test]

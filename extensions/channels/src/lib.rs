@@ -6,8 +6,12 @@ mod platform;
 pub mod platforms;
 
 mod admission;
+mod event;
+/// Messages that wait in their session.
+pub mod held;
 /// From a platform to a conversation.
 pub mod inbound;
+mod left_out;
 /// From a conversation to a platform.
 pub mod outbound;
 
@@ -20,8 +24,8 @@ pub mod testing;
 mod wire;
 
 pub use account::{Account, Settings};
-pub use admission::LeftOut;
 pub use client::{Client, TokenCache};
 pub use inbound::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
+pub use left_out::{LeftOut, Reason};
 pub use outbound::{Body, OutboundFile, Part, Reference};
 pub use platform::{Call, Failure, Field, Platform, Spec, TextUnit, Token};

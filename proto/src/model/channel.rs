@@ -15,6 +15,10 @@ pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
 pub const DEVICE_EMAIL: &str = "email";
 /// The device under which a session remembers the cids of the messages that were left out.
 pub const DEVICE_LEFT_OUT: &str = "left-out";
+/// The format version from which a session can hold messages. Earlier releases would take them for files.
+pub const HELD_SINCE: u16 = 5;
+/// The start of a held message's cid. The cids of files are hexadecimal.
+const HELD_PREFIX: &str = "held-";
 
 /// What a session knows about a message that a platform or a mail server delivers, and about its sender. The default
 /// describes a session that does not exist.
@@ -79,7 +83,7 @@ pub struct FailedSend {
     pub is_resent: bool,
 }
 
-/// A visitor's file that must still be copied from the platform.
+/// A visitor's file that must still be copied from the platform, or a held message: see [`Download::is_held`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Download {
     /// The cid of the message that the file becomes.
@@ -89,6 +93,18 @@ pub struct Download {
     pub name: String,
     /// When the platform announced it, in milliseconds since 1970.
     pub since_ms: u64,
+}
+
+impl Download {
+    /// The cid under which the message with this cid is held. It differs, because the message may queue a file.
+    pub fn held_cid(cid: &str) -> String {
+        format!("{HELD_PREFIX}{cid:.59}")
+    }
+
+    /// Whether `id` holds a whole message that waits for a rate limit or a filter, and that no filter has checked yet.
+    pub fn is_held(&self) -> bool {
+        self.cid.starts_with(HELD_PREFIX)
+    }
 }
 
 /// A change of a session's channel link. Each is idempotent.

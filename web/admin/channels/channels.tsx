@@ -2,7 +2,7 @@ import { EditableList } from '../components/editable-list.tsx'
 import { AccountSheet } from './account-sheet.tsx'
 import './channels.css'
 import { ACCOUNTS_PATH, type Account, type Accounts, accountPath } from './platforms.ts'
-import { LastError, LastMessage } from './status.tsx'
+import { LastError, LastMessage, RefusedCallbacks } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
 /** If an error persists, a retry reports it again within this time. */
@@ -44,6 +44,7 @@ function AccountRow({ account }: { account: Account }) {
       </p>
       {on && <LastMessage account={account} />}
       <LastError account={account} />
+      <RefusedCallbacks account={account} />
     </div>
   )
 }

@@ -3,24 +3,26 @@ import type { SiteSchema } from '../../api/schemas.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { useResource } from '../site/use-site.ts'
 import type { Account } from './platforms.ts'
+import { reasonKey } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
 
 /** Each row loads its sender, so the list grows by this many at a time. */
 const PAGE_ROWS = 5
 
 /** The incoming messages that did not become part of a conversation. */
-export function LeftOut({ account: { left_out } }: { account: Account }) {
+export function LeftOut({ account: { left_out, left_out_dropped } }: { account: Account }) {
   const t = useChannelWords()
   const [shown, setShown] = useState(PAGE_ROWS)
   // A node of an earlier release does not return the list.
-  if (!left_out?.length) return null
+  if (!left_out?.length && !left_out_dropped) return null
   return (
     <div class="channel-failures">
       <h3>{t('channel_account.left_out')}</h3>
       <p class="muted">{t('channel_account.left_out_hint')}</p>
+      {left_out_dropped > 0 && <p>{t('channel_account.left_out_dropped', { n: left_out_dropped })}</p>}
       <ul class="rows">
         {left_out.slice(0, shown).map(entry => (
-          <Row key={entry.session ?? entry.reason} entry={entry} />
+          <Row key={`${entry.session ?? entry.code} ${entry.at_ms}`} entry={entry} />
         ))}
       </ul>
       {left_out.length > shown && (
@@ -34,14 +36,15 @@ export function LeftOut({ account: { left_out } }: { account: Account }) {
   )
 }
 
-function Row({ entry: { session, seq, at_ms, reason } }: { entry: SiteSchema<'ChannelLeftOut'> }) {
+function Row({ entry: { session, seq, at_ms, code, reason } }: { entry: SiteSchema<'ChannelLeftOut'> }) {
   const t = useChannelWords()
   const sender = useResource<SiteSchema<'Conversation'>>(session ? `conversations/${session}` : null).value
   return (
     <li>
       <div>
         {sender?.link && <b>{sender.link.address}</b>}
-        <p lang="en">{reason}</p>
+        <p>{t(reasonKey(code))}</p>
+        {reasonKey(code) === 'left_out.other' && <p lang="en">{reason}</p>}
         <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
       </div>
       {session && (

@@ -7,12 +7,24 @@ import { TextField } from '../components/form.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
+import { lastMessage } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
 
-export function LastMessage({ account: { received_ms } }: { account: Account }) {
+export function LastMessage({ account }: { account: Account }) {
   const t = useChannelWords()
-  const time = received_ms && timeFormats(t.locale).ago(received_ms, t('now'))
-  return <p class="muted">{time ? t('channel_account.received', { time }) : t('channel_account.waiting')}</p>
+  const { key, at_ms } = lastMessage(account)
+  return <p class="muted">{t(key, { time: at_ms ? timeFormats(t.locale).ago(at_ms, t('now')) : '' })}</p>
+}
+
+export function RefusedCallbacks({ account: { refused_callbacks: refused } }: { account: Account }) {
+  const t = useChannelWords()
+  if (!refused) return null
+  const ago = (at_ms: number) => timeFormats(t.locale).ago(at_ms, t('now'))
+  return (
+    <p class="hint error">
+      {t('channel_account.refused', { n: refused.count, first: ago(refused.since_ms), last: ago(refused.at_ms) })}
+    </p>
+  )
 }
 
 export function LastError({ account: { error } }: { account: Account }) {

@@ -4,7 +4,8 @@ import { type Account, type Accounts, FIELDS, newDraft } from '../channels/platf
 /** An account as the API returns it: with the names of its secrets, but not their values. */
 export function savedAccount(name: string, body: Partial<Account>): Account {
   const status = { callback_path: `/v1/channels/pinemoss/${name}`, received_ms: null, error: null, failures: [] }
-  const account = { ...newDraft('wechat'), name, ...status, left_out: [], secrets: [], fields: {}, ...body }
+  const leftOut = { left_out: [], left_out_dropped: 0, refused_callbacks: null }
+  const account = { ...newDraft('wechat'), name, ...status, ...leftOut, secrets: [], fields: {}, ...body }
   const secrets: string[] = FIELDS[account.platform].filter(field => field.isSecret).map(field => field.name)
   const fields = Object.entries(account.fields).filter(([field]) => !secrets.includes(field))
   return { ...account, secrets, fields: Object.fromEntries(fields) as Account['fields'] }
@@ -20,7 +21,9 @@ export const channelAccounts: Accounts = {
       fields: { app_id: 'wx0123456789abcdef' },
       error: { at_ms, detail: 'add 203.0.113.7 to the IP allowlist' },
       failures: [{ session: 's1', seq: 5, at_ms, detail: 'the reply window has closed' }],
-      left_out: [{ session: null, seq: null, at_ms, reason: 'the message has no sender' }],
+      left_out: [{ session: null, seq: null, at_ms, code: 'no_sender', reason: 'the message has no sender' }],
+      left_out_dropped: 12,
+      refused_callbacks: { count: 3, since_ms: at_ms - 60_000, at_ms },
     }),
     savedAccount('support', { platform: 'email', on: false, fields: { address: 'support@pinemoss.example' } }),
   ],

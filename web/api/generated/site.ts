@@ -279,10 +279,12 @@ export interface components {
             };
             readonly handoff_text: string;
             readonly left_out: readonly components["schemas"]["ChannelLeftOut"][];
+            readonly left_out_dropped: number;
             readonly name: string;
             readonly on: boolean;
             readonly platform: components["schemas"]["ChannelName"];
             readonly received_ms?: number | null;
+            readonly refused_callbacks?: components["schemas"]["ChannelRefusals"] | null;
             readonly secrets: readonly string[];
             readonly use_proxy: boolean;
         };
@@ -313,6 +315,7 @@ export interface components {
         };
         readonly ChannelLeftOut: {
             readonly at_ms: number;
+            readonly code: string;
             readonly reason: string;
             readonly seq?: number | null;
             readonly session?: string | null;
@@ -332,6 +335,11 @@ export interface components {
             readonly text_unit: string;
         };
         readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
+        readonly ChannelRefusals: {
+            readonly at_ms: number;
+            readonly count: number;
+            readonly since_ms: number;
+        };
         readonly ChannelTest: {
             readonly error?: string | null;
             readonly ok: boolean;

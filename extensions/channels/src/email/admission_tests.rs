@@ -61,13 +61,34 @@ fn own_emails_and_reports_are_left_out_without_a_session() {
     let fixture = fixture();
     let mut notification = with_headers("From: chat@desk.example\nX-Auto-Response-Suppress: All");
     notification.ignore_notification_from("chat@desk.example");
-    for email in
-        [with_headers(&format!("From: {MAILBOX}")), with_headers("From: mailer-daemon@mx.example"), notification]
-    {
+    let reply = with_headers(&format!("From: {MAILBOX}\nX-Everdesk-ID: 1@shop.example"));
+    for email in [reply, with_headers("From: mailer-daemon@mx.example"), notification] {
         assert!(matches!(accept_after(&fixture, &[], email), Arrival::Ignored(LeftOut { session: None, .. })));
     }
     assert!(matches!(accept_after(&fixture, &[], with_headers("From: nobody")), Arrival::Refused(_, 400)));
     assert!(fixture.host.state().links.is_empty());
+}
+
+#[test]
+fn an_email_forwarded_from_the_mailbox_or_a_group_keeps_its_text() {
+    let forward = "FYI\n\n---------- Forwarded message ---------\nFrom: Mia <mia@home.example>\n\nMy mug is broken";
+    for headers in [format!("From: {MAILBOX}"), "From: help@shop.example\nList-Post: <mailto:help@shop.example>".into()]
+    {
+        let (fixture, raw) = (fixture(), format!("{headers}\nSubject: Mug\n\n{forward}"));
+        for _ in 0..2 {
+            let arrival = accept_after(&fixture, &[], Incoming::read(raw.clone().into()).unwrap());
+            let Arrival::Ignored(LeftOut { code, session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
+            assert_eq!((code, seq), (Reason::OwnAddress, Some(1)));
+        }
+        let stored = stored(&fixture);
+        assert!(stored.len() == 1 && stored[0].starts_with("note: ") && stored[0].contains("is broken"), "{stored:?}");
+    }
+}
+
+#[test]
+fn a_groups_email_finds_its_mailbox_by_delivered_to() {
+    let email = with_headers(&format!("From: mia@home.example\nTo: help@shop.example\nDelivered-To: {MAILBOX}"));
+    assert_eq!(email.find_recipient_mailbox(&["sales@shop.example".into(), MAILBOX.into()]), Some(1));
 }
 
 #[test]

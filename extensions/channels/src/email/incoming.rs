@@ -7,7 +7,7 @@ use super::headers::address;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
 use super::reply::{automatic, automatic_reply_or_bulk, recipients, reply_address};
-use super::reply_address::is_same_mailbox;
+use super::reply_address::{Signed, is_same_mailbox};
 use super::thread::Thread;
 use crate::{Reference, wire};
 use bytes::Bytes;
@@ -32,6 +32,9 @@ pub struct Incoming {
     pub is_relayed: bool,
     /// The address in `From`, in lower case. `None`: nobody can reply to it.
     pub(super) from: Option<String>,
+    /// The address under which the text is kept if there is no contact. `None` for reports and for Everdesk's own
+    /// emails, because erasing their customer would miss such a copy.
+    pub(super) forwarder: Option<String>,
     /// Best first.
     pub(super) contacts: Vec<Contact>,
     /// Whether the email has the header with which Everdesk marks its notifications.
@@ -67,11 +70,14 @@ impl Incoming {
         // A report quotes an email to a customer, so it must not be stored under another sender.
         let is_report = is_daemon || email.media_type() == ("multipart", "report");
         let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
+        let is_ours =
+            suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
             received_ms: 0,
             is_relayed: is_marked || contact::is_from_group(&email),
+            forwarder: from.clone().filter(|from| !is_report && !is_ours && Signed::parse(from).is_none()),
             from,
             contacts: if is_report { Vec::new() } else { contact::candidates(&email) },
             suppresses_replies,
@@ -86,7 +92,7 @@ impl Incoming {
     /// Leaves the email out if it is a notification from the cluster's own mailer, which has this address.
     pub fn ignore_notification_from(&mut self, mailer: &str) {
         if self.suppresses_replies && self.from.as_ref().is_some_and(|from| from.eq_ignore_ascii_case(mailer)) {
-            (self.automatic, self.contacts) = (Some(SUPPRESS_HEADER), Vec::new());
+            (self.automatic, self.contacts, self.forwarder) = (Some(SUPPRESS_HEADER), Vec::new(), None);
         }
     }
 

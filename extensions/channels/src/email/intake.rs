@@ -2,15 +2,16 @@
 //! Invariant: the mailbox and the contact alone select the session, and replies go only to that contact. So no header
 //! can reach a web visitor, or redirect another customer's replies.
 
+use super::contact::Contact;
 use super::delivery::{Stored, add_note, admit_email, message_cid, store};
 use super::headers::one_line;
 use super::incoming::{Bounce, Incoming};
 use super::reply_body::{Content, content_of};
 use super::reply_text::SentText;
 use super::thread::Thread;
-use crate::admission::{LeftOut, leave_out, visitor_of};
+use crate::admission::{leave_out, visitor_of};
 use crate::inbound::{self, Outcome, derive_cid};
-use crate::{Account, Sender, outbound, wire};
+use crate::{Account, LeftOut, Reason, Sender, outbound, wire};
 use host::{Error, Host};
 use proto::client::limits::{ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
 use proto::ids::SessionId;
@@ -28,6 +29,7 @@ const EMAILS_PER_HOUR_MAX: usize = 20;
 const HOUR_MS: u64 = 3_600_000;
 /// The conversation attribute with the subject.
 const SUBJECT: &str = "subject";
+const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
 
 /// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,30 +47,33 @@ pub enum Arrival {
 /// # Errors
 /// A temporary failure: deliver the email again.
 pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_from: &str) -> Result<Arrival, Error> {
+    let cid = message_cid(&email.id, 0);
     if let Some(bounce) = &email.bounce {
-        return mark_failed(host, account, bounce).await;
+        return mark_failed(host, account, bounce, &cid).await;
     }
-    let Some(contact) = email.contact([account.get("address"), sent_from]) else {
-        let own = "the channel's own address or a group sent this email, and it names no other sender";
+    let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
+    let Some(contact) = email.contact([account.get("address"), sent_from]).or_else(forwarder) else {
         return Ok(match (email.automatic, &email.from) {
-            (Some(header), _) => Arrival::Ignored(LeftOut::without_sender(automatic_reason(header))),
-            (None, Some(_)) => Arrival::Ignored(LeftOut::without_sender(own)),
+            (Some(header), _) => Arrival::Ignored(automatic(&cid, header)),
+            (None, Some(_)) => Arrival::Ignored(LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT)),
             (None, None) => {
-                Arrival::Refused(LeftOut::without_sender("the email has no sender to which we can reply"), 400)
+                let reason = "the email has no sender to which we can reply";
+                Arrival::Refused(LeftOut::new(&cid, Reason::NoSender, reason), 400)
             }
         });
     };
-    let (user, cid) = (contact.address, message_cid(&email.id, 0));
+    let user = contact.address;
     let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: false };
     let sender = Sender { facts: vec![("email", user.clone()), ("name", contact.name)], user, to };
     let session = visitor_of(account, &sender.user).session;
     if host.takeover(session).has_erased(email.received_ms) {
-        return Ok(Arrival::Ignored(LeftOut::without_sender("the sender was erased after this email arrived")));
+        let reason = "the sender was erased after this email arrived";
+        return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
     }
     let state = host.find_message(session, &cid).await?;
     match Box::pin(admit_and_store(host, (account, &sender), &state, email, sent_from)).await {
         Err(error) if !error.is_temporary() => {
-            let left_out = leave_out(host, (account, &sender), (cid.as_str(), &state), error.detail, None).await?;
+            let left_out = leave_out(host, (account, &sender), &state, LeftOut::refused(&cid, &error), None).await?;
             Ok(Arrival::Refused(left_out, error.status))
         }
         result => result,
@@ -93,12 +98,16 @@ async fn admit_and_store(
     if !admit_email(host, visitor, state, &email.thread.subject, &mut content).await? {
         return Ok(match &state.earlier {
             Some((_, seq)) => Arrival::Message(session, Stored { seq: *seq, dup: true }),
-            None => Arrival::Ignored(LeftOut::without_sender("the sender was erased after an earlier delivery")),
+            None => {
+                Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, "the sender was erased after an earlier delivery"))
+            }
         });
     }
-    if let Some(header) = email.automatic {
-        let (reason, text) = (automatic_reason(header), summary(&email, &content));
-        let left_out = leave_out(host, (account, sender), (cid.as_str(), state), reason, Some(text.as_str())).await?;
+    let has_contact = email.contact([account.get("address"), sent_from]).is_some();
+    let own = || (!has_contact).then(|| LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT));
+    if let Some(left_out) = email.automatic.map(|header| automatic(&cid, header)).or_else(own) {
+        let text = summary(&email, &content);
+        let left_out = leave_out(host, (account, sender), state, left_out, Some(text.as_str())).await?;
         return Ok(Arrival::Ignored(left_out));
     }
     let mut subject = email.thread.subject.clone();
@@ -136,15 +145,16 @@ async fn admit_and_store(
     Ok(Arrival::Message(session, stored))
 }
 
-fn automatic_reason(header: &str) -> String {
-    format!("the header {header} marks this email as automatic")
+fn automatic(cid: &str, header: &str) -> LeftOut {
+    LeftOut::new(cid, Reason::Automatic, format!("the header {header} marks this email as automatic"))
 }
 
 /// What agents see of an email that was left out.
 fn summary(email: &Incoming, content: &Content) -> String {
     let files: String =
         content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
-    format!("Subject: {}\n{files}\n{}", email.thread.subject, content.text)
+    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
+    format!("Subject: {}\n{files}\n{}{omissions}", email.thread.subject, content.text)
 }
 
 fn unverified_text(email: &Incoming, is_from: bool) -> String {
@@ -233,7 +243,7 @@ async fn set_subject(
 }
 
 /// Only a bounce with the exact Message-ID counts, which a stranger cannot guess.
-async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Arrival, Error> {
+async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce, cid: &str) -> Result<Arrival, Error> {
     let (session, state) = (bounce.session, host.find_message(bounce.session, "").await?);
     let events = history(host, account, session, &state).await?;
     let delivery =
@@ -255,7 +265,8 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         }
     }
     if outcomes.is_empty() {
-        return Ok(Arrival::Ignored(LeftOut::without_sender("this email is a bounce that matches no sent message")));
+        let reason = "this email is a bounce that matches no sent message";
+        return Ok(Arrival::Ignored(LeftOut::new(cid, Reason::Bounce, reason)));
     }
     Ok(Arrival::Bounce(outcomes))
 }

@@ -206,6 +206,23 @@ fn only_the_sender_selects_the_conversation() {
 }
 
 #[test]
+fn two_customers_of_one_form_get_their_own_sessions_and_replies() {
+    let (fixture, customers) = (fixture(), ["mia@home.example", "noa@work.example"]);
+    for customer in customers {
+        let raw = format!("From: forms@shop.example\r\nReply-To: {customer}\r\n\r\nHello");
+        accept_after(&fixture, &[], Incoming::read(raw.into()).unwrap());
+    }
+    let links = fixture.host.state().links.clone();
+    assert!(links.len() == 2 && links[0].0 != links[1].0, "{links:?}");
+    for ((_, to), customer) in links.into_iter().zip(customers) {
+        let mut work = work(&[(Party::Agent(AgentId(1)), 0, "Hi")]);
+        work.link.to = to;
+        let (raw, _) = reply(&work, MAILBOX, vec![]);
+        assert!(raw.contains(&format!("To: {customer}")) && !raw.contains("forms@"), "{raw}");
+    }
+}
+
+#[test]
 fn replies_within_30s_are_batched_into_one_threaded_email() {
     let agent = Party::Agent(AgentId(1));
     let work = work(&[(agent, 0, "One"), (Party::System, 29_000, "Two"), (agent, 31_000, "Three")]);

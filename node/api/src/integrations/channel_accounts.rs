@@ -11,6 +11,7 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::channels::accounts::{self, LiveAccount, key_of};
+use node_services::channels::refusals::{self, ChannelRefusals};
 use node_services::channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
@@ -87,8 +88,12 @@ pub struct ChannelAccount {
     error: Option<ChannelError>,
     /// The messages that were not delivered, newest first.
     failures: Vec<ChannelFailure>,
-    /// The last incoming message of each sender that was refused or ignored, newest first.
+    /// The incoming messages that were refused or ignored, newest first. A site lists up to 500.
     left_out: Vec<ChannelLeftOut>,
+    /// At least this many older entries were dropped from `left_out` to make room.
+    left_out_dropped: u64,
+    /// The callbacks that were not accepted recently, such as during an outage. Null after 7 days without one.
+    refused_callbacks: Option<ChannelRefusals>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -298,6 +303,8 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         error: statuses.get(&name, "error"),
         failures: statuses.failures(&format!("{name}/")).into_iter().map(|(_, failure)| failure).collect(),
         left_out: statuses.left_out(&format!("{name}/")).into_iter().map(|(_, entry)| entry).collect(),
+        left_out_dropped: statuses.get(&name, "dropped").unwrap_or(0),
+        refused_callbacks: refusals::recent(statuses, &name),
         name,
     })
 }

@@ -119,6 +119,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_email_received_total", Unit::Count, "Inbound emails, by result"),
     (Counter, "chat_channel_messages_total", Unit::Count, "Messages of channels, by platform, direction and result"),
     (Counter, "chat_channel_callbacks_rejected_total", Unit::Count, "Channel callbacks without a valid signature"),
+    (Counter, "chat_channel_callbacks_refused_total", Unit::Count, "Authentic callbacks that were not accepted"),
     (Histogram, "chat_channel_callback_seconds", Unit::Seconds, "Time until a channel's callback is answered"),
     (Counter, "chat_email_given_up_total", Unit::Count, "Emails abandoned as undeliverable"),
     (Counter, "chat_email_missed_total", Unit::Count, "Events that expired before the email worker processed them"),

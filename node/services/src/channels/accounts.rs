@@ -36,8 +36,22 @@ pub struct LiveAccount {
     pub callbacks: Semaphore,
     /// One poll runs at a time.
     pub polls: Semaphore,
+    /// One message at a time is added to the list of left-out ones.
+    pub listing: Semaphore,
+    pub refused: Mutex<RefusedCallbacks>,
     /// When this node last wrote each status item.
     pub reported: Mutex<BTreeMap<&'static str, Instant>>,
+}
+
+/// The authentic callbacks that this node has not accepted.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RefusedCallbacks {
+    pub count: u64,
+    /// The times of the first and the last one, in milliseconds since 1970.
+    pub since_ms: u64,
+    pub at_ms: u64,
+    /// Whether a task is writing these numbers to the account's status.
+    pub is_saving: bool,
 }
 
 impl Deref for LiveAccount {
@@ -64,6 +78,8 @@ impl LiveAccount {
             calls: Semaphore::new(CALLS_MAX),
             callbacks: Semaphore::new(CALLBACKS_MAX),
             polls: Semaphore::new(1),
+            listing: Semaphore::new(1),
+            refused: Mutex::default(),
             reported: Mutex::default(),
         })
     }

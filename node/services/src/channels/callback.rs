@@ -3,6 +3,7 @@
 //! messages are acknowledged.
 
 use super::accounts::{self, LiveAccount};
+use super::refusals::Attempt;
 use super::{polling, receive, status};
 use crate::app::App;
 use crate::http::extractors::read_body;
@@ -68,6 +69,7 @@ async fn callback(
     let request = convert(&request, body).ok_or_else(|| Problem::bad_request("the request is malformed"))?;
     let verified = verify(&app, accounts, &request)?;
     drop(request);
+    let attempt = Attempt::new(&app, verified.iter().map(|(account, _)| account.clone()).collect());
     let mut response = host::Response::default();
     // Accounts of one app share their secrets, and each takes the events that are meant for it.
     for (account, inbound) in verified {
@@ -75,6 +77,7 @@ async fn callback(
         let kind = account.platform.spec().name;
         metrics::histogram!("chat_channel_callback_seconds", "kind" => kind).record(started.elapsed().as_secs_f64());
     }
+    attempt.accept();
     let media = response.headers().get("content-type").and_then(|media| media.to_str().ok()).unwrap_or("text/plain");
     let mut answer = HttpResponse::build(StatusCode::from_u16(response.status().as_u16()).unwrap_or(StatusCode::OK));
     answer.content_type(media).insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"));

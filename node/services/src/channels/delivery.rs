@@ -1,5 +1,5 @@
-//! Sends the queued messages of the shards that this node leads to their platforms, and downloads the files that a
-//! callback did not have time to fetch.
+//! Sends the queued messages of the shards that this node leads to their platforms, downloads the files that a
+//! callback did not have time to fetch, and stores held messages.
 //! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
 //! repeats at most that part.
 
@@ -12,7 +12,7 @@ use crate::extensions::NodeHost;
 use actix_web::web::Data;
 use channels::inbound::Outcome;
 use channels::outbound::{Piece, Step, next_step};
-use channels::{Body, Failure, LeftOut, Media, OutboundFile, Part, inbound};
+use channels::{Body, Failure, LeftOut, Media, OutboundFile, Part, held, inbound};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::{Shard, now_ms};
@@ -21,7 +21,7 @@ use node_base::leader_tasks::LeaderTasks;
 use node_sockets::calls::meta::catch_up;
 use proto::ids::{Epoch, SessionId};
 use proto::log::command::Command;
-use proto::model::channel::{ChannelChange, FailureReason};
+use proto::model::channel::{ChannelChange, Download, FailureReason};
 use proto::peer::ShardReply;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -81,10 +81,13 @@ impl Worker {
                 Ok(_) => return,
                 Err(error) => return self.shard.unreadable(&error),
             };
-            let account = self.account(&work).await;
-            let result = match task {
-                ChannelTask::Send => Box::pin(self.send(account.as_deref(), &work)).await,
-                ChannelTask::Download => Box::pin(self.download(account.as_deref(), &work)).await,
+            // Held messages come first, because a file can fail for a day.
+            let held = work.link.downloads.iter().find(|entry| task == ChannelTask::Download && entry.is_held());
+            let account = self.account(&work, held.is_some()).await;
+            let result = match (task, account.as_deref().zip(held)) {
+                (_, Some((account, entry))) => Box::pin(self.release(account, &work, entry)).await,
+                (ChannelTask::Send, None) => Box::pin(self.send(account.as_deref(), &work)).await,
+                (ChannelTask::Download, None) => Box::pin(self.download(account.as_deref(), &work)).await,
             };
             let (Err(failure), Some(account)) = (result, account) else {
                 pause_ms = PAUSE_MS_MIN;
@@ -98,9 +101,11 @@ impl Worker {
         }
     }
 
-    /// `None`: the account is off or was deleted.
-    async fn account(&self, work: &ChannelWork) -> Option<Arc<LiveAccount>> {
-        let find = || accounts::find(&self.app, work.site, &work.link.account).filter(|account| account.settings.on);
+    /// `None`: the account was deleted, or is off although it must be on.
+    async fn account(&self, work: &ChannelWork, may_be_off: bool) -> Option<Arc<LiveAccount>> {
+        let find = || {
+            accounts::find(&self.app, work.site, &work.link.account).filter(|account| may_be_off || account.settings.on)
+        };
         if find().is_none() {
             catch_up(&self.app).await;
         }
@@ -204,6 +209,20 @@ impl Worker {
         Ok(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices })
     }
 
+    /// Stores a held message. The account may have been turned off after it accepted the message.
+    /// # Errors
+    /// It must be tried again.
+    async fn release(&self, account: &LiveAccount, work: &ChannelWork, entry: &Download) -> Result<(), Failure> {
+        let host = NodeHost(self.app.clone());
+        let stored = match Box::pin(held::release(&host, &account.client(&host), self.session, entry)).await {
+            Ok(outcome) => Box::pin(record(&self.app, account, outcome)).await,
+            Err(error) => Err(error),
+        };
+        stored.map_err(|error| Failure::retry(format!("a message is waiting: {}", error.detail)))?;
+        self.log(work, ChannelChange::Downloaded { cid: entry.cid.clone() }).await;
+        Ok(())
+    }
+
     /// Copies the first waiting file.
     /// # Errors
     /// It must be tried again.
@@ -227,7 +246,7 @@ impl Worker {
         };
         let stored = match inbound::store_file(&host, work.site, self.session, file, downloaded).await {
             Err(error) if !error.is_temporary() => {
-                let left_out = LeftOut { reason: error.detail, session: Some(self.session), seq: None };
+                let left_out = LeftOut { session: Some(self.session), ..LeftOut::refused(&file.cid, &error) };
                 Box::pin(record(&self.app, account, Outcome::LeftOut(left_out))).await
             }
             stored => stored.map(drop),

@@ -9,6 +9,7 @@ mod delivery;
 pub mod email;
 mod polling;
 mod receive;
+pub mod refusals;
 pub mod status;
 
 pub use callback::{configure, open_routes};

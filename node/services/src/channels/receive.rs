@@ -1,12 +1,12 @@
 //! Stores the events of a callback or a poll, and counts them.
 
 use super::accounts::LiveAccount;
-use super::status;
+use super::{refusals, status};
 use crate::app::App;
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
-use channels::InboundEvent;
 use channels::inbound::{self, Outcome};
+use channels::{InboundEvent, LeftOut, Reason};
 use host::{Error, Host};
 use node_sockets::calls::sessions;
 use proto::ids::SessionId;
@@ -27,7 +27,13 @@ pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<Inbou
             continue;
         }
         match inbound::store(&host, &client, event).await {
-            Ok(outcome) => Box::pin(record(app, account, outcome)).await?,
+            Ok(outcome) => {
+                // The sender must not take it as accepted, although the platform may not retry.
+                if let Outcome::LeftOut(LeftOut { code: Reason::NotHeld, reason, .. }) = &outcome {
+                    result = Err(Error::new(503, reason.as_str()));
+                }
+                Box::pin(record(app, account, outcome)).await?;
+            }
             Err(error) if error.is_outage() => return Err(error),
             Err(error) => {
                 report_deferred(app, account, &error);
@@ -56,7 +62,8 @@ pub async fn record(app: &Data<App>, account: &LiveAccount, outcome: Outcome) ->
             "stored"
         }
         Outcome::Duplicate => "duplicate",
-        Outcome::Applied => return Ok(()),
+        // A held message is counted when it is released.
+        Outcome::Applied | Outcome::Held => return Ok(()),
         Outcome::Undelivered { session, seq, detail } => {
             status::add_failure(app, account, session, seq, detail).await;
             count(account, "out", "failed");
@@ -82,10 +89,11 @@ pub fn count(account: &LiveAccount, direction: &'static str, result: &'static st
     messages(account.platform.spec().name, direction, result).increment(1);
 }
 
-/// Registers every series of the metric, so that it exists before the first message.
+/// Registers every series of the metrics, so that they exist before the first message.
 pub fn register_metrics() {
     let series = [("in", "stored"), ("in", "duplicate"), ("in", "refused"), ("out", "sent"), ("out", "failed")];
     for platform in channels::platforms::ALL {
+        refusals::counter(platform.spec().name).absolute(0);
         for (direction, result) in series {
             messages(platform.spec().name, direction, result).absolute(0);
         }

@@ -18,7 +18,7 @@ use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::channel::InboundState;
+use proto::model::channel::{ChannelChange, HELD_SINCE, InboundState};
 use proto::model::notice::NOTICES_SINCE;
 use proto::peer::{ShardCall, ShardReply};
 use tokio::sync::Semaphore;
@@ -34,6 +34,12 @@ impl Host for NodeHost {
         let app = &self.0;
         // A leader of an earlier release could not decode the command.
         if matches!(call, ShardCall::Propose(Command::Notice { .. })) && app.cluster.version() < NOTICES_SINCE {
+            return Err(Error::new(422, UPGRADE_PENDING_TEXT));
+        }
+        if let ShardCall::Propose(Command::Channel { change, .. }) = &call
+            && matches!(&**change, ChannelChange::QueueDownload(entry) if entry.is_held())
+            && app.cluster.version() < HELD_SINCE
+        {
             return Err(Error::new(422, UPGRADE_PENDING_TEXT));
         }
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();

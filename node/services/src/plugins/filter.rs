@@ -1,5 +1,5 @@
 //! Runs a site's message filters at the shard's leader, before a send is proposed.
-//! Invariant: only the filtered text reaches the shard's log. So does a rejection, so a retried send gets the same
+//! Invariant: only the filtered text reaches a session's events. A rejection is logged, so a retried send gets the same
 //! result as the first attempt. Only channels and emails, which are filtered before any write too, outlast a failure.
 
 use super::{Plugin, Plugins};
@@ -159,7 +159,7 @@ fn failure(key: u64, now: Instant) -> Problem {
     if now.saturating_duration_since(first) < FAILING_MAX {
         refusal(&Refused::FilterFailed).of_kind("filter-failed")
     } else {
-        Problem::refused("a message filter kept failing on it for an hour")
+        Problem::refused("a message filter kept failing on it for an hour").of_kind("filter-failed")
     }
 }
 

@@ -407,3 +407,62 @@ async fn files_wait_for_disk_space_and_stay_erased_when_redelivered() -> anyhow:
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn wechat_messages_wait_for_a_failing_filter_and_a_rate_limit() -> anyhow::Result<()> {
+    let inbox = start().await?;
+    let [waiting, erased, fast] = [1, 2, 3].map(|id| inbox.user(Kind::Wechat, id));
+    Box::pin(turn_on(&inbox, Rule::FailingFilter)).await?;
+    for user in [waiting, waiting, erased] {
+        user.write(1, "held").await?;
+    }
+    inbox.wait_for_account(Kind::Wechat, |account| account["error"]["detail"].to_string().contains("filter")).await?;
+    waiting.has_written(&[""; 0]).await?;
+    inbox.shop.delete(&format!("/v1/visitors/{}", erased.visitor())).await?;
+    Box::pin(turn_off(&inbox, Rule::FailingFilter)).await?;
+    // A change of the account ends the pause between two attempts.
+    inbox.shop.put("/v1/channel-accounts/wechat", json!({ "handoff_text": "Please wait" })).await?;
+    waiting.has_written(&["held"]).await?;
+    erased.write(1, "held").await?;
+    erased.write(2, "new").await?;
+    erased.has_written(&["new"]).await?;
+
+    // A session holds 32 messages. A further one must not be acknowledged.
+    Box::pin(turn_on(&inbox, Rule::Rate)).await?;
+    let mut accepted = Vec::new();
+    for number in 0..100 {
+        let text = format!("message {number}");
+        let response = fast.mock.callback(fast.id, number, Content::Text(&text))?.post(&inbox.nodes[0]).await?;
+        if response.status != 200 {
+            ensure!(response.status == 503 && number >= 32, "{number}: {}", response.text());
+            break;
+        }
+        accepted.push(text);
+    }
+    let is_shown =
+        |account: &Value| account["left_out"][0]["code"] == "not_held" && account["refused_callbacks"].is_object();
+    inbox.wait_for_account(Kind::Wechat, is_shown).await?;
+    Box::pin(turn_off(&inbox, Rule::Rate)).await?;
+    inbox.shop.put("/v1/channel-accounts/wechat", json!({ "handoff_text": "One moment" })).await?;
+    let is_once = |events: &[Value], text: &str| events.iter().filter(|event| event["text"] == text).count() == 1;
+    fast.wait_for_events(|events| accepted.iter().all(|text| is_once(events, text))).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_left_out_message_is_listed_once_with_its_code() -> anyhow::Result<()> {
+    let inbox = start().await?;
+    for number in [1, 2, 1] {
+        inbox.user(Kind::Api, 1).write(number, "casino").await?;
+    }
+    let forward = email(1, 1, "Mug", "My mug is broken").replace("u1@example.org", MAILBOX);
+    ensure!(json_of(&post_email(&inbox, &forward).await?)?["ignored"].is_string());
+    let list = inbox.shop.get("/v1/channel-accounts").await?;
+    let entries: Vec<&Value> =
+        items(&list["accounts"]).iter().flat_map(|account| items(&account["left_out"])).collect();
+    let codes: Vec<&str> = entries.iter().filter_map(|entry| entry["code"].as_str()).collect();
+    ensure!(codes == ["blocked", "blocked", "own_address"], "{list}");
+    let session = entries[2]["session"].as_str().context("no session")?;
+    let events = inbox.shop.get(&format!("/v1/conversations/{session}/events")).await?.to_string();
+    ensure!(events.contains("My mug is broken"), "{events}");
+    Ok(())
+}

@@ -62,7 +62,11 @@ async fn no_200_before_the_ack() -> anyhow::Result<()> {
     for response in try_join_all(callbacks.iter().map(|callback| callback.post(&inbox.nodes[0]))).await? {
         ensure!(response.status == 503, "{} {}", response.status, response.text());
     }
+    ensure!(inbox.shop.cluster.metric(1, r#"chat_channel_callbacks_refused_total{kind="wechat"}"#).await? >= 1.0);
     inbox.shop.cluster.restart(&[2, 3]).await?;
+    for kind in [Kind::Wechat, Kind::Feishu] {
+        inbox.wait_for_account(kind, |account| account["refused_callbacks"]["count"].as_u64() >= Some(1)).await?;
+    }
     inbox.user(Kind::Wecom, 1).has_written(&["before", "without a quorum"]).await?;
     try_join_all(callbacks.iter().map(|callback| callback.deliver(&inbox.nodes, 0))).await?;
 

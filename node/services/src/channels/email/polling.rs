@@ -10,9 +10,9 @@ use crate::channels::status::{self, Statuses};
 use crate::email::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
-use channels::LeftOut;
 use channels::email::{Incoming, MailServer, Mailbox};
 use channels::inbound::Outcome;
+use channels::{LeftOut, Reason};
 use cluster::shard::now_ms;
 use host::{Error, Host};
 use serde::{Deserialize, Serialize};
@@ -145,7 +145,8 @@ impl Poll<'_> {
                         cursor.retry_at_ms = now_ms() + RETRY_INTERVAL_MS;
                     }
                 } else {
-                    let left_out = Outcome::LeftOut(LeftOut::without_sender(error.detail));
+                    let id = format!("{} {uid}", cursor.inbox);
+                    let left_out = Outcome::LeftOut(LeftOut::new(&id, Reason::Unreadable, error.detail));
                     Box::pin(record(self.app, self.account, left_out)).await?;
                 }
             }

@@ -1,0 +1,122 @@
+//! What a platform delivers, in a form that is the same for all platforms.
+
+use crate::Reference;
+use host::Response;
+use proto::ids::SessionId;
+use proto::model::channel::{FailureReason, ReplyAddress};
+use proto::model::notice::Notice;
+
+/// An authentic callback.
+#[derive(Debug, Default)]
+pub struct Inbound {
+    /// What the platform expects once the events are stored.
+    pub response: Response,
+    pub events: Vec<InboundEvent>,
+    /// Set if new messages must be fetched: the `hint` for `Platform::poll`.
+    pub poll: Option<String>,
+}
+
+/// Why a callback is not authentic, for admins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Rejected(pub &'static str);
+
+/// The result of a poll.
+#[derive(Debug, Default)]
+pub struct Page {
+    pub events: Vec<InboundEvent>,
+    pub cursor: String,
+    pub has_more: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InboundEvent {
+    /// The platform's id of the message, edit or recall. It must be the same in every delivery.
+    pub id: String,
+    pub from: Sender,
+    /// The platform's time, in milliseconds since 1970. 0: unknown.
+    pub at_ms: u64,
+    pub content: Content,
+}
+
+impl InboundEvent {
+    /// Stands for any message in a group chat.
+    pub fn in_group() -> InboundEvent {
+        let content = Content::Skipped("it was sent in a group, and only private chats are supported");
+        InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content }
+    }
+}
+
+/// The visitor that an event is about.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Sender {
+    /// The platform's permanent id of the user.
+    pub user: String,
+    pub to: ReplyAddress,
+    /// Such as `name`, `phone` and `language`. Empty values are skipped.
+    pub facts: Vec<(&'static str, String)>,
+}
+
+impl Sender {
+    /// A user whose id is also the address for replies.
+    pub fn new(user: impl Into<String>) -> Sender {
+        let user = user.into();
+        let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: true };
+        Sender { user, to, facts: Vec::new() }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Content {
+    /// Each file becomes a message of its own, after the text.
+    Message {
+        text: String,
+        files: Vec<Media>,
+    },
+    /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
+    Unsupported(String),
+    /// Something that needs no reply, such as a reaction. It becomes a private note, and opens no conversation.
+    Remark(String),
+    /// A message in a group chat. The account's page lists this reason, but not the sender.
+    Skipped(&'static str),
+    /// Changes the message with the id `target`.
+    Edit {
+        target: String,
+        text: String,
+    },
+    Recall {
+        target: String,
+    },
+    /// A reply that staff sent from the platform's own app.
+    Echo(String),
+    /// A private note in any session of the account's site, such as the result of an approval. It has no sender.
+    Note {
+        session: SessionId,
+        text: String,
+        /// Replaces the text in an end-to-end encrypted conversation.
+        notice: Notice,
+    },
+    Receipt {
+        target: Reference,
+        is_read: bool,
+    },
+    /// The platform could not deliver a message that it had accepted.
+    Failed {
+        target: Reference,
+        reason: FailureReason,
+        detail: String,
+    },
+}
+
+impl Content {
+    pub fn text(text: impl Into<String>) -> Content {
+        Content::Message { text: text.into(), files: Vec::new() }
+    }
+}
+
+/// A file at the platform.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Media {
+    /// Whatever `Platform::download` needs. It is stored, so it must not contain a secret.
+    pub id: String,
+    pub name: String,
+}

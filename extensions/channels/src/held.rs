@@ -1,0 +1,103 @@
+//! Holds a message that must wait for a rate limit or a filter, if its platform will not deliver it again. It waits in
+//! its session's queue of downloads, so it is replicated, encrypted and erased with the session.
+//! Invariant: nobody can read a held message before it has passed the same admission as a new one.
+
+use crate::admission::{remember, unless_final, visitor_of};
+use crate::inbound::{Outcome, change, derive_cid, open, store_event, store_file};
+use crate::{Account, Client, Content, InboundEvent, LeftOut, Media, Sender};
+use chat::admission::DEVICE_QUEUED;
+use host::{Error, Host};
+use proto::ids::SessionId;
+use proto::model::channel::{ChannelChange, Download};
+use serde::{Deserialize, Serialize};
+
+/// This is stored as JSON, so its fields must never change.
+#[derive(Serialize, Deserialize)]
+struct Held {
+    id: String,
+    user: String,
+    at_ms: u64,
+    content: HeldContent,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum HeldContent {
+    /// Each file has its id and its name.
+    Message {
+        text: String,
+        files: Vec<(String, String)>,
+    },
+    Unsupported(String),
+    Remark(String),
+    Edit {
+        target: String,
+        text: String,
+    },
+}
+
+/// Returns false if the message is too long or its session's queue is full.
+/// # Errors
+/// A temporary failure.
+pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEvent) -> Result<bool, Error> {
+    let InboundEvent { id, from, at_ms, content } = event;
+    let content = match content {
+        Content::Message { text, files } => {
+            HeldContent::Message { text, files: files.into_iter().map(|file| (file.id, file.name)).collect() }
+        }
+        Content::Unsupported(what) => HeldContent::Unsupported(what),
+        Content::Remark(text) => HeldContent::Remark(text),
+        Content::Edit { target, text } => HeldContent::Edit { target, text },
+        // No visitor's limit applies to these.
+        Content::Skipped(_)
+        | Content::Recall { .. }
+        | Content::Echo(_)
+        | Content::Note { .. }
+        | Content::Receipt { .. }
+        | Content::Failed { .. } => return Ok(false),
+    };
+    let (cid, held) = (derive_cid(&id), Held { id, user: from.user.clone(), at_ms, content });
+    let id = serde_json::to_string(&held).expect("a message is plain data");
+    let entry = Download { cid: Download::held_cid(&cid), id, name: String::new(), since_ms: host.now_ms() };
+    let Some(session) = unless_final(open(host, account, &from).await)? else { return Ok(false) };
+    match change(host, account, session, ChannelChange::QueueDownload(entry)).await {
+        // Erasure empties the queue, so only this lets the session recognize the message later.
+        Ok(_) => remember(host, session, DEVICE_QUEUED, &cid).await.map(|()| true),
+        Err(error) if error.is_outage() => Err(error),
+        Err(_) => Ok(false),
+    }
+}
+
+/// Stores a held message, or leaves it out. Repeating this changes nothing.
+/// # Errors
+/// The message must stay in the queue.
+pub async fn release(
+    host: &impl Host,
+    client: &Client<'_>,
+    session: SessionId,
+    entry: &Download,
+) -> Result<Outcome, Error> {
+    let Ok(Held { id, user, at_ms, content }) = serde_json::from_str(&entry.id) else {
+        return Err(Error::new(500, "a held message cannot be read"));
+    };
+    if visitor_of(client.account, &user).session != session {
+        let why = Err("the channel was connected to another app".to_owned());
+        return match Box::pin(store_file(host, client.account.site, session, entry, why)).await {
+            Err(error) if !error.is_temporary() => Ok(Outcome::LeftOut(LeftOut::refused(&entry.cid, &error))),
+            placeholder => placeholder.map(|_| Outcome::Applied),
+        };
+    }
+    let content = match content {
+        HeldContent::Message { text, files } => {
+            Content::Message { text, files: files.into_iter().map(|(id, name)| Media { id, name }).collect() }
+        }
+        HeldContent::Unsupported(what) => Content::Unsupported(what),
+        HeldContent::Remark(text) => Content::Remark(text),
+        HeldContent::Edit { target, text } => Content::Edit { target, text },
+    };
+    store_event(host, client, InboundEvent { id, from: Sender::new(user), at_ms, content }, true).await
+}
+
+#[cfg(test)]
+#[path = "held_tests.rs"]
+mod tests;

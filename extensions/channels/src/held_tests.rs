@@ -1,0 +1,115 @@
+//! Tests which messages are held, and what happens when they are released.
+
+use super::*;
+use crate::Reason;
+use crate::inbound::store;
+use crate::testing::{Fixture, ready};
+use parking_lot::Mutex;
+use proto::log::command::Command;
+use proto::peer::ShardCall;
+use std::sync::Arc;
+
+/// An account whose visitors exceed the rate limit, and the entries that its sessions queue.
+fn limited(platform: &str) -> (Fixture, Arc<Mutex<Vec<Download>>>) {
+    let (fixture, queue) = (Fixture::new(platform, &[]), Arc::new(Mutex::new(Vec::new())));
+    let seen = queue.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        if let ShardCall::Propose(Command::Channel { change, .. }) = call
+            && let ChannelChange::QueueDownload(entry) = &**change
+        {
+            seen.lock().push(entry.clone());
+        }
+        None
+    }));
+    fixture.host.state().moderation_error = Some(Error::new(429, "too fast"));
+    (fixture, queue)
+}
+
+fn deliver(fixture: &Fixture, content: Content) -> Result<Outcome, Error> {
+    let event = InboundEvent { id: "m1".into(), from: Sender::new("u1"), at_ms: 1, content };
+    ready(store(&fixture.host, &fixture.client(), event))
+}
+
+fn release_first(fixture: &Fixture, queue: &Mutex<Vec<Download>>) -> Result<Outcome, Error> {
+    let (session, entry) = (visitor_of(&fixture.account, "u1").session, queue.lock()[0].clone());
+    ready(release(&fixture.host, &fixture.client(), session, &entry))
+}
+
+#[test]
+fn a_message_is_held_only_if_its_platform_does_not_deliver_it_again() {
+    for (platform, age_ms, is_held) in
+        [("wechat", 0, true), ("feishu", 15_000, false), ("feishu", 25_000_000, true), ("whatsapp", 25_000_000, false)]
+    {
+        let (fixture, queue) = limited(platform);
+        fixture.host.state().now_ms = 1 + age_ms;
+        let result = deliver(&fixture, Content::text("hi")).map_err(|error| error.status);
+        assert_eq!(result, if is_held { Ok(Outcome::Held) } else { Err(429) }, "{platform}");
+        assert_eq!(queue.lock().len(), usize::from(is_held), "{platform}");
+    }
+}
+
+#[test]
+fn a_held_message_is_stored_once_when_limit_and_filter_allow() {
+    let (fixture, queue) = limited("wechat");
+    deliver(&fixture, Content::text("hi")).unwrap();
+    let stored = r#"{"id":"m1","user":"u1","at_ms":1,"content":{"message":{"text":"hi","files":[]}}}"#;
+    assert_eq!(queue.lock()[0].id, stored);
+    assert_eq!(release_first(&fixture, &queue).unwrap_err().status, 429);
+    fixture.host.state().moderation_error = None;
+    fixture.host.state().filter = Some(|_| Err(Error { kind: Some("filter-failed".into()), ..Error::new(503, "") }));
+    assert_eq!(release_first(&fixture, &queue).unwrap_err().status, 503);
+    assert!(fixture.host.state().events.is_empty());
+
+    fixture.host.state().filter = None;
+    assert!(matches!(release_first(&fixture, &queue), Ok(Outcome::Stored(_))));
+    assert_eq!(release_first(&fixture, &queue), Ok(Outcome::Duplicate));
+    assert_eq!(deliver(&fixture, Content::text("hi")), Ok(Outcome::Duplicate));
+    let events = fixture.host.state().events.clone();
+    assert!(matches!(&events[..], [Command::Send { text, .. }] if text.as_str() == "hi"), "{events:?}");
+}
+
+#[test]
+fn the_file_of_a_held_message_gets_its_own_place_in_the_queue() {
+    let (fixture, queue) = limited("wechat");
+    let files = vec![Media { id: "7".into(), name: "a.png".into() }];
+    deliver(&fixture, Content::Message { text: String::new(), files }).unwrap();
+    fixture.host.state().moderation_error = None;
+    release_first(&fixture, &queue).unwrap();
+    let entries = queue.lock().clone();
+    assert!(entries[0].is_held() && !entries[1].is_held() && entries[1].id == "7", "{entries:?}");
+}
+
+#[test]
+fn a_held_message_respects_a_later_block_and_erasure() {
+    let (fixture, queue) = limited("wechat");
+    deliver(&fixture, Content::text("hi")).unwrap();
+    fixture.host.state().moderation_error = Some(Error::new(403, "blocked"));
+    assert!(matches!(release_first(&fixture, &queue), Ok(Outcome::LeftOut(LeftOut { code: Reason::Blocked, .. }))));
+    fixture.host.state().moderation_error = None;
+    fixture.host.state().links.clear();
+    fixture.host.state().events.clear();
+    assert_eq!(release_first(&fixture, &queue), Ok(Outcome::Duplicate));
+    let state = fixture.host.state();
+    assert!(state.links.is_empty() && state.events.is_empty());
+}
+
+#[test]
+fn a_message_that_cannot_be_held_is_listed_for_a_refusal() {
+    let (fixture, _) = limited("wechat");
+    fixture.host.state().responder = Some(Box::new(|call| {
+        let ShardCall::Propose(Command::Channel { change, .. }) = call else { return None };
+        matches!(**change, ChannelChange::QueueDownload(_)).then(|| Err(Error::new(429, "the queue is full")))
+    }));
+    let outcome = deliver(&fixture, Content::text("hi"));
+    assert!(matches!(outcome, Ok(Outcome::LeftOut(LeftOut { code: Reason::NotHeld, .. }))), "{outcome:?}");
+}
+
+#[test]
+fn a_message_held_for_another_app_becomes_a_placeholder() {
+    let (fixture, queue) = limited("wechat");
+    deliver(&fixture, Content::text("hi")).unwrap();
+    let entry = queue.lock()[0].clone();
+    assert_eq!(ready(release(&fixture.host, &fixture.client(), SessionId(7), &entry)), Ok(Outcome::Applied));
+    let events = fixture.host.state().events.clone();
+    assert!(matches!(&events[..], [Command::Send { text, .. }] if text.as_str().contains("another app")), "{events:?}");
+}

@@ -1,0 +1,19 @@
+// Chooses the texts for an account's status.
+import { adminChannelsEn } from '../../ui/words/admin-channels-en.ts'
+import type { Account } from './platforms.ts'
+
+type Key = keyof typeof adminChannelsEn
+
+/** The text for the code of a left-out message. A later release may send codes that this page does not know. */
+export function reasonKey(code: string): Key {
+  const key = `left_out.${code}`
+  return key in adminChannelsEn ? (key as Key) : 'left_out.other'
+}
+
+/** What the account has received last, and when. */
+export function lastMessage({ received_ms, left_out }: Account): { key: Key; at_ms?: number } {
+  if (received_ms) return { key: 'channel_account.received', at_ms: received_ms }
+  // A node of an earlier release does not return the list.
+  const newest = left_out?.[0]
+  return newest ? { key: 'channel_account.only_left_out', at_ms: newest.at_ms } : { key: 'channel_account.waiting' }
+}
