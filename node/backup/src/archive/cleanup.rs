@@ -1,15 +1,31 @@
 //! Deletes archive objects that no event refers to: those of erased events, and abandoned uploads.
-//! Invariant: an object stays recorded in the log until the archive has confirmed its deletion.
+//! Invariant: an object stays recorded in the log until it was deleted at a time when no write of it could still
+//! arrive.
 
 use super::mover::{ArchivePass, log};
 use chat::OrphanObject;
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use proto::model::archive::ArchiveChange;
+use std::collections::HashMap;
+use std::hash::BuildHasher;
 use std::sync::Arc;
+use std::time::Instant;
 
 /// The maximum number of a shard's objects that are handled per round.
 const OBJECTS_MAX: usize = 200;
+/// The maximum number of a shard's objects that wait for their second deletion. Others are deleted in every scan until
+/// there is room.
+const WAITING_MAX: usize = 100_000;
+
+/// The progress of deleting a shard's objects. A new leader starts over, which only repeats deletions.
+#[derive(Default)]
+pub(super) struct Deletions {
+    /// Where the last round ended.
+    next: Option<OrphanObject>,
+    /// When each object was first deleted, by the hash of its name and of the time when it was dropped.
+    deleted_at: HashMap<u64, Instant>,
+}
 
 /// The folders of the objects that this cluster owns, newest first. A restored cluster gets the original's folders only
 /// when it is promoted: it must not delete what the original still needs.
@@ -22,12 +38,19 @@ pub fn folders(node: &ClusterNode) -> Vec<String> {
 }
 
 impl ArchivePass<'_> {
-    /// Deletes a shard's unused objects, and marks abandoned uploads for deletion. `from` is where the last call ended.
-    pub(super) async fn clear(&self, shard: &Arc<Shard>, from: &mut Option<OrphanObject>) {
+    /// Deletes a shard's unused objects, and marks abandoned uploads for deletion.
+    ///
+    /// A write can arrive after the deletion, and its sender may never return. So each object is deleted again after
+    /// half an hour. By then the sender has given up, and S3 refuses the request's signature.
+    pub(super) async fn clear(&self, shard: &Arc<Shard>, progress: &mut Deletions) {
+        let Deletions { next: from, deleted_at } = progress;
         let orphans = match shard.peek(|state, rows| state.orphan_objects_from(rows, from.as_ref(), OBJECTS_MAX)) {
             Ok(orphans) => orphans,
             Err(error) => return tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
         };
+        if from.is_none() && orphans.is_empty() {
+            *deleted_at = HashMap::new();
+        }
         *from = orphans.get(OBJECTS_MAX - 1).cloned();
         let orphan_after_ms = u64::try_from(self.orphan_after.as_millis()).unwrap_or(u64::MAX);
         for object in orphans {
@@ -41,6 +64,11 @@ impl ArchivePass<'_> {
             if !self.folders.iter().any(|folder| object.name.starts_with(folder)) {
                 continue;
             }
+            let key = deleted_at.hasher().hash_one((&object.name, object.since_ms));
+            let waited = deleted_at.get(&key).map(Instant::elapsed);
+            if waited.is_some_and(|waited| waited < self.orphan_after * 2) {
+                continue;
+            }
             if let Err(error) = self.gate.pass().await {
                 tracing::warn!(shard = %shard.id, %error, "the archive is unavailable");
                 return;
@@ -49,8 +77,13 @@ impl ArchivePass<'_> {
                 tracing::warn!(shard = %shard.id, %error, "failed to delete an archive object");
                 return;
             }
-            metrics::counter!("chat_archive_deleted_total").increment(1);
-            log(shard, object.session, ArchiveChange::Deleted { object: object.name }).await;
+            if waited.is_some() {
+                deleted_at.remove(&key);
+                log(shard, object.session, ArchiveChange::Deleted { object: object.name }).await;
+            } else if deleted_at.len() < WAITING_MAX {
+                deleted_at.insert(key, Instant::now());
+                metrics::counter!("chat_archive_deleted_total").increment(1);
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use super::pack::{self, Packed};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
-use chat::{ApplyError, ArchivableRange, OrphanObject, SessionSummary};
+use chat::{ApplyError, ArchivableRange, SessionSummary};
 use cluster::meta::{MetaState, SiteConfigRow};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
@@ -60,7 +60,7 @@ impl Rules {
 struct Round {
     after: Option<SessionId>,
     paused_until: Option<Instant>,
-    next_orphan: Option<OrphanObject>,
+    deletions: cleanup::Deletions,
 }
 
 /// Archives old events in the shards that this node leads, until the node stops. `day` is the length of a day, which
@@ -83,7 +83,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         inherited.clean(&pass, &node, &rules, day).await;
         for shard in &led {
             let round = rounds.entry(shard.id).or_default();
-            pass.clear(shard, &mut round.next_orphan).await;
+            pass.clear(shard, &mut round.deletions).await;
             let is_paused = round.paused_until.is_some_and(|until| Instant::now() < until);
             if is_paused || !rules.values().any(Rules::applies_to_events) {
                 continue;

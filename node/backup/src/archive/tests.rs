@@ -1,5 +1,6 @@
 //! Tests of archiving by a leader, with a real shard and a directory as the archive.
 
+use super::cleanup::Deletions;
 use super::files::FileMoves;
 use super::mover::{ArchivePass, Rules};
 use super::{Archive, MARKER};
@@ -119,6 +120,35 @@ async fn damaged_file_is_skipped_and_the_others_are_archived() {
         let local = shard.peek(|state, rows| state.local_files(rows, SITE, u64::MAX, 9)).unwrap();
         assert_eq!(local.iter().map(|local| local.file).collect::<Vec<_>>(), [damaged]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_late_write_is_deleted_without_its_sender() {
+    let node = Node::start().await;
+    node.upload(AttachmentId(1), true).await;
+    node.send_message("bill", vec![AttachmentId(1)]).await;
+    node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
+    let (shard, mut pass) = (node.shard(), ArchivePass::new(&node.archive, &node.cluster, DAY));
+    let rules = BTreeMap::from([(SITE, Rules { files: Some(Duration::ZERO), ..Rules::default() })]);
+    pass.files(&shard, &rules, &mut FileMoves::default()).await.unwrap();
+    node.propose(Command::Erase { session: SESSION, upto: 9, forget: true }).await;
+    let recorded = || shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
+    let name = recorded().pop().unwrap().name;
+    let exists = async || node.archive.get(&name, 999).await.is_ok();
+    assert!(exists().await);
+
+    // The second time, a new leader takes over.
+    let mut progress = [Deletions::default(), Deletions::default()];
+    for of_leader in &mut progress {
+        pass.clear(&shard, of_leader).await;
+        assert!(!exists().await, "the first deletion does not wait");
+        node.archive.put(&name, b"late".to_vec()).await.unwrap();
+        pass.clear(&shard, of_leader).await;
+        assert!(exists().await && recorded().len() == 1, "the second deletion waits");
+    }
+    pass.orphan_after = Duration::ZERO;
+    pass.clear(&shard, &mut progress[1]).await;
+    assert!(!exists().await && recorded().is_empty());
 }
 
 #[test]
