@@ -251,7 +251,7 @@ impl Shard {
             Command::AgentLogin { agent, site, name, token } => self.agent_login(rows, agent, site, name, token)?,
             Command::AgentPresence { agent, online } => self.agent_presence(rows, agent, online)?,
             Command::DeliverMail { from, seq, message } => self.receive(rows, from, seq, message)?,
-            Command::OutboxAcked { to, upto } => self.outbox_acked(to, upto),
+            Command::OutboxAcked { to, upto } => self.outbox_acked(rows, to, upto)?,
             Command::SetShardVersion { version } => self.set_version(rows, version)?,
             Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules)?,
             Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules)?,
@@ -355,10 +355,11 @@ impl Shard {
     }
 
     /// Removes the delivered mails from the outbox.
-    fn outbox_acked(&mut self, to: ShardId, upto: u64) -> Reply {
+    fn outbox_acked(&mut self, rows: &dyn Rows, to: ShardId, upto: u64) -> Result<Reply, ApplyError> {
+        self.mark_delivered_erasures(rows, to, upto)?;
         let acked = self.work.outbox.acked(to, upto);
         self.work.journal.note(Note::Acked, &[u64::from(to.0), acked]);
-        Reply::Done
+        Ok(Reply::Done)
     }
 
     /// The active version for this shard.

@@ -90,6 +90,12 @@ impl Outbox {
         lane.acked
     }
 
+    /// Returns the pending mails up to `upto` that may be in rows.
+    pub(crate) fn stored(&self, rows: &dyn Rows, to: ShardId, upto: u64) -> Result<Vec<(u64, Mail)>, ApplyError> {
+        let count = self.lanes.get(&to).map_or(0, |lane| upto.min(lane.rows_last).saturating_sub(lane.acked));
+        if count == 0 { Ok(Vec::new()) } else { self.read(rows, to, 0, usize::try_from(count).unwrap_or(usize::MAX)) }
+    }
+
     /// Returns every target with pending mail: the shard, its lowest unacknowledged seq, and its highest seq.
     pub(crate) fn targets(&self) -> Vec<(ShardId, u64, u64)> {
         let waiting = self.lanes.iter().filter(|(_, lane)| lane.acked < lane.head);

@@ -11,7 +11,7 @@ use crate::session;
 use crate::session::history::{self, HistoryRange};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, ShardId};
 use proto::log::command::{EventBody, Mail};
 use proto::model::desk::About;
 use std::collections::BTreeMap;
@@ -54,6 +54,22 @@ impl Shard {
         let routed_by = self.with_session(rows, id, |session| (session.conversations > 0).then_some(session.site))?;
         if let Some(site) = routed_by.flatten().filter(|_| self.work.version >= DESK_NOTIFIED_SINCE) {
             self.work.mail(Mail::Erased { site, session: id, is_urgent });
+        }
+        Ok(())
+    }
+
+    /// Repeats the scrub when the desk acknowledges an erasure. While the desk's shard is unavailable, the routing
+    /// requests with the visitor's details stay in the outbox, so the first scrub may have missed them.
+    pub(crate) fn mark_delivered_erasures(
+        &mut self,
+        rows: &dyn Rows,
+        to: ShardId,
+        upto: u64,
+    ) -> Result<(), ApplyError> {
+        for (_, mail) in self.work.outbox.stored(rows, to, upto)? {
+            if let Mail::Erased { session, is_urgent, .. } = mail {
+                self.work.erased.add_session(session, is_urgent);
+            }
         }
         Ok(())
     }

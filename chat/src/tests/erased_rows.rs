@@ -2,11 +2,14 @@
 
 use super::attachments::{chunk, done, send, upload_small, with_session};
 use super::world::*;
+use crate::state::kinds::Kind;
 use crate::{Rejection, Reply};
 use proto::ids::AttachmentId;
 use proto::log::command::{Command, Mail, Party};
 use proto::model::action::Act;
 use proto::model::attachment::CHUNK_BYTES_MAX;
+use proto::model::desk::About;
+use proto::model::experiment::{Assignment, ExperimentStep};
 use proto::model::resources::ItemKind;
 
 fn at_version(version: u16) -> World {
@@ -126,4 +129,45 @@ fn the_desk_scrubs_the_routing_requests_of_an_erased_visitor() {
         world.deliver_all();
         assert_eq!(checkpoint(&mut world, true)[0].is_empty(), !is_notified);
     }
+}
+
+/// A visitor with a secret in a form answer and in a closed conversation. No mail was delivered.
+fn with_secrets() -> World {
+    let mut world = at_version(5);
+    let about = About { facts: vec![("topic".into(), "secret".into())], ..About::default() };
+    world.apply(Command::SetVisitorInfo { session: session(1), about });
+    world.apply(say(1, Party::Visitor, 1, "secret"));
+    world.apply(close(1, Party::Visitor));
+    world
+}
+
+#[test]
+fn routing_requests_that_outlast_an_erasure_are_scrubbed_after_delivery() {
+    let mut world = with_secrets();
+    world.apply(erase(9, true));
+    world.checkpoint();
+    // The shard restarts while the desk's shard is unavailable.
+    world.shard = crate::Shard::open(ONE, 1, &world.rows).unwrap();
+    let keys = keys_with_secret(&world);
+    assert!(!keys.is_empty() && keys.iter().all(|key| Kind::of(key) == Some(Kind::Outbox)), "{keys:?}");
+    world.apply(Command::OutboxAcked { to: ONE, upto: 99 });
+    let [urgent, _] = checkpoint(&mut world, true);
+    assert!(keys.iter().all(|key| urgent.iter().any(|prefix| key.starts_with(prefix))));
+    assert!(keys_with_secret(&world).is_empty());
+}
+
+#[test]
+fn experiments_and_the_last_use_hold_no_visitor_text_and_are_erased() {
+    let mut world = with_secrets();
+    let assignment = Assignment { label: Some("greeting:new".into()), ..Assignment::default() };
+    world.apply(Command::Experiment { session: session(1), step: Box::new(ExperimentStep::Enroll(assignment)) });
+    world.apply(Command::RecordUse { session: session(1), at_ms: 5 });
+    world.checkpoint_and_evict();
+    let kinds = [Kind::Experiments as u8, Kind::LastUse as u8];
+    assert_eq!(kinds.map(|kind| world.rows.count(kind)), [1, 1]);
+    assert!(keys_with_secret(&world).iter().all(|key| !kinds.contains(&key[0])));
+    world.apply(erase(9, true));
+    let [urgent, _] = checkpoint(&mut world, true);
+    assert_eq!(kinds.map(|kind| world.rows.count(kind)), [0, 0]);
+    assert!(kinds.iter().all(|kind| urgent.iter().any(|prefix| prefix[0] == *kind)));
 }
