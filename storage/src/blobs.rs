@@ -25,26 +25,32 @@ pub(crate) struct BlobPolicy {
     writes_blobs: bool,
     /// The share of the files, oldest first, whose values a compaction moves.
     gc_age_cutoff: f64,
+    /// Whether files are collected however few of their values are deleted.
+    is_forced: bool,
 }
 
 impl BlobPolicy {
-    /// Compactions move every value that they find back into tables.
-    pub(crate) const COLLECT_ALL: BlobPolicy = BlobPolicy { writes_blobs: false, gc_age_cutoff: 1.0 };
+    /// Compactions move every value that they find back into tables. When no other compaction is due, RocksDB rewrites
+    /// the tables that refer to blob files, one at a time and within their levels.
+    pub(crate) const COLLECT_ALL: BlobPolicy = BlobPolicy { writes_blobs: false, gc_age_cutoff: 1.0, is_forced: true };
 
     pub(crate) fn choose(is_peak: bool, files: BlobFiles) -> BlobPolicy {
         let is_wasteful = files.garbage_bytes as f64 > files.bytes as f64 * GARBAGE_SHARE_MAX;
         let collects = files.count > 0 && (is_wasteful || !is_peak);
         // Round to a power of two so that the policy rarely changes, because each change writes a file.
         let parts = files.count.div_ceil(COLLECTED_FILES_MAX).next_power_of_two();
-        BlobPolicy { writes_blobs: is_peak, gc_age_cutoff: if collects { 1.0 / parts as f64 } else { 0.0 } }
+        let gc_age_cutoff = if collects { 1.0 / parts as f64 } else { 0.0 };
+        BlobPolicy { writes_blobs: is_peak, gc_age_cutoff, is_forced: false }
     }
 
-    pub(crate) fn as_options(self) -> [(&'static str, String); 4] {
+    pub(crate) fn as_options(self) -> [(&'static str, String); 5] {
+        let garbage_share_max = if self.is_forced { 0.0 } else { GARBAGE_SHARE_MAX };
         [
             ("enable_blob_files", self.writes_blobs.to_string()),
             ("blob_compression_opts", BLOB_COMPRESSION.to_owned()),
             ("enable_blob_garbage_collection", (self.gc_age_cutoff > 0.0).to_string()),
             ("blob_garbage_collection_age_cutoff", self.gc_age_cutoff.to_string()),
+            ("blob_garbage_collection_force_threshold", garbage_share_max.to_string()),
         ]
     }
 }

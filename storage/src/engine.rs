@@ -148,12 +148,12 @@ pub trait Engine: View + 'static {
         false
     }
 
-    /// Removes deleted and overwritten rows from all files: those of the log, and the state rows with these prefixes.
-    /// Rows that an open view can read are kept. May take hours. Returns false if it must be tried again later.
+    /// Removes deleted and overwritten rows from all files: the state rows with these prefixes, and the log rows of
+    /// their replicas. Rows that an open view can read are kept. May take hours. Several calls may run at a time.
     /// # Errors
     /// `NoSpace`, `Io`, and those of `before_step`.
-    fn scrub(&self, _state_prefixes: &[Vec<u8>], _before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
-        Ok(true)
+    fn scrub(&self, _state_prefixes: &[Vec<u8>], _before_step: BeforeStep<'_>) -> Result<(), StorageError> {
+        Ok(())
     }
 }
 

@@ -7,8 +7,8 @@ mod scrub;
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES, LIVE_SST_FILES_SIZE};
@@ -45,10 +45,8 @@ pub struct RocksEngine {
     load: WriteLoad,
     /// The current policy of each family.
     blobs: Mutex<[BlobPolicy; 3]>,
-    /// True while a scrub empties the blob files.
-    collects_all_blobs: AtomicBool,
-    /// Until then, scrubs do not empty the blob files of the state again.
-    blob_rest_until: Mutex<Option<Instant>>,
+    /// The number of scrubs that are emptying the blob files.
+    blob_collectors: AtomicUsize,
     deleted: Mutex<Vec<DeletedRange>>,
 }
 
@@ -104,8 +102,7 @@ impl RocksEngine {
             options,
             load: WriteLoad::new(),
             blobs: Mutex::default(),
-            collects_all_blobs: AtomicBool::new(false),
-            blob_rest_until: Mutex::default(),
+            blob_collectors: AtomicUsize::new(0),
             deleted: Mutex::default(),
         }
     }
@@ -135,7 +132,7 @@ impl RocksEngine {
     fn update_blob_policies(&self) -> Result<(), StorageError> {
         let mut current = self.blobs.lock();
         for family in [Family::Log, Family::State] {
-            let policy = match self.collects_all_blobs.load(Ordering::Relaxed) {
+            let policy = match self.blob_collectors.load(Ordering::Relaxed) > 0 {
                 true => BlobPolicy::COLLECT_ALL,
                 false => BlobPolicy::choose(self.load.is_peak(), self.blob_files(family)),
             };
@@ -322,7 +319,7 @@ impl Engine for RocksEngine {
         (1..sequence).contains(&self.property(Family::State, "rocksdb.oldest-snapshot-sequence"))
     }
 
-    fn scrub(&self, state_prefixes: &[Vec<u8>], before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
+    fn scrub(&self, state_prefixes: &[Vec<u8>], before_step: BeforeStep<'_>) -> Result<(), StorageError> {
         self.scrub_files(state_prefixes, scrub::WHOLE_BYTES_MAX, before_step)
     }
 }

@@ -21,8 +21,8 @@ use crate::keys::{log_end, log_index, log_key, prefix_end};
 const MARKS: [u8; 4] = [u8::MAX; 4];
 /// With more prefixes than this, a scrub covers whole replicas. It would rewrite almost all their files anyway.
 const PREFIXES_MAX: usize = 100_000;
-/// A round takes the marks that can wait from replicas of about this total size. This keeps urgent marks from waiting
-/// for hours, and a restart from losing much work.
+/// A round takes the marks that can wait from replicas of about this total size. This lets the disk rest between
+/// rounds, and keeps a restart from losing much work.
 const ROUND_BYTES_MAX: u64 = 4 << 30;
 
 /// When rows were erased. The default is due at once, and needs no purge of the log.
@@ -124,10 +124,9 @@ impl Scrub {
     }
 
     /// Rewrites the files, and deletes the marks. Call it only when the scrub is not blocked. May take hours.
-    /// Returns false if the engine has postponed it.
     /// # Errors
     /// `NoSpace`, `Io`, `Corrupt`, and those of `before_step`: the marks are kept.
-    pub fn run(&self, engine: &dyn Engine, before_step: BeforeStep<'_>) -> Result<bool, StorageError> {
+    pub fn run(&self, engine: &dyn Engine, before_step: BeforeStep<'_>) -> Result<(), StorageError> {
         let (mut prefixes, mut batch) = (BTreeSet::new(), Batch::new());
         for mark in &self.marks {
             batch.delete(Family::State, &mark.key);
@@ -146,12 +145,9 @@ impl Scrub {
         }
         let mut prefixes: Vec<Vec<u8>> = prefixes.into_iter().collect();
         prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
-        if !engine.scrub(&prefixes, before_step)? {
-            return Ok(false);
-        }
+        engine.scrub(&prefixes, before_step)?;
         // If a crash brings the marks back, the scrub is only repeated.
-        engine.write(batch, Durability::Buffered)?;
-        Ok(true)
+        engine.write(batch, Durability::Buffered)
     }
 }
 

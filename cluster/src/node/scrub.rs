@@ -1,6 +1,7 @@
 //! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
-//! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds are
-//! `Compaction::scrub_every` apart, however many erasures there are, unless a round had to leave out large replicas.
+//! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds of one
+//! urgency are `Compaction::scrub_every` apart, however many erasures there are, unless a round had to leave out large
+//! replicas.
 
 use super::ClusterNode;
 use crate::config::Compaction;
@@ -12,6 +13,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use storage::{Engine, Erasure, Scrub, ScrubMark, StorageError};
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 /// How often the marks are read between two rounds.
 const CHECKS_PER_ROUND: u32 = 10;
@@ -43,16 +45,18 @@ impl ClusterNode {
         }
     }
 
-    pub(super) async fn scrub_loop(self: Arc<Self>) {
+    /// Runs the rounds of one urgency. Each has its own loop, so that a long round for expired content or after an
+    /// upgrade does not hold up a requested erasure.
+    pub(super) async fn scrub_loop(self: Arc<Self>, can_wait: bool) {
         let period = self.compaction.scrub_every();
         tokio::time::sleep(period / CHECKS_PER_ROUND).await;
-        if let Err(error) = self.mark_earlier_erasures().await {
+        if can_wait && let Err(error) = self.mark_earlier_erasures().await {
             tracing::warn!(error, "failed to schedule the removal of old erased data: the next start tries again");
         }
         loop {
             tokio::time::sleep(period / CHECKS_PER_ROUND).await;
             let began = Instant::now();
-            match self.scrub_round(crate::shard::now_ms()).await {
+            match self.scrub_round(crate::shard::now_ms(), can_wait).await {
                 Ok(false) => continue,
                 Ok(true) => {}
                 // This is not fatal, because a compaction needs more free space than messages do.
@@ -80,8 +84,9 @@ impl ClusterNode {
     }
 
     /// Scrubs the erasures that are due. Returns false if there are none, or if the next round should follow soon.
-    async fn scrub_round(&self, now_ms: u64) -> Result<bool, String> {
-        let marks = self.with_engine(ScrubMark::list).await?;
+    async fn scrub_round(&self, now_ms: u64, can_wait: bool) -> Result<bool, String> {
+        let mut marks = self.with_engine(ScrubMark::list).await?;
+        marks.retain(|mark| mark.erasure.can_wait == can_wait);
         let due = due_marks(marks, now_ms, &self.compaction);
         if due.is_empty() {
             return Ok(false);
@@ -95,23 +100,14 @@ impl ClusterNode {
             return Ok(true);
         }
         let (limits, stop, is_partial) = (self.snapshot_limits.clone(), self.stop.clone(), scrub.is_partial());
-        let is_done = self.with_engine(move |engine| {
+        let run = self.with_engine(move |engine| {
             scrub.run(engine, &|bytes| {
-                // Messages go first: regular compactions catch up before the next step.
-                while engine.write_pressure() > 0.0 && !stop.is_cancelled() {
-                    std::thread::park_timeout(POLL_INTERVAL);
-                }
-                if stop.is_cancelled() {
-                    return Err(StorageError::Stopped);
-                }
+                wait_for_compactions(|| engine.write_pressure(), &stop)?;
                 let disk = *limits.disk.lock();
                 check_space(disk, bytes)
             })
         });
-        if !is_done.await? {
-            tracing::warn!("postponed the removal of erased data: the whole database was rewritten recently");
-            return Ok(true);
-        }
+        run.await?;
         tracing::info!("removed erased data from the disk");
         Ok(!is_partial)
     }
@@ -187,6 +183,14 @@ fn overdue_age(
         .filter(|(mark, waited)| *waited > delay(mark, config) + OVERDUE_AFTER)
         .map(|(_, waited)| waited)
         .max()
+}
+
+/// Lets messages go first: blocks until regular compactions have caught up, or the node stops.
+fn wait_for_compactions(write_pressure: impl Fn() -> f64, stop: &CancellationToken) -> Result<(), StorageError> {
+    while write_pressure() > 0.0 && !stop.is_cancelled() {
+        std::thread::park_timeout(POLL_INTERVAL);
+    }
+    if stop.is_cancelled() { Err(StorageError::Stopped) } else { Ok(()) }
 }
 
 /// Refuses a compaction that could fill the disk.

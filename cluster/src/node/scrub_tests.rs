@@ -30,7 +30,9 @@ async fn erase(cluster: &TestCluster, forget: bool, numbers: &[usize]) -> Option
 
 /// Runs a round as if this much time had passed. Returns whether the node has scrubbed everything.
 async fn round(cluster: &TestCluster, number: usize, after_ms: u64) -> bool {
-    cluster.node(number).scrub_round(crate::shard::now_ms() + after_ms).await.unwrap();
+    for can_wait in [false, true] {
+        cluster.node(number).scrub_round(crate::shard::now_ms() + after_ms, can_wait).await.unwrap();
+    }
     marks(cluster, number).is_empty()
 }
 
@@ -121,6 +123,35 @@ async fn an_erasure_does_not_cut_off_a_copy() {
         expect_scrub(&cluster, number, HOUR_MS, index).await;
     }
     assert_eq!(cluster.group(4).unwrap().core.table.generation(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_urgent_round_leaves_the_initial_scrub_to_the_other_loop() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(20).await;
+    erase(&cluster, true, &[1]).await;
+    cluster.node(1).mark_earlier_erasures().await.unwrap();
+    let has_marks = |can_wait: bool| marks(&cluster, 1).iter().any(|mark| mark.erasure.can_wait == can_wait);
+    let urgent_rounds = async {
+        while has_marks(false) {
+            cluster.node(1).scrub_round(crate::shard::now_ms() + 25 * HOUR_MS, false).await.unwrap();
+        }
+    };
+    tokio::time::timeout(STEP_TIMEOUT, urgent_rounds).await.expect("the erasure is scrubbed");
+    assert!(has_marks(true));
+    expect_scrub(&cluster, 1, 25 * HOUR_MS, None).await;
+}
+
+#[test]
+fn a_scrub_pauses_while_compactions_are_behind() {
+    let (stop, checks) = (CancellationToken::new(), std::cell::Cell::new(0));
+    let pressure = || {
+        checks.set(checks.get() + 1);
+        if checks.get() < 3 { 0.01 } else { 0.0 }
+    };
+    assert_eq!((wait_for_compactions(pressure, &stop), checks.get()), (Ok(()), 3));
+    stop.cancel();
+    assert_eq!(wait_for_compactions(|| 1.0, &stop), Err(StorageError::Stopped));
 }
 
 #[test]

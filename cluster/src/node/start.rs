@@ -259,7 +259,9 @@ impl ClusterNode {
         self.maintenance.spawn(self.shutdown_on_panic(self.clone().checkpoint_loop()));
         self.spawn(self.shutdown_on_panic(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
-        self.spawn(self.shutdown_on_panic(self.clone().scrub_loop()));
+        for can_wait in [false, true] {
+            self.spawn(self.shutdown_on_panic(self.clone().scrub_loop(can_wait)));
+        }
         self.spawn(self.shutdown_on_panic(self.clone().watch_erasures()));
         self.spawn(self.clone().relay_audit_loop());
         self.maintenance.spawn(self.clone().advance_generation_loop());

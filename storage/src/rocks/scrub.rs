@@ -1,11 +1,13 @@
 //! Rewrites the files that hold old versions of erased rows.
-//! Invariant: the work depends on the files that are affected, not on the number of erasures in them. It is done
-//! in steps, because a small node's only compaction thread must also keep up with new writes.
+//! Invariant: the work depends on the files that are affected, not on the size of the database or the number of
+//! erasures. It is done in steps, because a small node's only compaction thread must also keep up with new writes.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use proto::ids::ReplicaId;
 use rocksdb::properties::LIVE_SST_FILES_SIZE;
 use rocksdb::{BottommostLevelCompaction, CompactOptions, LiveFile};
 
@@ -19,8 +21,11 @@ use crate::keys::prefix_end;
 pub(super) const WHOLE_BYTES_MAX: u64 = 512 << 20;
 /// The free space that one step needs. RocksDB limits the input of a compaction to 1,600 MiB.
 const STEP_BYTES_MAX: u64 = 2 << 30;
-/// Emptying the blob files rewrites all state, so the next time is at least this many times its duration away.
-const BLOB_REST_FACTOR: u32 = 4;
+/// How long one step empties blob files.
+const BLOB_STEP: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The families that can hold erased content.
+const FAMILIES: [Family; 2] = [Family::Log, Family::State];
 
 type Range = (Vec<u8>, Vec<u8>);
 
@@ -31,58 +36,34 @@ impl RocksEngine {
         prefixes: &[Vec<u8>],
         whole_bytes_max: u64,
         before_step: BeforeStep<'_>,
-    ) -> Result<bool, StorageError> {
+    ) -> Result<(), StorageError> {
         let errors = || self.db.property_int_value("rocksdb.background-errors").ok().flatten();
         let errors_before = errors();
+        // The C API drops the result of a manual compaction.
+        let check = || match errors() == errors_before {
+            true => Ok(()),
+            false => Err(StorageError::Io { what: "compaction", cause: "see the file LOG of the database".to_owned() }),
+        };
         // This also deletes the write-ahead logs.
         self.flush_all()?;
-        let is_resting = self.blob_rest_until.lock().is_some_and(|until| Instant::now() < until);
-        if is_resting && self.blob_files(Family::State).count > 0 {
-            return Ok(false);
-        }
-        for family in [Family::Log, Family::State] {
-            let began = Instant::now();
+        let replica_of = |prefix: &Vec<u8>| prefix[..prefix.len().min(size_of::<ReplicaId>())].to_vec();
+        let mut replicas: Vec<Vec<u8>> = prefixes.iter().map(replica_of).collect();
+        replicas.dedup();
+        for (family, prefixes) in [(Family::Log, &replicas[..]), (Family::State, prefixes)] {
             let step = || before_step(self.family_bytes(family).min(STEP_BYTES_MAX));
-            let had_blobs = self.blob_files(family).count > 0;
-            if had_blobs {
-                // Do not begin what cannot be finished.
-                before_step(self.bytes_to_collect(family))?;
-            }
-            let is_large = self.family_bytes(family) > whole_bytes_max;
-            if is_large && family == Family::State {
-                self.compact_ranges(&self.slices(family, prefixes, whole_bytes_max)?, &step)?;
-            } else if is_large || !had_blobs {
-                for slice in self.all_slices(family, whole_bytes_max)? {
-                    step()?;
-                    self.compact(family, slice.as_ref(), BottommostLevelCompaction::ForceOptimized);
-                }
-            }
-            // A peak may have begun in the meantime.
-            if self.blob_files(family).count > 0 {
-                before_step(self.bytes_to_collect(family))?;
-                for slice in self.all_slices(family, whole_bytes_max)? {
-                    step()?;
-                    self.collect_blobs(family, slice.as_ref())?;
-                }
-                if family == Family::State {
-                    *self.blob_rest_until.lock() = Some(Instant::now() + began.elapsed() * BLOB_REST_FACTOR);
-                }
+            if self.family_bytes(family) > whole_bytes_max {
+                self.compact_ranges(family, &self.slices(family, prefixes, whole_bytes_max)?, &step)?;
+            } else {
+                step()?;
+                self.compact(family, None, BottommostLevelCompaction::ForceOptimized);
             }
         }
-        // The C API drops the result of a manual compaction.
-        if errors() != errors_before {
-            return Err(StorageError::Io { what: "compaction", cause: "see the file LOG of the database".to_owned() });
-        }
-        Ok(true)
+        self.empty_blob_files(&|bytes| check().and_then(|()| before_step(bytes)))?;
+        check()
     }
 
     fn family_bytes(&self, family: Family) -> u64 {
         self.property(family, LIVE_SST_FILES_SIZE) + self.blob_files(family).bytes
-    }
-
-    /// The values of blob files are on the disk twice until the last table that refers to them is rewritten.
-    fn bytes_to_collect(&self, family: Family) -> u64 {
-        self.property(family, LIVE_SST_FILES_SIZE).min(STEP_BYTES_MAX) + self.blob_files(family).bytes
     }
 
     /// The ranges of these prefixes, split into slices of about `bytes_max`.
@@ -109,28 +90,21 @@ impl RocksEngine {
         Ok(slices)
     }
 
-    /// The slices of a family. `None` is all of it.
-    fn all_slices(&self, family: Family, bytes_max: u64) -> Result<Vec<Option<Range>>, StorageError> {
-        if self.family_bytes(family) <= bytes_max {
-            return Ok(vec![None]);
-        }
-        Ok(self.slices(family, &[Vec::new()], bytes_max)?.into_iter().map(Some).collect())
-    }
-
     fn compact_ranges(
         &self,
+        family: Family,
         ranges: &[Range],
         step: &dyn Fn() -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
-        let old: BTreeSet<String> = self.state_files()?.into_iter().map(|file| file.name).collect();
+        let old: BTreeSet<String> = self.files(family)?.into_iter().map(|file| file.name).collect();
         // This moves the deletions to the last level. It does nothing for a range whose files an earlier range has
         // already moved.
         for range in ranges {
             step()?;
-            self.compact(Family::State, Some(range), BottommostLevelCompaction::Skip);
+            self.compact(family, Some(range), BottommostLevelCompaction::Skip);
         }
         // A file that reached the last level while a view was open has both the deletion and the deleted row.
-        let files = self.state_files()?;
+        let files = self.files(family)?;
         let last_level = files.iter().map(|file| file.level).max();
         for file in files.iter().filter(|file| Some(file.level) == last_level && old.contains(&file.name)) {
             let (Some(first), Some(last)) = (&file.start_key, &file.end_key) else { continue };
@@ -138,22 +112,44 @@ impl RocksEngine {
             for range in ranges.iter().filter(|(from, to)| from <= last && first < to) {
                 if path.exists() {
                     step()?;
-                    self.compact(Family::State, Some(range), BottommostLevelCompaction::ForceOptimized);
+                    self.compact(family, Some(range), BottommostLevelCompaction::ForceOptimized);
                 }
             }
         }
         Ok(())
     }
 
-    /// A blob file is deleted only when no table refers to it, so this moves the values back into tables.
-    fn collect_blobs(&self, family: Family, range: Option<&Range>) -> Result<(), StorageError> {
-        self.collects_all_blobs.store(true, Ordering::Relaxed);
-        let is_set = self.update_blob_policies();
-        if is_set.is_ok() {
-            self.compact(family, range, BottommostLevelCompaction::Force);
+    /// Any blob file may hold erased values, and it is deleted only when no table refers to it. This rewrites those
+    /// tables. Blob files that are written in the meantime may remain.
+    fn empty_blob_files(&self, before_step: BeforeStep<'_>) -> Result<(), StorageError> {
+        let is_unused = || FAMILIES.iter().all(|family| self.blob_files(*family).count == 0);
+        if is_unused() {
+            return Ok(());
         }
-        self.collects_all_blobs.store(false, Ordering::Relaxed);
-        is_set.and(self.update_blob_policies())
+        let old = self.blob_paths()?;
+        let is_done = || is_unused() || !old.iter().any(|path| path.exists());
+        let step_bytes = || FAMILIES.iter().map(|family| self.family_bytes(*family)).sum::<u64>().min(STEP_BYTES_MAX);
+        // Do not begin what cannot be finished: a value is on the disk twice until its blob file is deleted.
+        before_step(step_bytes() + FAMILIES.iter().map(|family| self.blob_files(*family).bytes).sum::<u64>())?;
+        while !is_done() {
+            before_step(step_bytes())?;
+            self.blob_collectors.fetch_add(1, Ordering::Relaxed);
+            let (is_set, began) = (self.update_blob_policies(), Instant::now());
+            while is_set.is_ok() && !is_done() && began.elapsed() < BLOB_STEP && self.write_pressure() <= 0.0 {
+                std::thread::park_timeout(POLL_INTERVAL);
+            }
+            self.blob_collectors.fetch_sub(1, Ordering::Relaxed);
+            is_set.and(self.update_blob_policies())?;
+        }
+        Ok(())
+    }
+
+    fn blob_paths(&self) -> Result<Vec<PathBuf>, StorageError> {
+        let paths: std::io::Result<Vec<PathBuf>> = std::fs::read_dir(self.db.path())
+            .and_then(|entries| entries.map(|entry| entry.map(|entry| entry.path())).collect());
+        let mut paths = paths.map_err(|error| StorageError::Io { what: "read", cause: error.to_string() })?;
+        paths.retain(|path| path.extension().is_some_and(|extension| extension == "blob"));
+        Ok(paths)
     }
 
     fn compact(&self, family: Family, range: Option<&Range>, last_level: BottommostLevelCompaction) {
@@ -162,10 +158,6 @@ impl RocksEngine {
         options.set_bottommost_level_compaction(last_level);
         let (from, to) = (range.map(|range| &range.0), range.map(|range| &range.1));
         self.db.compact_range_cf_opt(self.handle(family), from, to, &options);
-    }
-
-    fn state_files(&self) -> Result<Vec<LiveFile>, StorageError> {
-        self.files(Family::State)
     }
 
     fn files(&self, family: Family) -> Result<Vec<LiveFile>, StorageError> {

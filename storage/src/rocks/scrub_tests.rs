@@ -1,11 +1,9 @@
 //! Tests of scrubs on RocksDB. Compression is off, so that the files can be searched.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
-use proto::ids::ReplicaId;
-use rocksdb::DB;
+use rocksdb::{DB, WaitForCompactOptions};
 
 use super::*;
 use crate::batch::Batch;
@@ -102,8 +100,8 @@ fn a_thousand_erasures_rewrite_each_file_at_most_twice() {
         engine.compact(Family::State, None, BottommostLevelCompaction::Force);
         // Files are numbered consecutively.
         let number = |file: &LiveFile| file.name.trim_matches(|c: char| !c.is_ascii_digit()).parse::<usize>().unwrap();
-        let newest = || engine.state_files().unwrap().iter().map(number).max().unwrap();
-        let (files, newest_before) = (engine.state_files().unwrap().len(), newest());
+        let newest = || engine.files(Family::State).unwrap().iter().map(number).max().unwrap();
+        let (files, newest_before) = (engine.files(Family::State).unwrap().len(), newest());
         let erased: Vec<Vec<u8>> = (0..20_000).step_by(20).map(key).collect();
         erased.iter().for_each(|key| engine.db.delete_cf(engine.handle(Family::State), key).unwrap());
         engine.scrub_files(&erased, whole_bytes_max, &|_| Ok(())).unwrap();
@@ -182,7 +180,7 @@ fn a_rollback_repeats_the_initial_scrub_but_a_restart_does_not() {
     let restart_and_scrub = || {
         StateTable::open(engine.clone(), REPLICA).unwrap();
         ScrubMark::add_initial(&*engine, &[(REPLICA, Erasure::default())]).unwrap();
-        begin(&engine).is_some_and(|scrub| scrub.run(&*engine, &|_| Ok(())).unwrap())
+        begin(&engine).is_some_and(|scrub| scrub.run(&*engine, &|_| Ok(())) == Ok(()))
     };
     let (table, _) = StateTable::open(engine.clone(), REPLICA).unwrap();
     table.install().unwrap().finish(b"first".to_vec()).unwrap();
@@ -206,34 +204,96 @@ fn a_scrub_without_space_rewrites_nothing_and_keeps_its_marks() {
     let before_step = |bytes: u64| if bytes > 0 { Err(full.clone()) } else { Ok(()) };
     assert_eq!(begin(&engine).unwrap().run(&*engine, &before_step), Err(full.clone()));
     assert!(is_on_disk(&engine, "erased-text"));
-    assert_eq!(begin(&engine).unwrap().run(&*engine, &|_| Ok(())), Ok(true));
+    assert_eq!(begin(&engine).unwrap().run(&*engine, &|_| Ok(())), Ok(()));
     wait_until_gone(&engine, "erased-text");
 }
 
+const ROWS: u32 = 30_000;
+
+/// The key of a row in [`large`]. Each of its ten replicas has a tenth of the rows.
+fn row_key(row: u32) -> Vec<u8> {
+    [(row / (ROWS / 10)).to_be_bytes(), row.to_be_bytes()].concat()
+}
+
+/// A database like one of many gigabytes: the family has about 50 tables, and flushed rows pass through several levels.
+fn large(dir: &tempfile::TempDir, family: Family) -> Arc<RocksEngine> {
+    let engine = open(dir);
+    let options = [("max_bytes_for_level_base", "131072".into()), ("max_compaction_bytes", "524288".into())];
+    engine.set_options(family, &options).unwrap();
+    let mut batch = Batch::new();
+    for row in 0..ROWS {
+        let text = if row == 7 { "erased-text" } else { "kept-text--" };
+        batch.put(family, &row_key(row), text.repeat(20).as_bytes());
+    }
+    engine.write(batch, Durability::Logged).unwrap();
+    engine.compact(family, None, BottommostLevelCompaction::Force);
+    engine.db.wait_for_compact(&WaitForCompactOptions::default()).unwrap();
+    engine
+}
+
+fn tables(engine: &RocksEngine, family: Family) -> BTreeSet<String> {
+    engine.files(family).unwrap().into_iter().map(|file| file.name).collect()
+}
+
 #[test]
-fn blob_files_are_emptied_in_steps_and_not_again_at_once() {
-    let dir = tempfile::tempdir().unwrap();
-    let engine = open(&dir);
-    let write_blobs = || {
-        engine.set_options(Family::State, &[("enable_blob_files", "true".into())]).unwrap();
-        for row in 0..40_000_u32 {
-            put(&engine, Family::State, &row.to_be_bytes(), if row == 7 { "erased-text" } else { "kept-text" });
+fn a_scrub_rewrites_only_the_tables_near_the_erased_rows() {
+    for (family, has_blobs) in [(Family::State, false), (Family::State, true), (Family::Log, false)] {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = large(&dir, family);
+        let before = tables(&engine, family);
+        // A peak writes to all replicas, so one table and one blob file span the whole database.
+        engine.set_options(family, &[("enable_blob_files", has_blobs.to_string())]).unwrap();
+        for row in (7..ROWS).step_by(1_000) {
+            put(&engine, family, &row_key(row), if row == 7 { "erased-text" } else { "newer-text" });
         }
-        engine.compact(Family::State, None, BottommostLevelCompaction::Force);
-    };
-    write_blobs();
-    let (erased, files) = ([7_u32.to_be_bytes().to_vec()], engine.state_files().unwrap().len());
-    delete(&engine, Family::State, &erased[0]);
-    let steps = Cell::new(0_usize);
-    let count = |_: u64| -> Result<(), StorageError> {
-        steps.set(steps.get() + 1);
+        engine.flush_all().unwrap();
+        assert_eq!(engine.blob_files(family).count > 0, has_blobs);
+        delete(&engine, family, &row_key(7));
+        engine.scrub_files(&[row_key(7)], 1 << 20, &|_| Ok(())).unwrap();
+        wait_until_gone(&engine, "erased-text");
+        let rewritten = before.difference(&tables(&engine, family)).count();
+        assert!(before.len() >= 40 && rewritten <= before.len() / 3, "{family:?}: {rewritten} of {}", before.len());
+        assert_eq!(engine.get(family, &row_key(20_007)).unwrap().as_deref(), Some(&b"newer-text"[..]));
+    }
+}
+
+#[test]
+fn a_scrub_of_all_replicas_frees_tables_step_by_step_and_lets_writes_in() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = large(&dir, Family::State);
+    let (before, bytes) = (tables(&engine, Family::State), engine.family_bytes(Family::State));
+    let remaining = RefCell::new(Vec::new());
+    let before_step = |_: u64| -> Result<(), StorageError> {
+        remaining.borrow_mut().push(before.intersection(&tables(&engine, Family::State)).count());
+        assert!(engine.family_bytes(Family::State) < bytes + bytes / 10 && engine.write_pressure() <= 0.0);
+        put(&engine, Family::Log, &log_key(REPLICA, 1), "message");
+        put(&engine, Family::State, &row_key(ROWS), "checkpoint");
         Ok(())
     };
-    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(true));
+    let replicas: Vec<Vec<u8>> = (0..10_u32).map(|replica| replica.to_be_bytes().to_vec()).collect();
+    engine.scrub_files(&replicas, 1 << 18, &before_step).unwrap();
+    before_step(0).unwrap();
+    let remaining = remaining.take();
+    assert_eq!((remaining.first(), remaining.last()), (Some(&before.len()), Some(&0)));
+    assert!(remaining.windows(2).all(|pair| pair[0] - pair[1] <= before.len() / 5), "{remaining:?}");
+}
+
+#[test]
+fn blob_files_are_emptied_only_with_space_for_a_copy() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    engine.set_options(Family::State, &[("enable_blob_files", "true".into())]).unwrap();
+    put(&engine, Family::State, b"a", &"kept-text".repeat(10_000));
+    put(&engine, Family::State, b"b", "erased-text");
+    engine.flush_all().unwrap();
+    delete(&engine, Family::State, b"b");
+    let full = StorageError::NoSpace { cause: String::new() };
+    let scrub = |free_bytes: u64| {
+        let before_step = |bytes: u64| if bytes > free_bytes { Err(full.clone()) } else { Ok(()) };
+        engine.scrub(&[b"b".to_vec()], &before_step)
+    };
+    assert_eq!(scrub(150_000), Err(full.clone()));
+    assert!(is_on_disk(&engine, "erased-text"));
+    assert_eq!(scrub(300_000), Ok(()));
     wait_until_gone(&engine, "erased-text");
-    assert!(files > 1 && steps.get() > files, "{} steps for {files} files", steps.get());
-    assert!(engine.blob_rest_until.lock().replace(Instant::now() + Duration::from_secs(3_600)).is_some());
-    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(true), "there are no blob files");
-    write_blobs();
-    assert_eq!(engine.scrub_files(&erased, 0, &count), Ok(false));
 }
