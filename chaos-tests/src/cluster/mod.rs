@@ -363,11 +363,11 @@ impl Cluster {
         Status::read(serde_json::from_str(&text).with_context(|| format!("not JSON: {text}"))?)
     }
 
-    /// Runs an admin command against node 1 and returns its output.
+    /// Runs an admin command against the first node that was not removed, and returns its output.
     /// # Errors
     /// The command fails. The error includes its output.
     pub async fn command(&self, args: &[&str], input: &str) -> anyhow::Result<String> {
-        let admin = format!("http://{}", self.node(1).admin);
+        let admin = format!("http://{}", self.members().next().context("no node")?.admin);
         // The credential is in the founder's data directory, and every node accepts it.
         let data_dir = &self.node(1).data_dir;
         let mut child = tokio::process::Command::new(&self.binary)

@@ -5,15 +5,19 @@ use super::super::channels::callbacks::Kind;
 use super::super::channels::mock::{Fault, Mock};
 use super::super::*;
 use crate::bots::plugins;
-use crate::bots::shop::{NODE_ARGS, Shop};
+use crate::bots::shop::{NODE_ARGS, Shop, Visitor};
 use crate::passkeys;
 use crate::requests::push_subscription;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use chaos_tests::http::Connection;
+use chaos_tests::person::Person;
 use chaos_tests::receiver::{self, Receiver};
-use chaos_tests::smtp::SmtpServer;
+use chaos_tests::smtp::{SmtpServer, Verdict};
 use cluster::shard::now_ms;
+use everdesk_client::Config;
 use everdesk_client::encryption::{DeviceKey, KeyringApi, SigningKey, Suite};
+use proto::client::Party;
+use proto::client::http::VisitorCreated;
 use ring::hmac;
 
 /// A site with all markers.
@@ -29,7 +33,7 @@ pub struct Filled {
     pub undelivered: String,
     receiver: Receiver,
     platform: Mock,
-    _smtp: SmtpServer,
+    smtp: SmtpServer,
 }
 
 fn text(value: &Value) -> anyhow::Result<String> {
@@ -39,15 +43,15 @@ fn text(value: &Value) -> anyhow::Result<String> {
 impl Filled {
     /// Starts one node with days of two seconds.
     pub async fn start(flags: &[&str]) -> anyhow::Result<Filled> {
-        let (_smtp, receiver) = (SmtpServer::start().await?, Receiver::start("127.0.0.1").await?);
-        let url = _smtp.url();
+        let (smtp, receiver) = (SmtpServer::start().await?, Receiver::start("127.0.0.1").await?);
+        let url = smtp.url();
         let mail = ["--smtp-url", url.as_str(), "--mail-from", "chat@shop.example"];
         let tuning = ["--retention-day-s", "2", "--rate-limits", "off"];
         let cluster = Cluster::start_with(1, &[&NODE_ARGS[..], &mail, &tuning, flags].concat()).await?;
         admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
         let (shop, platform) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
         let (visitors, reads, retry, undelivered) = Default::default();
-        let mut filled = Filled { shop, visitors, reads, retry, undelivered, receiver, platform, _smtp };
+        let mut filled = Filled { shop, visitors, reads, retry, undelivered, receiver, platform, smtp };
         Box::pin(filled.settings()).await?;
         Box::pin(filled.web_visitor()).await?;
         Box::pin(filled.verified_visitor()).await?;
@@ -97,6 +101,7 @@ impl Filled {
         self.show("/v1/desk".to_owned());
         for (path, body) in [
             ("/v1/webhooks/crm", json!({ "url": url, "kinds": ["message"], "give_up_s": 1 })),
+            ("/v1/rules", json!({ "routes": [{ "when": [{ "fact": "plan", "is": ["zqrulex"] }], "team": "t2" }] })),
             ("/v1/plugins/sync", json!({ "on": false, "secrets": { "KEY": "zqsecretx" } })),
             ("/v1/mail", json!({ "on": true, "sender": "zqsenderx", "base_url": "https://chat.shop.example" })),
         ] {
@@ -139,17 +144,33 @@ impl Filled {
         self.add_visitor(&visitor.session.to_string()).await
     }
 
+    /// A verified visitor, whose transcript waits in the email queue because the mail server refuses it.
     async fn verified_visitor(&mut self) -> anyhow::Result<()> {
         let created = call_ok(&self.shop.cluster, &self.shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
         let key = hmac::Key::new(hmac::HMAC_SHA256, &Base64UrlUnpadded::decode_vec(&text(&created["secret"])?)?);
-        let claims =
-            json!({ "sub": "u1", "aud": "shop", "exp": now_ms() / 1_000 + 600, "jti": "1", "name": "zqidentityx" });
+        let claims = json!({
+            "sub": "u1", "aud": "shop", "exp": now_ms() / 1_000 + 600, "jti": "1",
+            "name": "zqidentityx", "email": "zqrecipientx@example.org",
+        });
         let parts = [json!({ "alg": "HS256" }), claims];
         let signed = parts.map(|part| Base64UrlUnpadded::encode_string(part.to_string().as_bytes())).join(".");
         let signature = Base64UrlUnpadded::encode_string(hmac::sign(&key, signed.as_bytes()).as_ref());
         let body = json!({ "identity": { "token": format!("{signed}.{signature}") } });
-        let visitor = call_ok(&self.shop.cluster, "", "POST", "/v1/sites/shop/visitors", Some(body)).await?;
-        self.add_visitor(&text(&visitor["session"])?).await
+        let created = call_ok(&self.shop.cluster, "", "POST", "/v1/sites/shop/visitors", Some(body)).await?;
+        let created: VisitorCreated = serde_json::from_value(created)?;
+        let config = Config::new(vec![self.address()], created.token.clone(), Party::Visitor(created.visitor));
+        let visitor = Visitor { session: created.session, created, person: Person::start(config) };
+        visitor.send("Hello").await?;
+        self.smtp.decide(|email, _| match email.to == ["zqrecipientx@example.org"] {
+            true => Verdict::Reply("550 no such mailbox: zqrecipientx@example.org"),
+            false => Verdict::Accept,
+        });
+        let path = "/v1/visitors/transcript/mail";
+        let queued = self.shop.request(&visitor.created.token, "POST", path, json!({})).await?;
+        ensure!(queued.status == 202, "{}", queued.text());
+        self.shop.wait_for("/v1/mail/queue", |queue| queue.to_string().contains("\"dead\"")).await?;
+        self.show("/v1/mail/queue".to_owned());
+        self.add_visitor(&visitor.session.to_string()).await
     }
 
     /// A user of a platform, to whom a reply could not be delivered.
@@ -200,9 +221,11 @@ impl Filled {
         self.add_visitor(&visitor.session.to_string()).await
     }
 
-    /// A passkey, a push subscription and a device for end-to-end encryption.
+    /// A display name, a passkey, a push subscription and a device for end-to-end encryption.
     async fn accounts(&mut self) -> anyhow::Result<()> {
-        let (address, (_, tom)) = (self.address(), add_account(&self.shop.cluster, "shop", "tom", "agent").await?);
+        let (address, (id, tom)) = (self.address(), add_account(&self.shop.cluster, "shop", "tom", "agent").await?);
+        call_ok(&self.shop.cluster, &tom, "PUT", "/v1/me/profile", Some(json!({ "name": "zqprofilex" }))).await?;
+        self.show(format!("/v1/agents/{id}/profile"));
         let password = Some(json!({ "password": PASSWORD }));
         let confirmed = call_ok(&self.shop.cluster, &tom, "POST", "/v1/me/sign-in/confirm", password).await?;
         let added = passkeys::register_named(&address, passkeys::DOMAIN, &tom, &confirmed, "zqfactorx").await?;

@@ -7,6 +7,7 @@ mod fill;
 use super::archive::{create_archive, files};
 use super::restores::{backup_dir, restore};
 use super::*;
+use crate::bots::shop::Shop;
 use at_rest::Key;
 use chaos_tests::plain_text::readable_files;
 use chat::RowKind;
@@ -32,27 +33,28 @@ enum Column {
     EraseSite,
     Restored,
     Encryption,
-    NewNodes,
+    ReplacedNode,
 }
 
-/// For each marker and column: `+` it is there, `-` it is not, `.` the column does not apply.
-const MATRIX: [(&str, &str); 25] = [
+/// For each marker and column: `+` it is there, `-` it is not.
+const MATRIX: [(&str, &str); 28] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
     ("zqfilex", "+ - + - + - + + +"),
-    ("zqunsentx", "+ - . + - - + + +"),
+    ("zqunsentx", "+ - - + - - + + +"),
     // Customers, and one who was merged into another.
     ("zqformx", "+ - + + - - + + +"),
     ("zqcustomerx", "+ - + + + - + + +"),
-    ("zqidentityx", "+ - + + . - + + +"),
+    ("zqidentityx", "+ - + + + - + + +"),
     ("zqmergedx", "+ - + - + - + + +"),
     // Channel identities and emails.
     ("zqchannelx", "+ - + - + - + + +"),
-    ("zqhandlex", "+ - + + . - + + +"),
+    ("zqhandlex", "+ - + + - - + + +"),
     ("zqemailx", "+ - + - + - + + +"),
-    ("zqaddressx", "+ - + + . - + + +"),
+    ("zqaddressx", "+ - + + - - + + +"),
     ("zqsubjectx", "+ - + + + - + + +"),
+    ("zqrecipientx", "+ - + + + - + + +"),
     // The review queue and dead letters.
     ("zqreviewx", "+ - + - + - + + +"),
     ("zqletterx", "+ - + - + - + + +"),
@@ -60,6 +62,8 @@ const MATRIX: [(&str, &str); 25] = [
     ("zqknowledgex", "+ + - + - - + + +"),
     ("zqpluginx", "- + - + - - + + +"),
     ("zqteamx", "+ + - + - - + + +"),
+    ("zqrulex", "+ + - + - - + + +"),
+    ("zqprofilex", "+ + - + - - + + +"),
     ("zqsenderx", "+ + - + - - + + +"),
     ("zqwebhookx", "+ + - + - - + + +"),
     // Secrets and second factors.
@@ -71,18 +75,11 @@ const MATRIX: [(&str, &str); 25] = [
     ("zqdevicex", "+ + - + - - + + +"),
 ];
 
-/// The kinds of rows that can be erased, but need not be in the backup of the filled site. They are short-lived, or
-/// hold no text. Every other such kind must have a row there, so a new kind needs a marker.
-const NOT_FILLED: [RowKind; 7] = [
-    RowKind::Outbox,
-    RowKind::Email,
-    RowKind::EmailPreferences,
-    RowKind::Outreach,
-    RowKind::Experiments,
-    RowKind::LastUse,
-    RowKind::Desk,
-];
-const NOT_FILLED_META: [MetaRowKind; 1] = [MetaRowKind::Profile];
+/// The kinds of rows that can be erased, but need not be in the backup of the filled site. Every other such kind must
+/// have a row there, so a new kind needs a marker. The unit tests of `chat` fill and erase these:
+/// - The outbox is empty unless another shard is unavailable.
+/// - The others hold only times, numbers, and the names of the site's triggers and labels.
+const NOT_FILLED: [RowKind; 4] = [RowKind::Outbox, RowKind::Outreach, RowKind::Experiments, RowKind::LastUse];
 
 type Markers = BTreeSet<&'static str>;
 
@@ -179,10 +176,7 @@ fn check_declarations(backup: &Path) -> anyhow::Result<()> {
         ensure!(shard_kinds.contains(kind) || NOT_FILLED.contains(kind), "put a marker into a row of {kind:?}");
     }
     for kind in MetaRowKind::ALL.iter().filter(|kind| needs_row(kind.lifecycle())) {
-        ensure!(
-            meta_kinds.contains(kind) || NOT_FILLED_META.contains(kind),
-            "put a marker into a meta row of {kind:?}"
-        );
+        ensure!(meta_kinds.contains(kind), "put a marker into a meta row of {kind:?}");
     }
     Ok(())
 }
@@ -200,6 +194,26 @@ fn check_row(lifecycle: Lifecycle, found: &Markers) -> anyhow::Result<()> {
     };
     ensure!(found.is_subset(&allowed) && lifecycle.restore != Restore::Omitted, "{lifecycle:?} has {found:?}");
     Ok(())
+}
+
+/// Adds a node, and removes the one that all markers were written to.
+async fn replace_first_node(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let number = cluster.add_node(None)?;
+    cluster.run(number).await?;
+    cluster.mark_removed(1);
+    // The other nodes may not know yet that the new one is active.
+    eventually(async || cluster.command(&["admin", "remove", "n1"], "").await.map(drop)).await?;
+    let exit = cluster.process(1).context("n1 is not running")?.wait(2 * SETTLE_TIMEOUT).await;
+    ensure!(exit.with_context(|| cluster.log_tail(1))?.success(), "{}", cluster.log_tail(1));
+    Ok(())
+}
+
+#[test]
+fn every_cell_of_the_matrix_is_filled() {
+    for (marker, cells) in MATRIX {
+        let filled = cells.split(' ').filter(|cell| ["+", "-"].contains(cell)).count();
+        assert_eq!(filled, Column::ReplacedNode as usize + 1, "{marker}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -226,6 +240,7 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
         site.shop.cluster.run(number).await?;
     }
     site.shop.cluster.wait_settled().await?;
+    Box::pin(replace_first_node(&mut site.shop.cluster)).await?;
     eventually(async || {
         for node in site.shop.cluster.members() {
             let words = markers_in(&decode::directory(&node.data_dir.join("search"))?);
@@ -234,12 +249,14 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
         Column::Archive.compare("the archive", &markers_in(&decode::directory(&archive)?), &all_markers())
     })
     .await?;
-    check(&site, &site.shop.cluster, Some(&archive), Column::NewNodes).await?;
-    site.shop.cluster.kill(1);
-    eventually(async || check_api(&site, &site.shop.cluster, Column::NewNodes).await).await?;
-    site.shop.cluster.restart(&[1]).await?;
+    check(&site, &site.shop.cluster, Some(&archive), Column::ReplacedNode).await?;
 
     site.shop.post("/v1/visitors/erase", json!({ "visitors": site.visitors })).await?;
+    // The signed URLs of the sent file and of the unsent one stop working at once.
+    for (_, url) in site.reads.iter().filter(|(token, _)| token.is_empty()) {
+        let file = call_any(&site.shop.cluster, "", "GET", url, None).await?;
+        ensure!([401, 404].contains(&file.status), "{url}: {}", file.status);
+    }
     check(&site, &site.shop.cluster, Some(&archive), Column::EraseVisitor).await?;
     let accounts = site.shop.get("/v1/channel-accounts").await?.to_string();
     ensure!(!accounts.contains(&site.undelivered), "{accounts}");
@@ -247,10 +264,32 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn retention_removes_old_conversations_from_every_store() -> anyhow::Result<()> {
+async fn retention_and_expiry_remove_old_data_from_every_store() -> anyhow::Result<()> {
     let site = Filled::start(&[]).await?;
     site.shop.put("/v1/settings", json!({ "retention_days": 1 })).await?;
-    check(&site, &site.shop.cluster, None, Column::Retention).await
+    check(&site, &site.shop.cluster, None, Column::Retention).await?;
+    // With these settings, as little remains as after an erasure.
+    let expiry = json!({ "expire_conversation_attributes": true, "expire_form_answers": true, "expire_inactive_customers": true });
+    site.shop.put("/v1/settings", expiry).await?;
+    check(&site, &site.shop.cluster, None, Column::EraseVisitor).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn customers_without_a_conversation_or_with_a_bot_are_found_and_erased() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    shop.set_bot("helper", json!({})).await?;
+    shop.post("/v1/customers", json!({ "name": "Imogen", "email": "imogen@home.example" })).await?;
+    let visitor = shop.visitor_with(&[("name", "Connie")]).await?;
+    shop.ask(&visitor, "What are your opening hours?").await?;
+    ensure!(shop.state(&visitor).await? == "bot");
+    for name in ["Imogen", "Connie"] {
+        // The page "Export and erase" sends this query.
+        let path = format!("/v1/customers?q={name}&limit=20");
+        let found = shop.wait_for(&path, |page| page["customers"][0]["name"] == name).await?;
+        shop.delete(&format!("/v1/visitors/{}", found["customers"][0]["visitor"].as_str().context("no ID")?)).await?;
+        shop.wait_for(&path, |page| page["customers"] == json!([])).await?;
+    }
+    Ok(())
 }
 
 #[tokio::test]
