@@ -123,7 +123,7 @@ handlers! {
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
-    CountsRequest => |request| read(node, move |node| inbox::local_counts(node, request.site)).await,
+    CountsRequest => |request| read(node, move |node| inbox::local_counts(node, &request)).await,
     LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
     ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,

@@ -54,6 +54,13 @@ pub trait View: Send + Sync {
     /// `Io` or `Corrupt` when the database cannot be read.
     fn scan(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError>;
 
+    /// Like [`View::scan`], for rows that are read often and should stay in the cache.
+    /// # Errors
+    /// `Io` or `Corrupt` when the database cannot be read.
+    fn scan_and_cache(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
+        self.scan(family, from, to, visit)
+    }
+
     /// Visits the rows with `from <= key < to` in descending order.
     /// # Errors
     /// `Io` or `Corrupt` when the database cannot be read.

@@ -46,6 +46,14 @@ impl View for RocksView {
         scan(self.snapshot.raw_iterator_cf_opt(handle, options), from, visit)
     }
 
+    fn scan_and_cache(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
+        if from >= to {
+            return Ok(());
+        }
+        let handle = Families::of(&self.db).handle(family);
+        scan(self.snapshot.raw_iterator_cf_opt(handle, read_options(from, to)), from, visit)
+    }
+
     fn scan_back(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
         if from >= to {
             return Ok(());

@@ -23,6 +23,7 @@ use crate::keys::{STATE_PREFIX_LEN, Tag, meta_key, prefix_end, state_end, state_
 use crate::row_format::{decode_state_pointer, encode_state_pointer};
 use crate::scrub::{Erasure, detect_rollback, header_hash_key, mark_dropped, put_header_hash, put_mark};
 use crate::snapshot::{StateSnapshot, decode_chunk};
+use crate::state_view::StateView;
 
 /// Longest row key, in bytes. The shortest has one byte.
 pub const ROW_KEY_BYTES_MAX: usize = 1024;
@@ -202,6 +203,12 @@ impl StateTable {
         let generation = self.generation.read();
         let view: Arc<dyn View> = self.engine.view();
         StateSnapshot::new(view, self.replica, *generation)
+    }
+
+    /// Returns a view of the current rows, for reads that must not see later checkpoints.
+    pub fn view(&self) -> StateView {
+        let generation = self.generation.read();
+        StateView { view: self.engine.view(), prefix: state_prefix(self.replica, *generation).to_vec() }
     }
 
     /// Starts to receive a snapshot. The current rows stay readable until [`Installer::finish`].

@@ -27,10 +27,11 @@ pub(crate) enum Index {
     /// An older version is active.
     #[default]
     None,
-    /// The next checkpoint must write these rows for sessions that were stored before the index existed.
-    Missing(Changes),
-    /// The current checkpoint writes these rows.
-    Writing(Changes),
+    /// The next checkpoint must add the rows of the sessions that were stored before the index existed, except for
+    /// these. They are in ascending order, and were in memory, so the checkpoint writes their rows in any case.
+    Missing(Vec<SessionId>),
+    /// The current checkpoint adds them.
+    Writing(Vec<SessionId>),
     Complete,
 }
 
@@ -40,27 +41,62 @@ impl Index {
         if exists { Index::Complete } else { Index::None }
     }
 
-    /// A new cluster has no missing rows, so its lists are available immediately.
-    fn from_missing(rows: Changes) -> Index {
-        if rows.is_empty() { Index::Complete } else { Index::Missing(rows) }
-    }
-
     pub(crate) fn is_complete(&self) -> bool {
         matches!(self, Index::Complete)
     }
 
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        if let Index::Missing(rows) = self {
-            out.extend(rows.iter().cloned());
-            *self = Index::Writing(std::mem::take(rows));
+    pub(crate) fn begin_checkpoint(&mut self) {
+        if let Index::Missing(skipped) = self {
+            *self = Index::Writing(std::mem::take(skipped));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        if let Index::Writing(rows) = self {
-            *self = if written { Index::Complete } else { Index::Missing(std::mem::take(rows)) };
+        if let Index::Writing(skipped) = self {
+            *self = if written { Index::Complete } else { Index::Missing(std::mem::take(skipped)) };
         }
     }
+}
+
+/// The scans for index rows that a checkpoint must add after a version became active. They read only stored rows, which
+/// nothing but a checkpoint changes, so the shard can apply commands in the meantime.
+pub struct IndexBackfill {
+    /// The version that adds the rows, and the sessions to skip.
+    scans: Vec<(u16, Vec<SessionId>)>,
+}
+
+impl IndexBackfill {
+    /// Puts the missing rows before a checkpoint's changes, which may replace or delete them.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read. End the checkpoint as not written.
+    pub fn prepend_to(self, rows: &dyn Rows, changes: Changes) -> Result<Changes, ApplyError> {
+        if self.scans.is_empty() {
+            return Ok(changes);
+        }
+        let mut all = Changes::new();
+        for (version, skipped) in self.scans {
+            let mut stored = Vec::new();
+            rows.scan(keys::SESSIONS, None, false, &mut |key, value| {
+                // A damaged row is reported when it is loaded below.
+                if Session::decode_row(value).ok().is_none_or(|row| is_added_by(version, &row)) {
+                    stored.extend(keys::last_session(key).filter(|id| skipped.binary_search(id).is_err()));
+                }
+                true
+            })?;
+            for id in stored {
+                if let Some(mut session) = Session::load(rows, id)? {
+                    session.save_index(id, version, &mut all);
+                }
+            }
+        }
+        all.extend(changes);
+        Ok(all)
+    }
+}
+
+/// Whether activating this version can add an index row for the session.
+fn is_added_by(version: u16, session: &SessionRow) -> bool {
+    version < CONTACTS_SINCE || session.is_contact()
 }
 
 /// The index section that holds a session's row.
@@ -175,47 +211,45 @@ impl Session {
 }
 
 impl Shard {
-    /// Builds the index when version 2 becomes active.
+    /// Starts the index when version 2 becomes active.
     pub(crate) fn begin_inbox(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.inbox_index = Index::from_missing(self.missing_rows(rows, VERSION, |_| true)?);
+        self.inbox_index = self.begin_index(rows, VERSION)?;
         Ok(())
     }
 
-    /// Adds the customers who never had a conversation when version 4 becomes active.
+    /// Starts to list the customers who never had a conversation when version 4 becomes active.
     pub(crate) fn begin_contacts(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.contact_index = Index::from_missing(self.missing_rows(rows, CONTACTS_SINCE, SessionRow::is_contact)?);
+        self.contact_index = self.begin_index(rows, CONTACTS_SINCE)?;
         Ok(())
     }
 
-    /// Returns the index rows of the `wanted` sessions that are not cached. Cached sessions are marked as changed, so
-    /// that the next checkpoint writes their rows.
-    fn missing_rows(
-        &mut self,
-        rows: &dyn Rows,
-        version: u16,
-        wanted: fn(&SessionRow) -> bool,
-    ) -> Result<Changes, ApplyError> {
+    /// Returns the scans that the current checkpoint needs. Call it after [`Shard::begin_checkpoint`].
+    pub fn index_backfill(&self) -> IndexBackfill {
+        let mut scans = Vec::new();
+        for (version, index) in [(VERSION, &self.inbox_index), (CONTACTS_SINCE, &self.contact_index)] {
+            if let Index::Writing(skipped) = index {
+                scans.push((version, skipped.clone()));
+            }
+        }
+        IndexBackfill { scans }
+    }
+
+    /// Marks the cached sessions as changed, so that the next checkpoint writes their rows. All others are left to an
+    /// [`IndexBackfill`]. A new cluster has none, so its lists are available immediately.
+    fn begin_index(&mut self, rows: &dyn Rows, version: u16) -> Result<Index, ApplyError> {
         let in_memory: Vec<SessionId> = self.sessions.range(SessionId(0)).map(|(id, _)| *id).collect();
         for id in &in_memory {
             if let Some(mut session) = self.sessions.hold(*id, self.work.tick, || Ok::<_, ApplyError>(None))?
-                && wanted(&session)
+                && is_added_by(version, &session)
             {
                 session.change();
             }
         }
-        let (mut stored, mut missing) = (Vec::new(), Changes::new());
-        rows.scan(keys::SESSIONS, None, false, &mut |key, value| {
-            // A damaged row is reported when it is loaded below.
-            if Session::decode_row(value).ok().is_none_or(|row| wanted(&row)) {
-                stored.extend(keys::last_session(key).filter(|id| in_memory.binary_search(id).is_err()));
-            }
-            true
+        let mut has_others = false;
+        rows.scan(keys::SESSIONS, None, false, &mut |key, _| {
+            has_others = keys::last_session(key).is_some_and(|id| in_memory.binary_search(&id).is_err());
+            !has_others
         })?;
-        for id in stored {
-            if let Some(mut session) = Session::load(rows, id)? {
-                session.save_index(id, version, &mut missing);
-            }
-        }
-        Ok(missing)
+        Ok(if has_others { Index::Missing(in_memory) } else { Index::Complete })
     }
 }

@@ -11,12 +11,12 @@ mod sla;
 use crate::apply::Shard;
 use crate::limits::INBOX_SCAN_MAX;
 use crate::outcome::ApplyError;
-use crate::session::Session;
 use crate::state::keys::{self, Dated};
-use crate::state::rows::{self, InboxRow, Rows};
+use crate::state::rows::{self, InboxRow, Rows, StatsRow};
 use crate::text::{folded_with_whole_numbers, is_same};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
+use proto::model::sla::SlaSchedule;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 
@@ -130,29 +130,42 @@ impl InboxOrder {
 /// Index entries that are newer in memory than in rows. `None` means that the session is no longer in any list.
 type UnflushedEntries = BTreeMap<SessionId, Option<InboxRow>>;
 
+/// What a site's lists need from a shard's memory. Together with the rows of the same moment, it answers queries while
+/// the shard applies further commands.
+pub struct InboxReader {
+    site: SiteId,
+    conversations: UnflushedEntries,
+    contacts: UnflushedEntries,
+    sla: Option<SlaSchedule>,
+    /// The counters that are newer in memory than in rows. Empty without an SLA.
+    stats: BTreeMap<SessionId, StatsRow>,
+}
+
 impl Shard {
     /// True if lists can be read: version 2 is active, and the index is complete.
     pub fn has_inbox(&self) -> bool {
         self.inbox_index.is_complete()
     }
 
-    fn unwritten(&self, site: SiteId) -> UnflushedEntries {
-        self.unwritten_by(site, Session::inbox_row)
+    /// Copies the site's changes since the last checkpoint. It reads no rows.
+    pub fn inbox_reader(&self, site: SiteId) -> InboxReader {
+        let sla = self.work.sla(site).cloned();
+        let (mut conversations, mut contacts, mut stats) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for (id, session) in self.sessions.unwritten().filter(|(_, session)| session.site == site) {
+            conversations.insert(*id, session.inbox_row());
+            contacts.insert(*id, session.is_contact().then(|| session.current_row()));
+            if sla.is_some() {
+                stats.insert(*id, *session.stats.row());
+            }
+        }
+        InboxReader { site, conversations, contacts, sla, stats }
     }
+}
 
-    fn unwritten_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> UnflushedEntries {
-        let unwritten = self.sessions.unwritten().filter(|(_, session)| session.site == site);
-        unwritten.map(|(id, session)| (*id, row(session))).collect()
-    }
-
+impl InboxReader {
     /// Visits every conversation of a site that is not closed.
-    fn for_each_open(
-        &self,
-        rows: &dyn Rows,
-        site: SiteId,
-        unwritten: &UnflushedEntries,
-        visit: &mut dyn FnMut(SessionId, &InboxRow),
-    ) -> Result<(), ApplyError> {
+    fn for_each_open(&self, rows: &dyn Rows, visit: &mut dyn FnMut(SessionId, &InboxRow)) -> Result<(), ApplyError> {
+        let (site, unwritten) = (self.site, &self.conversations);
         let in_rows = |key: &[u8], row: InboxRow| {
             let session = keys::last_session(key).ok_or_else(|| rows::corrupt("inbox", "its key is too short"))?;
             if !unwritten.contains_key(&session) {
@@ -170,9 +183,10 @@ impl Shard {
     }
 
     /// Returns up to `limit` conversations after `after`. Only a limited number of closed conversations is scanned.
+    /// The filter must be for the reader's site.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn inbox(
+    pub fn page(
         &self,
         rows: &dyn Rows,
         filter: &InboxFilter,
@@ -180,14 +194,11 @@ impl Shard {
         after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
-        let unwritten = match filter.contacts {
-            true => self.unwritten_by(filter.site, |session| session.is_contact().then(|| session.current_row())),
-            false => self.unwritten(filter.site),
-        };
+        let unwritten = if filter.contacts { &self.contacts } else { &self.conversations };
         let mut positions: Vec<InboxPosition> = Vec::new();
         let mut open = 0;
         if filter.includes_open() {
-            self.for_each_open(rows, filter.site, &unwritten, &mut |session, row| {
+            self.for_each_open(rows, &mut |session, row| {
                 if filter.matches(row) {
                     open += 1;
                     positions.push(order.position(session, row));
@@ -199,7 +210,7 @@ impl Shard {
             let closed = unwritten.iter().filter_map(|(session, row)| Some((*session, row.as_ref()?)));
             let closed = closed.filter(|(_, row)| row.standing == Standing::Closed && filter.matches(row));
             positions.extend(closed.map(|(session, row)| order.position(session, row)));
-            stopped = scan_closed_rows(rows, filter, order, after, (limit, &unwritten), &mut positions)?;
+            stopped = scan_closed_rows(rows, filter, order, after, (limit, unwritten), &mut positions)?;
         }
         positions.retain(|position| after.is_none_or(|after| *position > after));
         // Drop everything after the row where the scan stopped, because the list would have gaps there.
@@ -213,21 +224,14 @@ impl Shard {
     /// Counts a site's open conversations by state, agent and team.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn inbox_counts(&self, rows: &dyn Rows, site: SiteId) -> Result<Vec<InboxCount>, ApplyError> {
-        let mut counts: Vec<InboxCount> = Vec::new();
-        self.for_each_open(rows, site, &self.unwritten(site), &mut |_, row| {
-            let is_same = |known: &&mut InboxCount| {
-                (known.standing, known.agent, known.team) == (row.standing, row.agent, row.team)
-            };
-            match counts.iter_mut().find(is_same) {
-                Some(known) => known.count += 1,
-                None => {
-                    let InboxRow { standing, agent, team, .. } = *row;
-                    counts.push(InboxCount { standing, agent, team, count: 1 });
-                }
-            }
+    pub fn counts(&self, rows: &dyn Rows) -> Result<Vec<InboxCount>, ApplyError> {
+        let mut counts = BTreeMap::new();
+        self.for_each_open(rows, &mut |_, row| {
+            let InboxRow { standing, agent, team, .. } = *row;
+            let zero = InboxCount { standing, agent, team, count: 0 };
+            counts.entry((standing as u8, agent, team)).or_insert(zero).count += 1;
         })?;
-        Ok(counts)
+        Ok(counts.into_values().collect())
     }
 }
 

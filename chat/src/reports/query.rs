@@ -136,7 +136,7 @@ impl Shard {
             ReportKind::AgentSla => |row| row.agent.map(|agent| agent.0.into()),
             _ => return Ok(Vec::new()),
         };
-        let overdue = self.in_sla_state(rows, request.site, (SlaState::Breached, now_ms))?;
+        let overdue = self.inbox_reader(request.site).in_sla_state(rows, (SlaState::Breached, now_ms))?;
         Ok(overdue.into_iter().filter_map(|(_, row, clock)| Some((id_of(&row)?, clock))).collect())
     }
 

@@ -11,15 +11,16 @@ use proto::version::VERSION_FIRST;
 
 impl Shard {
     /// Returns the rows that have changed since the last checkpoint, including the header. `None` deletes a row. The
-    /// state stays usable in the meantime, but only one checkpoint may be in progress.
+    /// state stays usable in the meantime, but only one checkpoint may be in progress. If a version was activated, pass
+    /// the result through [`Shard::index_backfill`].
     /// # Panics
     /// If the last checkpoint was not ended with `end_checkpoint`.
     pub fn begin_checkpoint(&mut self) -> Changes {
         assert!(!self.writing, "one checkpoint at a time");
         self.writing = true;
         let mut out = Changes::new();
-        self.inbox_index.save(&mut out);
-        self.contact_index.save(&mut out);
+        self.inbox_index.begin_checkpoint();
+        self.contact_index.begin_checkpoint();
         let version = self.work.version;
         self.sessions.begin_checkpoint(|id, session| {
             if session.log.amended.firsts().next().is_some() {

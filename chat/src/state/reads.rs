@@ -319,6 +319,13 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn desk(&self, rows: &dyn Rows, site: SiteId) -> Result<DeskView, ApplyError> {
+        self.desk_with_seat(rows, site, None)
+    }
+
+    /// Like [`Shard::desk`]. With `only`, it copies no other agent's seat.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn desk_with_seat(&self, rows: &dyn Rows, site: SiteId, only: Option<AgentId>) -> Result<DeskView, ApplyError> {
         let seat = |(agent, seat): (&AgentId, &Seat)| SeatView {
             agent: *agent,
             state: seat.state,
@@ -327,7 +334,10 @@ impl Shard {
             rules: seat.rules.clone(),
         };
         let view = |desk: &Desk| DeskView {
-            seats: desk.seats.iter().map(seat).collect(),
+            seats: match only {
+                Some(agent) => desk.seats.get_key_value(&agent).into_iter().map(seat).collect(),
+                None => desk.seats.iter().map(seat).collect(),
+            },
             teams: desk.teams.iter().map(|(team, rules)| (*team, rules.clone())).collect(),
             queue_len: desk.queued + desk.aside,
             aside: desk.aside,

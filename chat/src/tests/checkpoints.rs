@@ -327,7 +327,9 @@ impl Pair {
             Step::Deliver => drop(self.deliver()),
             Step::DeliverAll => while self.deliver() {},
             Step::BeginCheckpoint if self.in_progress.is_none() => {
-                self.in_progress = Some((self.real.shard.begin_checkpoint(), self.log.len()));
+                let changes = self.real.shard.begin_checkpoint();
+                let changes = self.real.shard.index_backfill().prepend_to(&self.real.rows, changes).unwrap();
+                self.in_progress = Some((changes, self.log.len()));
             }
             Step::BeginCheckpoint => {}
             Step::EndCheckpoint(written) => self.end_checkpoint(written),

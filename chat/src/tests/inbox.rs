@@ -31,7 +31,7 @@ fn filter(standings: &[Standing]) -> InboxFilter {
 pub(super) fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit: usize) -> Vec<u128> {
     let (mut found, mut after) = (Vec::new(), None::<InboxPosition>);
     loop {
-        let page = world.shard.inbox(&world.rows, filter, order, after, limit).unwrap();
+        let page = world.shard.inbox_reader(filter.site).page(&world.rows, filter, order, after, limit).unwrap();
         assert!(page.positions.len() <= limit && page.next.is_none_or(|next| after.is_none_or(|after| next > after)));
         found.extend(page.positions.iter().map(|position| position.session.0));
         match page.next {
@@ -83,7 +83,8 @@ pub(super) fn check(world: &World, sessions: u128) {
             }
         }
     }
-    let counted: u64 = world.shard.inbox_counts(&world.rows, SITE).unwrap().iter().map(|count| count.count).sum();
+    let counted: u64 =
+        world.shard.inbox_reader(SITE).counts(&world.rows).unwrap().iter().map(|count| count.count).sum();
     let open = filter(&[Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot]);
     assert_eq!(counted, full_scan(world, sessions, &open, InboxOrder::Activity).len() as u64);
 }
@@ -250,6 +251,43 @@ fn version_1_sessions_are_indexed_once_version_2_is_active() {
     assert_eq!(world.rows.count(b'i'), 6);
 }
 
+#[test]
+fn activating_the_index_leaves_stored_sessions_to_the_checkpoint() {
+    let mut world = World::single_shard();
+    for id in 0..6 {
+        send_messages(&mut world, id, &["hello"]);
+    }
+    world.deliver_all();
+    world.checkpoint_and_evict();
+    world.apply(Command::SetShardVersion { version: 4 });
+    world.apply(close(0, Party::System));
+    let changes = world.shard.begin_checkpoint();
+    let backfill = world.shard.index_backfill();
+    // Commands are applied while the checkpoint scans.
+    world.apply(close(1, Party::System));
+    let own = changes.len();
+    let changes = backfill.prepend_to(&world.rows, changes).unwrap();
+    assert!(changes.len() >= own + 5, "the scan finds the sessions that are not in memory");
+    world.rows.write(changes);
+    world.shard.end_checkpoint(true);
+    check(&world, 6);
+    world.checkpoint_and_evict();
+    check(&world, 6);
+    assert_eq!(world.rows.count(b'i'), 6);
+}
+
+#[test]
+fn reader_does_not_see_later_commands() {
+    let mut world = world();
+    send_messages(&mut world, 0, &["stored"]);
+    world.checkpoint_and_evict();
+    send_messages(&mut world, 1, &["in memory"]);
+    let reader = world.shard.inbox_reader(SITE);
+    (0..2).for_each(|id| drop(world.apply(close(id, Party::System))));
+    assert_eq!(reader.page(&world.rows, &ALL, InboxOrder::Activity, None, 10).unwrap().open, 2);
+    assert!(world.shard.inbox_reader(SITE).counts(&world.rows).unwrap().is_empty());
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -261,7 +299,7 @@ proptest! {
             world.apply(close(id, Party::System));
         }
         world.checkpoint_and_evict();
-        let page = world.shard.inbox(&world.rows, &ALL, InboxOrder::Activity, None, limit).unwrap();
+        let page = world.shard.inbox_reader(ALL.site).page(&world.rows, &ALL, InboxOrder::Activity, None, limit).unwrap();
         let newest: Vec<u128> = (0..count).rev().take(limit).collect();
         prop_assert_eq!(page.positions.iter().map(|position| position.session.0).collect::<Vec<_>>(), newest);
         prop_assert_eq!(page.next.is_some(), count > limit as u128);

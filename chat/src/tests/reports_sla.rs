@@ -158,7 +158,10 @@ fn sla_list_has_late_conversations_including_snoozed_ones() {
             [(1, set_sla(None)), (1, presence(ANN, true)), (1, hello(1)), (2, snooze), (7, hello(2)), (9, hello(3))];
         world.play(restarts, steps);
         let now_ms = 12 * MINUTE_MS;
-        assert_eq!(world.shard.sla_counts(&world.rows, SITE, now_ms).unwrap(), SlaCounts { at_risk: 2, breached: 1 });
+        assert_eq!(
+            world.shard.inbox_reader(SITE).sla_counts(&world.rows, now_ms).unwrap(),
+            SlaCounts { at_risk: 2, breached: 1 }
+        );
         let (site, standings, search_terms) = (SITE, Vec::new(), Vec::new());
         let (agent, team, label, channel, rating, from_ms, to_ms, contacts) = Default::default();
         let filter = InboxFilter {
@@ -177,8 +180,13 @@ fn sla_list_has_late_conversations_including_snoozed_ones() {
         let list = |state| {
             let (mut found, mut after) = (Vec::new(), None);
             loop {
-                let page =
-                    world.shard.inbox_by_sla(&world.rows, (&filter, (state, now_ms)), InboxOrder::Activity, after, 1);
+                let page = world.shard.inbox_reader(SITE).page_by_sla(
+                    &world.rows,
+                    (&filter, (state, now_ms)),
+                    InboxOrder::Activity,
+                    after,
+                    1,
+                );
                 let page = page.unwrap();
                 found.extend(page.positions.iter().map(|position| position.session.0));
                 after = page.next;
@@ -189,7 +197,7 @@ fn sla_list_has_late_conversations_including_snoozed_ones() {
         };
         assert_eq!((list(SlaState::AtRisk), list(SlaState::Breached)), (vec![2, 1], vec![1]));
         world.play(restarts, [(12, Command::SetSla { site: SITE, schedule: None })]);
-        assert_eq!(world.shard.sla_counts(&world.rows, SITE, now_ms).unwrap(), SlaCounts::default());
+        assert_eq!(world.shard.inbox_reader(SITE).sla_counts(&world.rows, now_ms).unwrap(), SlaCounts::default());
     }
 }
 
@@ -201,7 +209,7 @@ fn site_without_an_sla_reads_and_counts_nothing_for_it() {
     world.apply(say(1, VISITOR, 2, "and?"));
     assert_eq!(world.row_of(1).sla, None);
     world.apply(say(1, agent(ANN), 2, "yes"));
-    world.shard.sla_counts(&world.rows, SITE, HOUR_MS).unwrap();
+    world.shard.inbox_reader(SITE).sla_counts(&world.rows, HOUR_MS).unwrap();
     assert_eq!(world.rows.reads.get(), reads);
     assert_eq!(outcomes(&world, ReportKind::SiteSla, 0), [0; 4]);
 }

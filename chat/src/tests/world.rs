@@ -83,6 +83,7 @@ impl World {
 
     pub(crate) fn checkpoint(&mut self) {
         let changes = self.shard.begin_checkpoint();
+        let changes = self.shard.index_backfill().prepend_to(&self.rows, changes).unwrap();
         self.rows.write(changes);
         self.shard.end_checkpoint(true);
     }

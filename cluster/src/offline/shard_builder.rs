@@ -157,6 +157,8 @@ impl ShardBuilder {
     fn write_state(&mut self) -> Result<(), OfflineError> {
         let Some(state) = &mut self.state else { return Ok(()) };
         let rows = state.begin_checkpoint();
+        let rows = state.index_backfill().prepend_to(&TableRows(&self.table), rows);
+        let rows = rows.map_err(|error| storage::StorageError::Corrupt { what: error.to_string() })?;
         // The rows of the backup are already in the new database. The node scrubs them soon after it starts.
         let erased = [state.erased_prefixes(true), state.erased_prefixes(false)].concat();
         let erasures = [(storage::Erasure::default(), erased)];

@@ -38,6 +38,12 @@ pub trait Machine: Send + Sync + 'static {
     fn round_done(&self);
     /// Returns the changes since the last checkpoint. Only one checkpoint runs at a time.
     fn begin_checkpoint(&self) -> RowChanges;
+    /// Adds the rows of the current checkpoint that take long to compute. Entries are applied in the meantime.
+    /// # Errors
+    /// Stored rows cannot be read.
+    fn complete_checkpoint(&self, rows: RowChanges) -> Result<RowChanges, storage::StorageError> {
+        Ok(rows)
+    }
     /// The key prefixes under which the current checkpoint erases content; see `chat::Shard::erased_prefixes`.
     fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>>;
     /// Ends the checkpoint. `written`: its changes are in the table; otherwise the next checkpoint must include them
@@ -176,7 +182,8 @@ impl ReplicaCore {
         let at_ms = crate::shard::now_ms();
         let erasures = [false, true]
             .map(|can_wait| (Erasure { at_ms, log_end: next, can_wait }, self.machine.erased_prefixes(!can_wait)));
-        let written = self.table.checkpoint_erasing(rows, codec::encode(&row), &erasures);
+        let rows = self.machine.complete_checkpoint(rows);
+        let written = rows.and_then(|rows| self.table.checkpoint_erasing(rows, codec::encode(&row), &erasures));
         FailPoint::AfterCheckpoint.pass();
         self.machine.end_checkpoint(written.is_ok());
         if written.is_ok() {

@@ -18,7 +18,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
-use storage::{NotCached, StateTable};
+use storage::{NotCached, StateTable, StateView, StorageError};
 
 /// Bytes of unchanged sessions that stay in memory, per shard.
 const CACHE_BYTES_MAX: usize = 48 << 20;
@@ -65,6 +65,28 @@ impl chat::Rows for TableRows<'_> {
             self.0.scan_prefix(prefix, from, usize::MAX, &mut step)
         };
         scanned.map_err(|error| chat::RowsError(error.to_string()))
+    }
+}
+
+/// The rows of a state table at one moment.
+pub struct RowsView(StateView);
+
+impl chat::Rows for RowsView {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, chat::RowsError> {
+        self.0.get(key).map_err(|error| chat::RowsError(error.to_string()))
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Option<&[u8]>,
+        reverse: bool,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> bool,
+    ) -> Result<(), chat::RowsError> {
+        let mut step = |key: &[u8], value: &[u8]| {
+            if visit(key, value) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+        self.0.scan(prefix, from, reverse, &mut step).map_err(|error| chat::RowsError(error.to_string()))
     }
 }
 
@@ -130,6 +152,11 @@ impl ShardMachine {
         read(&mut self.state.lock(), &TableRows(&self.table))
     }
 
+    pub(super) fn detach<T>(&self, copy: impl FnOnce(&chat::Shard) -> T) -> (T, RowsView) {
+        let state = self.state.lock();
+        (copy(&state), RowsView(self.table.view()))
+    }
+
     /// Like [`ShardMachine::with_state`], on an async task. The runtime moves its other tasks away only when this one
     /// has to wait, for the state or for the disk: moving them costs more than most reads.
     pub(super) fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
@@ -189,6 +216,13 @@ impl Machine for ShardMachine {
 
     fn begin_checkpoint(&self) -> RowChanges {
         self.state.lock().begin_checkpoint()
+    }
+
+    fn complete_checkpoint(&self, rows: RowChanges) -> Result<RowChanges, StorageError> {
+        let backfill = self.state.lock().index_backfill();
+        backfill
+            .prepend_to(&TableRows(&self.table), rows)
+            .map_err(|error| StorageError::Corrupt { what: error.to_string() })
     }
 
     fn erased_prefixes(&self, is_urgent: bool) -> Vec<Vec<u8>> {

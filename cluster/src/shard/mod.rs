@@ -18,8 +18,8 @@ mod timers;
 
 pub use archive::ObjectEvents;
 pub use election::fast_election;
-pub use machine::ShardMachine;
 pub(crate) use machine::TableRows;
+pub use machine::{RowsView, ShardMachine};
 pub use proposer::{Proposer, now_ms};
 pub use round::Round;
 
@@ -195,6 +195,12 @@ impl Shard {
     /// it may read from the disk.
     pub fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
         self.machine.peek(read)
+    }
+
+    /// Copies something from this replica's state, and returns it with the rows of the same moment. Scanning those rows
+    /// does not delay apply. Call it on a thread for blocking work.
+    pub fn detach<T>(&self, copy: impl FnOnce(&chat::Shard) -> T) -> (T, RowsView) {
+        self.machine.detach(copy)
     }
 
     /// This replica's active version. Unlike [`Shard::peek`], it reads no row, so HTTP threads may call it.

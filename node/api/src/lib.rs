@@ -5,6 +5,7 @@
 mod guard;
 pub mod names;
 mod routes;
+mod site_cache;
 pub mod tenant;
 
 // The routes that need no agent's token or API key.

@@ -103,6 +103,7 @@ impl StoredShard {
     /// Writes the whole state into rows and evicts it from memory.
     fn checkpoint_and_evict(&mut self) {
         let changes = self.shard.begin_checkpoint();
+        let changes = self.shard.index_backfill().prepend_to(&self.rows, changes).expect("own rows are readable");
         write(&mut self.rows, changes);
         self.shard.end_checkpoint(true);
         self.shard.evict(0);

@@ -139,6 +139,64 @@ async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow:
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn polls_get_small_answers_and_plain_requests_see_every_write() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, token) = add_account(&cluster, SITE, "ada", "admin").await?;
+    add_account(&cluster, SITE, "bo", "agent").await?;
+    let get = async |path: &str| call_ok(&cluster, &token, "GET", path, None).await;
+    let me = get("/v1/me").await?["agent"]["agent"].clone();
+    for name in ["ada", "bo"] {
+        call_ok(&cluster, &token, "PUT", &format!("/v1/seats/{name}"), Some(json!({ "capacity": 3 }))).await?;
+    }
+    for path in ["/v1/desk?seats=mine", "/v1/desk?seats=mine&max_age_ms=1000"] {
+        let seats = get(path).await?["seats"].clone();
+        ensure!(seats[0]["agent"] == me && seats[1].is_null(), "{path}: {seats}");
+    }
+    ensure!(get("/v1/desk?max_age_ms=1000").await?["seats"][1].is_object());
+    call_ok(&cluster, &token, "PUT", "/v1/seats/ada", Some(json!({ "capacity": 5 }))).await?;
+    ensure!(get("/v1/desk?seats=mine").await?["seats"][0]["capacity"] == 5);
+
+    let summary = "/v1/inbox/counts?summary=true&max_age_ms=1000";
+    ensure!(get(summary).await?["waiting"] == 0);
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "Hello").await?;
+    let counts = get("/v1/inbox/counts").await?;
+    ensure!(counts["waiting"] == 1 && counts["online_visitors"].is_null(), "{counts}");
+    wait::until("the shared counts are renewed", DEFAULT_TIMEOUT, async || {
+        let counts = get(summary).await.ok()?;
+        (counts["waiting"] == 1 && counts["online_visitors"]["count"] == 1).then_some(())
+    })
+    .await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn socket_with_lists_gets_only_ids_of_other_conversations() -> anyhow::Result<()> {
+    use chaos_tests::socket::{Incoming, Socket};
+    let cluster = Cluster::start(1).await?;
+    let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
+    let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
+    let follow = json!({ "id": 2, "inbox": { "lists": [{ "states": ["closed"] }] } });
+    let answer = socket.ask(&follow, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
+    ensure!(!answer["ok"].is_null(), "{answer}");
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let session = json!(new.session.to_string());
+    visitor.client.send(new.session, "Hello").await?;
+    loop {
+        let Incoming::Frame(frame) = socket.next(DEFAULT_TIMEOUT).await? else { anyhow::bail!("no push arrived") };
+        let (moved, line) = (&frame["inbox"]["moved"][0], &frame["inbox"]["lines"][0]);
+        if !line.is_null() {
+            ensure!(line["session"] == session && line["state"] == "closed", "{frame}");
+            return Ok(());
+        }
+        if *moved == session {
+            // Closing twice is harmless.
+            visitor.client.close(new.session).await.ok();
+        }
+    }
+}
+
 /// Sends a change as an administrator of the site.
 async fn put_as_admin(cluster: &Cluster, path: &str, body: &Value) -> anyhow::Result<()> {
     let (_, admin) = add_account(cluster, SITE, "ada", "admin").await?;

@@ -1,4 +1,4 @@
-//! Lists and counts a site's conversations across all shards, as rows that are ready to display. Each shard's leader
+//! Lists a site's conversations across all shards, as rows that are ready to display. Each shard's leader
 //! searches its own conversations.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
@@ -15,11 +15,11 @@ use node_services::http::query::{QueryTime, range_ms};
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
-    Counts, CountsRequest, InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
+    InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
 };
 use node_sockets::site::desk::ChannelName;
-use proto::client::{InboxLine, SlaCounts, SlaState};
-use proto::ids::{AgentId, SessionId, ShardId, TeamId};
+use proto::client::{InboxLine, SlaState};
+use proto::ids::{SessionId, ShardId};
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -190,72 +190,6 @@ pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery
     let mut by_session: BTreeMap<SessionId, InboxLine> =
         found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();
     Ok(Json(LinesView { lines: sessions.iter().filter_map(|session| by_session.remove(session)).collect(), partial }))
-}
-
-/// How many conversations of a site are open, waiting or snoozed.
-#[derive(Debug, Default, Serialize, ToSchema)]
-pub struct InboxCounts {
-    pub open: u64,
-    pub waiting: u64,
-    pub snoozed: u64,
-    /// Conversations that bots are handling.
-    pub bot: u64,
-    pub sla: SlaCounts,
-    /// Counts for each agent who has conversations, sorted by ID.
-    pub agents: Vec<AgentCount>,
-    /// Counts for each team that has conversations, sorted by ID.
-    pub teams: Vec<TeamCount>,
-    /// Whether some conversations are missing because a shard currently has no leader.
-    pub partial: bool,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct AgentCount {
-    #[schema(value_type = String, example = "a17")]
-    pub agent: AgentId,
-    pub open: u64,
-    pub snoozed: u64,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct TeamCount {
-    #[schema(value_type = String, example = "t2")]
-    pub team: TeamId,
-    pub open: u64,
-    pub waiting: u64,
-}
-
-pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts> {
-    let found: Vec<Counts> = ask_leaders(&app, &CountsRequest { site }).await?;
-    let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
-    let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
-    counts.sla = found.iter().map(|found| found.sla).sum();
-    for found in found.into_iter().flat_map(|found| found.counts) {
-        let agent_counts = found.agent.map(|agent| agents.entry(agent).or_insert((0, 0)));
-        let team_counts = found.team.map(|team| teams.entry(team).or_insert((0, 0)));
-        match found.state {
-            SessionState::Open => {
-                counts.open += found.count;
-                agent_counts.into_iter().for_each(|(open, _)| *open += found.count);
-                team_counts.into_iter().for_each(|(open, _)| *open += found.count);
-            }
-            SessionState::Waiting => {
-                counts.waiting += found.count;
-                team_counts.into_iter().for_each(|(_, waiting)| *waiting += found.count);
-            }
-            SessionState::Snoozed => {
-                counts.snoozed += found.count;
-                agent_counts.into_iter().for_each(|(_, snoozed)| *snoozed += found.count);
-            }
-            SessionState::Bot => counts.bot += found.count,
-            SessionState::Closed => {}
-        }
-    }
-    counts.agents = agents.into_iter().map(|(agent, (open, snoozed))| AgentCount { agent, open, snoozed }).collect();
-    counts.teams = teams.into_iter().map(|(team, (open, waiting))| TeamCount { team, open, waiting }).collect();
-    counts.agents.retain(|count| count.open + count.snoozed > 0);
-    counts.teams.retain(|count| count.open + count.waiting > 0);
-    Ok(Json(InboxCounts { partial, ..counts }))
 }
 
 /// Sends the request to all nodes, and skips those that do not respond.

@@ -1,5 +1,6 @@
 //! The routes that list, read, search and write conversations.
 
+pub(crate) mod counts;
 pub(crate) mod end_to_end;
 pub mod events;
 pub(crate) mod inbox;

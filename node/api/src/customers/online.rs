@@ -138,6 +138,21 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
     Ok(Json(OnlineView { visitors, count, next, partial }))
 }
 
+/// The number of visitors who have a page open.
+#[derive(Debug, Clone, Copy, Serialize, ToSchema)]
+pub struct OnlineCount {
+    /// A visitor connected to two nodes is counted twice.
+    pub count: u64,
+    /// Whether some visitors are missing because a node did not respond.
+    pub partial: bool,
+}
+
+pub(crate) async fn count(app: &App, site: SiteId) -> OnlineCount {
+    let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
+    let found = ask_all(app, &OnlineRequest { site, after: None, limit: 0, sessions: Vec::new() }).await;
+    OnlineCount { count: found.iter().map(|(_, found)| found.count).sum(), partial: found.len() < nodes }
+}
+
 /// Removes the URLs and titles that blocked visitors sent. Only a session's leader knows whether its visitor is
 /// blocked.
 async fn hide_visits_of_blocked(app: &App, visitors: &mut [OnlineVisitor]) {
@@ -166,15 +181,34 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 
 /// The visitors who are connected to this node.
 pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
-    let mut all = BTreeMap::new();
+    let limit = request.limit.min(LIMIT_MAX + 1);
+    let (mut sessions, mut page) = (Vec::new(), BTreeMap::<SessionId, OnlineVisitor>::new());
     hub.each_socket(|socket| {
-        if let Some(online) = visitor_from_socket(socket, request) {
-            add(&mut all, online);
+        let Some(session) = session_of(socket, request.site).filter(|session| request.wants(*session)) else { return };
+        sessions.push(session);
+        // Describing a visitor is expensive, so those who cannot be on the page are only counted.
+        let fits = page.len() < limit || page.last_key_value().is_some_and(|(last, _)| session <= *last);
+        if fits
+            && request.after.is_none_or(|after| session > after)
+            && let Some(online) = visitor_from_socket(socket)
+        {
+            add(&mut page, online);
+        }
+        if page.len() > limit {
+            page.pop_last();
         }
     });
-    let count = all.len() as u64;
-    let remaining = all.into_values().filter(|online| request.after.is_none_or(|after| online.session > after));
-    OnlineResponse { visitors: remaining.take(request.limit.min(LIMIT_MAX + 1)).collect(), count }
+    sessions.sort_unstable();
+    sessions.dedup();
+    OnlineResponse { visitors: page.into_values().collect(), count: sessions.len() as u64 }
+}
+
+/// Returns the session of an open socket that belongs to a visitor of this site.
+fn session_of(socket: &Socket, wanted: SiteId) -> Option<SessionId> {
+    match socket.with(|state| state.who.filter(|_| !state.closed)) {
+        Some(Who::Visitor { session, site, .. }) if site == wanted => Some(session),
+        _ => None,
+    }
 }
 
 /// Adds a visitor, or another tab of theirs. The tab that reported last determines the current page.
@@ -192,15 +226,9 @@ fn add(all: &mut BTreeMap<SessionId, OnlineVisitor>, online: OnlineVisitor) {
     }
 }
 
-fn visitor_from_socket(socket: &Socket, request: &OnlineRequest) -> Option<OnlineVisitor> {
+fn visitor_from_socket(socket: &Socket) -> Option<OnlineVisitor> {
     let (who, visit) = socket.with(|state| (state.who, state.visit.as_deref().cloned()));
-    let Some(Who::Visitor { session, visitor, site, is_identified, .. }) = who.filter(|_| !socket.with(|s| s.closed))
-    else {
-        return None;
-    };
-    if site != request.site || !request.wants(session) {
-        return None;
-    }
+    let Some(Who::Visitor { session, visitor, is_identified, .. }) = who else { return None };
     let client = socket.user_agent.as_deref().and_then(|text| Parser::new().parse(text));
     Some(OnlineVisitor {
         session,

@@ -17,7 +17,7 @@ pub(crate) mod webhooks;
 
 use crate::content::{canned, macros};
 use crate::conversations::transcript::{self, TranscriptQuery};
-use crate::conversations::{events, inbox, reads, search, views, writes};
+use crate::conversations::{counts, events, inbox, reads, search, views, writes};
 use crate::integrations::keys;
 use crate::members::people;
 use crate::routing::{desk, desk_changes, dry_run, rules};
@@ -78,9 +78,10 @@ fn list_routes() -> Vec<Route<Access>> {
         .query::<inbox::InboxQuery>()
         .answers::<inbox::InboxView>(200),
         Route::get("/v1/inbox/counts", read, "inbox counts", "Count waiting, open and snoozed conversations", || {
-            web::get().to(inbox::counts)
+            web::get().to(counts::show)
         })
-        .answers::<inbox::InboxCounts>(200),
+        .query::<counts::CountsQuery>()
+        .answers::<counts::InboxCounts>(200),
         Route::get(
             "/v1/inbox/lines",
             read,
@@ -219,8 +220,9 @@ fn desk_routes() -> Vec<Route<Access>> {
         .answers::<events::Events>(200)
         .also(&[410]),
         Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", || {
-            web::get().to(desk::show)
+            web::get().to(desk::poll)
         })
+        .query::<desk::DeskQuery>()
         .answers::<DeskView>(200),
         Route::get("/v1/queue", read, "desk queue", "List queued conversations", || web::get().to(desk::queue))
             .query::<desk::QueueQuery>()

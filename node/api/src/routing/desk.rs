@@ -2,12 +2,14 @@
 //! Invariant: an error names the invalid part of the request.
 
 use crate::names::{Named, agent_of, team_of};
+use crate::site_cache::{SiteCache, max_age};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::{invalid_seat_field, invalid_team_field};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
@@ -19,6 +21,26 @@ use proto::log::command::{Command, Target};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+static DESKS: SiteCache<DeskView> = SiteCache::new();
+
+// Unknown parameters are ignored, because released versions accept any query.
+#[derive(Debug, Deserialize, IntoParams)]
+pub struct DeskQuery {
+    /// The seats to return: `all` (default), or `mine` for only the caller's. An API key has no seat.
+    #[param(inline, nullable = false)]
+    seats: Option<SeatFilter>,
+    /// Accept an answer that is up to this many milliseconds old. Default: 0.
+    #[param(minimum = 0, maximum = 1000, nullable = false)]
+    max_age_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SeatFilter {
+    All,
+    Mine,
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -58,19 +80,44 @@ pub fn site_id_by_name(app: &App, name: &str) -> Result<SiteId, Problem> {
 /// # Errors
 /// Its shard currently has no leader.
 pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
+    read_desk(app, site, None).await
+}
+
+async fn read_desk(app: &App, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
-    ask(app, leader, &DeskRequest { site, only_seat: None }).await
+    ask(app, leader, &DeskRequest { site, only_seat }).await
 }
 
 /// Reads one seat, without fetching all seats from the desk's leader.
 pub(super) async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
-    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
-    let desk: DeskView = ask(app, leader, &DeskRequest { site, only_seat: Some(agent) }).await?;
+    let desk = read_desk(app, site, Some(agent)).await?;
     Ok(desk.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules))
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<DeskView> {
     Ok(Json(desk_of(&app, site).await?))
+}
+
+/// Like [`show`], with the options that make frequent requests cheap.
+pub async fn poll(app: Data<App>, caller: ReqData<Caller>, query: Query<DeskQuery>) -> Answer<DeskView> {
+    let (site, age) = (caller.site, max_age(query.max_age_ms)?);
+    let is_filtered = query.seats == Some(SeatFilter::Mine);
+    let me = match caller.who {
+        Who::Agent { agent, .. } => Some(agent),
+        Who::Key { .. } => None,
+    };
+    // A shared answer needs every seat.
+    let only_seat = me.filter(|_| is_filtered && age.is_none());
+    let desk = DESKS.get(site, age, Box::pin(read_desk(&app, site, only_seat))).await?;
+    Ok(Json(DeskView {
+        site,
+        teams: desk.teams.clone(),
+        seats: desk.seats.iter().filter(|seat| !is_filtered || Some(seat.agent) == me).cloned().collect(),
+        rules: desk.rules.clone(),
+        queued: desk.queued,
+        aside: desk.aside,
+        closed_until_ms: desk.closed_until_ms,
+    }))
 }
 
 pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery>) -> Answer<QueueView> {

@@ -2,6 +2,7 @@
 //! Invariant: every request gets exactly one response.
 
 mod agent;
+mod inbox;
 mod limits;
 mod visitor;
 
@@ -41,7 +42,7 @@ pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
     let parsed_at = Instant::now();
     socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
-        Ok(frame) => dispatch(socket, frame, parsed_at),
+        Ok(frame) => dispatch(socket, frame, bytes, parsed_at),
         Err(error) => send_frame_error(socket, error),
     }
     if let Some(sample) = sample {
@@ -64,7 +65,7 @@ fn send_frame_error(socket: &Socket, error: FrameError) {
     }
 }
 
-fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
+fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, bytes: &[u8], now: Instant) {
     let id = frame.id;
     let (who, hello_received) = socket.with(|state| {
         state.consecutive_errors = 0;
@@ -114,7 +115,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         Verb::Handoff(request) => handoff(socket, who, id, request.session),
         Verb::Transfer(request) => agent::transfer(socket, who, id, request),
         Verb::Watch(request) => watch::watch(socket, who, id, request),
-        Verb::Inbox(request) => follow_inbox(socket, who, id, request.on),
+        Verb::Inbox(request) => inbox::follow(socket, who, id, request.on, bytes),
     }
 }
 
@@ -125,18 +126,6 @@ fn is_user_action(verb: &Verb<'_>) -> bool {
         Verb::Hello(_) | Verb::History(_) | Verb::Ping(_) | Verb::Queue(_) | Verb::Watch(_) | Verb::Inbox(_) => false,
         _ => true,
     }
-}
-
-fn follow_inbox(socket: &Arc<Socket>, who: Who, id: u64, on: bool) {
-    let Who::Agent { site, .. } = who else { return socket.error(Some(id), forbidden()) };
-    let socket = socket.clone();
-    socket.hub.clone().spawn(async move {
-        match on {
-            true => socket.hub.follow_inbox(&socket, site).await,
-            false => socket.hub.inboxes.set(&socket, false),
-        }
-        socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
-    });
 }
 
 fn close(socket: &Arc<Socket>, who: Who, id: u64, request: Close<'_>) {

@@ -3,11 +3,12 @@
 //! Invariant: a node polls once per site for all its agents. A missed change appears when the page reloads the list.
 
 use super::hub::Hub;
+use super::inbox_filter::{EncodedChanges, LastPushed, ListFilter};
 use crate::calls::ask::{members, request_from_node};
 use crate::connection::{Socket, Who};
 use crate::reads::inbox::{ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
-use proto::client::{Format, Inbox, Reply, ServerFrame};
+use proto::client::{Encoded, Format, Inbox, Reply, ServerFrame};
 use proto::ids::{ShardId, SiteId};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -18,34 +19,47 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A node that does not respond within this time is asked again in the next check.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
+#[derive(Clone)]
+struct Follower {
+    socket: Weak<Socket>,
+    /// `None` receives every entry.
+    lists: Option<Arc<[ListFilter]>>,
+}
+
 /// The sockets of agents who follow lists, by socket number.
 #[derive(Default)]
 pub struct InboxFollowers {
-    sockets: Mutex<BTreeMap<u64, Weak<Socket>>>,
+    sockets: Mutex<BTreeMap<u64, Follower>>,
     /// For each followed site, the position up to which each shard's feed was read.
     seen: Mutex<BTreeMap<SiteId, BTreeMap<ShardId, u64>>>,
 }
 
 impl InboxFollowers {
-    pub fn set(&self, socket: &Arc<Socket>, on: bool) {
-        let mut sockets = self.sockets.lock();
-        if on {
-            sockets.insert(socket.number, Arc::downgrade(socket))
-        } else {
-            sockets.remove(&socket.number)
-        };
+    pub(crate) fn add(&self, socket: &Arc<Socket>, lists: Option<Vec<ListFilter>>) {
+        let follower = Follower { socket: Arc::downgrade(socket), lists: lists.map(Arc::from) };
+        self.sockets.lock().insert(socket.number, follower);
     }
 
-    fn by_site(&self) -> BTreeMap<SiteId, Vec<Arc<Socket>>> {
-        let mut by_site: BTreeMap<SiteId, Vec<Arc<Socket>>> = BTreeMap::new();
-        self.sockets.lock().retain(|_, socket| {
-            let Some(socket) = socket.upgrade() else { return false };
+    pub(crate) fn remove(&self, socket: &Socket) {
+        self.sockets.lock().remove(&socket.number);
+    }
+
+    fn by_site(&self) -> BTreeMap<SiteId, Vec<u64>> {
+        let mut by_site: BTreeMap<SiteId, Vec<u64>> = BTreeMap::new();
+        self.sockets.lock().retain(|_, follower| {
+            let Some(socket) = follower.socket.upgrade() else { return false };
             let (who, closed) = socket.with(|state| (state.who, state.closed));
             let Some(Who::Agent { site, .. }) = who.filter(|_| !closed) else { return false };
-            by_site.entry(site).or_default().push(socket);
+            by_site.entry(site).or_default().push(socket.number);
             true
         });
         by_site
+    }
+
+    /// Looks the sockets up again, because their lists may have changed while the changes were read.
+    fn current(&self, numbers: &[u64]) -> Vec<Follower> {
+        let sockets = self.sockets.lock();
+        numbers.iter().filter_map(|number| sockets.get(number).cloned()).collect()
     }
 }
 
@@ -54,21 +68,23 @@ impl Hub {
     pub fn watch_inboxes(self: &Arc<Self>) {
         let hub = Arc::downgrade(self);
         self.spawn(async move {
+            let mut pushed: BTreeMap<SiteId, LastPushed> = BTreeMap::new();
             loop {
                 tokio::time::sleep(CHECK_INTERVAL).await;
                 let Some(hub) = hub.upgrade() else { return };
                 let followers = hub.inboxes.by_site();
                 hub.inboxes.seen.lock().retain(|site, _| followers.contains_key(site));
-                for (site, sockets) in followers {
-                    send_changes(&sockets, hub.inbox_changes(site).await);
+                pushed.retain(|site, _| followers.contains_key(site));
+                for (site, numbers) in followers {
+                    let changes = hub.inbox_changes(site).await;
+                    send_changes(&hub.inboxes.current(&numbers), changes, pushed.entry(site).or_default());
                 }
             }
         });
     }
 
-    /// Follows the lists of a site. Once this returns, the socket receives every later change.
-    pub async fn follow_inbox(&self, socket: &Arc<Socket>, site: SiteId) {
-        self.inboxes.set(socket, true);
+    /// Starts to read a site's changes. Once this returns, its followers receive every later change.
+    pub async fn follow_inbox(&self, site: SiteId) {
         let is_new = !self.inboxes.seen.lock().contains_key(&site);
         if is_new {
             // Without start positions, the leaders return only their current feed positions.
@@ -101,7 +117,7 @@ impl Hub {
     }
 }
 
-fn send_changes(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
+fn send_changes(followers: &[Follower], Inbox { lines, mut gone }: Inbox, pushed: &mut LastPushed) {
     let mut parts: Vec<Inbox> =
         lines.chunks(LINES_MAX).map(|chunk| Inbox { lines: chunk.to_vec(), gone: Vec::new() }).collect();
     match parts.first_mut() {
@@ -110,9 +126,15 @@ fn send_changes(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
         None => {}
     }
     for part in parts {
-        let frame = ServerFrame { id: None, body: Reply::Inbox(part) };
+        let filtered = EncodedChanges::new(&part, pushed);
+        let frame = ServerFrame { id: None, body: Reply::Inbox(part.clone()) };
         let (mut json, mut protobuf) = (None, None);
-        for socket in sockets {
+        for follower in followers {
+            let Some(socket) = follower.socket.upgrade() else { continue };
+            if let Some(lists) = &follower.lists {
+                socket.write_encoded(Encoded::Text(filtered.frame(lists)));
+                continue;
+            }
             let format = socket.format();
             let encoded = if format == Format::Json { &mut json } else { &mut protobuf };
             socket.write_encoded(encoded.get_or_insert_with(|| frame.encode(format)).clone());

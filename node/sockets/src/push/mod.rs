@@ -6,6 +6,7 @@ mod accounts;
 mod admission;
 mod hub;
 mod inbox;
+pub(crate) mod inbox_filter;
 mod queue_position;
 mod repair;
 mod retry;

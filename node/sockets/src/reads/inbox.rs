@@ -5,9 +5,9 @@
 use crate::calls::sessions::SessionState;
 use crate::reads::customers::Customer;
 use crate::site::desk::ChannelName;
-use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
+use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, InboxReader, Rows};
 use cluster::node::ClusterNode;
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::{RowsView, Shard, now_ms};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::client::{InboxLine, SlaCounts, SlaState};
@@ -15,14 +15,14 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use utoipa::ToSchema;
 
 /// The maximum number of rows in one response.
 pub const LINES_MAX: usize = 200;
-/// The maximum number of slices per response. A list is read in slices, because a shard applies nothing during a read.
+/// The maximum number of slices of closed conversations that one response scans per shard.
 const SLICES_MAX: usize = 50;
 /// The maximum number of events per shard that one check for changes reads.
 const EVENTS_MAX: usize = 1_000;
@@ -218,10 +218,22 @@ pub struct Changes {
 fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, Problem> {
     shard
         .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
-        .map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?
-        .ok_or_else(|| {
-            Problem::unavailable("conversation lists are unavailable until all nodes are upgraded to this version")
-        })
+        .map_err(|error| unreadable(shard, &error))?
+        .ok_or_else(no_lists)
+}
+
+/// Returns what a scan of the site's lists needs, so that the shard keeps applying commands during the scan.
+fn reader_of(shard: &Shard, site: SiteId) -> Result<(InboxReader, RowsView), Problem> {
+    let (reader, rows) = shard.detach(|state| state.has_inbox().then(|| state.inbox_reader(site)));
+    Ok((reader.ok_or_else(no_lists)?, rows))
+}
+
+fn unreadable(shard: &Shard, error: &ApplyError) -> Problem {
+    Problem::fault(format!("{}: {error}", shard.id))
+}
+
+fn no_lists() -> Problem {
+    Problem::unavailable("conversation lists are unavailable until all nodes are upgraded to this version")
 }
 
 /// The part of a list that is in the shards led by this node.
@@ -259,15 +271,17 @@ fn read_list<Line>(
     let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
     let mut places = Vec::new();
     for shard in node.router.led() {
+        let (reader, rows) = reader_of(&shard, request.site)?;
         // Reading closed conversations may take many slices. The others need only one.
         for filter in filters.iter().flatten() {
             let mut after = request.after.map(|Place(after)| after);
             let mut count = 0;
             for _ in 0..SLICES_MAX {
-                let page = peek(&shard, |state, rows| match request.sla {
-                    Some(sla) => state.inbox_by_sla(rows, (filter, (sla, now_ms())), order, after, limit - count),
-                    None => state.inbox(rows, filter, order, after, limit - count),
-                })?;
+                let page = match request.sla {
+                    Some(sla) => reader.page_by_sla(&rows, (filter, (sla, now_ms())), order, after, limit - count),
+                    None => reader.page(&rows, filter, order, after, limit - count),
+                };
+                let page = page.map_err(|error| unreadable(&shard, &error))?;
                 count += page.positions.len();
                 found.open += page.open;
                 after = page.next;
@@ -282,9 +296,6 @@ fn read_list<Line>(
     }
     places.retain(|(place, _)| found.next.is_none_or(|next| *place <= next));
     places.sort_by_key(|(place, _)| *place);
-    // A conversation that was closed between the two reads is in both parts.
-    let mut seen = BTreeSet::new();
-    places.retain(|(place, _)| seen.insert(place.0.session));
     if places.len() > limit {
         found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, _)| *place));
         places.truncate(limit);
@@ -304,21 +315,21 @@ pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
 /// Counts a site's conversations that are not closed by state, agent and team, in the shards that this node leads.
 /// # Errors
 /// As for `local_list`.
-pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
-    let mut counts = Counts { shards: Vec::new(), counts: Vec::new(), sla: SlaCounts::default() };
+pub fn local_counts(node: &ClusterNode, request: &CountsRequest) -> Result<Counts, Problem> {
+    let (mut shards, mut sla, mut counts) = (Vec::new(), SlaCounts::default(), BTreeMap::new());
     for shard in node.router.led() {
-        let found = peek(&shard, |state, rows| state.inbox_counts(rows, site))?;
-        let sla = peek(&shard, |state, rows| state.sla_counts(rows, site, now_ms()))?;
-        counts.sla = [counts.sla, sla].into_iter().sum();
-        counts.shards.push(shard.id);
-        counts.counts.extend(found.into_iter().map(|found| Count {
-            state: found.standing.into(),
-            agent: found.agent,
-            team: found.team.filter(|team| team.0 > 0),
-            count: found.count,
-        }));
+        let (reader, rows) = reader_of(&shard, request.site)?;
+        let late = reader.sla_counts(&rows, now_ms()).map_err(|error| unreadable(&shard, &error))?;
+        sla = [sla, late].into_iter().sum();
+        shards.push(shard.id);
+        for found in reader.counts(&rows).map_err(|error| unreadable(&shard, &error))? {
+            let agent = found.agent.filter(|_| !request.without_agents);
+            let team = found.team.filter(|team| team.0 > 0);
+            let zero = Count { state: found.standing.into(), agent, team, count: 0 };
+            counts.entry((found.standing as u8, agent, team)).or_insert(zero).count += found.count;
+        }
     }
-    Ok(counts)
+    Ok(Counts { shards, counts: counts.into_values().collect(), sla })
 }
 
 /// Returns the current rows of changed conversations. For a shard that is not in `after`, it returns only the feed
@@ -357,6 +368,9 @@ impl PeerRequest for InboxRequest {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CountsRequest {
     pub site: SiteId,
+    /// Adds up the counts of all agents. Nodes of earlier versions ignore this.
+    #[serde(default)]
+    pub without_agents: bool,
 }
 
 impl PeerRequest for CountsRequest {

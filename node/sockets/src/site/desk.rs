@@ -203,7 +203,7 @@ pub fn sorted<T: Ord>(mut list: Vec<T>) -> Vec<T> {
 /// This node does not lead that shard.
 pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let shard = led(node, Target::Desk(site), "site")?;
-    let view = read_as_leader(&shard, "site", |state, rows| state.desk(rows, site)).await?;
+    let view = read_as_leader(&shard, "site", |state, rows| state.desk_with_seat(rows, site, only_seat)).await?;
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,
         state: seat.state.into(),
@@ -215,12 +215,7 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
     Ok(DeskView {
         site,
         teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
-        seats: view
-            .seats
-            .into_iter()
-            .filter(|one| only_seat.is_none_or(|agent| agent == one.agent))
-            .map(seat)
-            .collect(),
+        seats: view.seats.into_iter().map(seat).collect(),
         rules: Rules::of(view.rules),
         queued: view.queue_len,
         aside: view.aside,

@@ -1,0 +1,119 @@
+//! Counts a site's conversations across all shards.
+//! Invariant: a request without `max_age_ms` sees every change that was acknowledged before it.
+
+use crate::conversations::inbox::{ask_leaders, is_partial};
+use crate::customers::online::{self, OnlineCount};
+use crate::site_cache::{AGE_MAX, SiteCache, max_age};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use futures_util::future::join;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::sessions::SessionState;
+use node_sockets::reads::inbox::{Counts, CountsRequest};
+use proto::client::SlaCounts;
+use proto::ids::{AgentId, TeamId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::{IntoParams, ToSchema};
+
+static FULL: SiteCache<InboxCounts> = SiteCache::new();
+static SUMMARIES: SiteCache<InboxCounts> = SiteCache::new();
+static ONLINE: SiteCache<OnlineCount> = SiteCache::new();
+
+// Unknown parameters are ignored, because released versions accept any query.
+#[derive(Debug, Deserialize, IntoParams)]
+pub struct CountsQuery {
+    /// Leave `agents` empty, and add `online_visitors`. Default: false.
+    #[param(nullable = false)]
+    summary: Option<bool>,
+    /// Accept counts that are up to this many milliseconds old. Default: 0.
+    #[param(minimum = 0, maximum = 1000, nullable = false)]
+    max_age_ms: Option<u64>,
+}
+
+/// How many conversations of a site are open, waiting or snoozed.
+#[derive(Debug, Clone, Default, Serialize, ToSchema)]
+pub struct InboxCounts {
+    pub open: u64,
+    pub waiting: u64,
+    pub snoozed: u64,
+    /// Conversations that bots are handling.
+    pub bot: u64,
+    pub sla: SlaCounts,
+    /// Counts for each agent who has conversations, sorted by ID.
+    pub agents: Vec<AgentCount>,
+    /// Counts for each team that has conversations, sorted by ID.
+    pub teams: Vec<TeamCount>,
+    /// Whether some conversations are missing because a shard currently has no leader.
+    pub partial: bool,
+    /// Only with `summary=true`. With `max_age_ms`, it can be one second old.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub online_visitors: Option<OnlineCount>,
+}
+
+#[derive(Debug, Clone, Serialize, ToSchema)]
+pub struct AgentCount {
+    #[schema(value_type = String, example = "a17")]
+    pub agent: AgentId,
+    pub open: u64,
+    pub snoozed: u64,
+}
+
+#[derive(Debug, Clone, Serialize, ToSchema)]
+pub struct TeamCount {
+    #[schema(value_type = String, example = "t2")]
+    pub team: TeamId,
+    pub open: u64,
+    pub waiting: u64,
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
+    let (age, is_summary) = (max_age(query.max_age_ms)?, query.summary.unwrap_or(false));
+    let counting = Box::pin(count(&app, CountsRequest { site, without_agents: is_summary }));
+    if !is_summary {
+        let counts = FULL.get(site, age, counting).await?;
+        return Ok(Json(InboxCounts::clone(&counts)));
+    }
+    let visitors =
+        ONLINE.get(site, age.map(|_| AGE_MAX), Box::pin(async { Ok::<_, Problem>(online::count(&app, site).await) }));
+    let (counts, visitors) = join(SUMMARIES.get(site, age, counting), visitors).await;
+    let (counts, visitors) = (counts?, visitors?);
+    Ok(Json(InboxCounts { online_visitors: Some(*visitors), ..InboxCounts::clone(&counts) }))
+}
+
+async fn count(app: &App, request: CountsRequest) -> Result<InboxCounts, Problem> {
+    let found: Vec<Counts> = ask_leaders(app, &request).await?;
+    let partial = is_partial(app, found.iter().flat_map(|found| &found.shards));
+    let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
+    counts.sla = found.iter().map(|found| found.sla).sum();
+    for found in found.into_iter().flat_map(|found| found.counts) {
+        let agent_counts =
+            found.agent.filter(|_| !request.without_agents).map(|agent| agents.entry(agent).or_insert((0, 0)));
+        let team_counts = found.team.map(|team| teams.entry(team).or_insert((0, 0)));
+        match found.state {
+            SessionState::Open => {
+                counts.open += found.count;
+                agent_counts.into_iter().for_each(|(open, _)| *open += found.count);
+                team_counts.into_iter().for_each(|(open, _)| *open += found.count);
+            }
+            SessionState::Waiting => {
+                counts.waiting += found.count;
+                team_counts.into_iter().for_each(|(_, waiting)| *waiting += found.count);
+            }
+            SessionState::Snoozed => {
+                counts.snoozed += found.count;
+                agent_counts.into_iter().for_each(|(_, snoozed)| *snoozed += found.count);
+            }
+            SessionState::Bot => counts.bot += found.count,
+            SessionState::Closed => {}
+        }
+    }
+    counts.agents = agents.into_iter().map(|(agent, (open, snoozed))| AgentCount { agent, open, snoozed }).collect();
+    counts.teams = teams.into_iter().map(|(team, (open, waiting))| TeamCount { team, open, waiting }).collect();
+    counts.agents.retain(|count| count.open + count.snoozed > 0);
+    counts.teams.retain(|count| count.open + count.waiting > 0);
+    Ok(InboxCounts { partial, ..counts })
+}
