@@ -1213,6 +1213,25 @@ components:
         "on":
           type: boolean
           default: true
+        lists:
+          type: array
+          maxItems: 8
+          description: Receive entries only for conversations in these lists. JSON only.
+          items:
+            type: object
+            properties:
+              states:
+                type: array
+                maxItems: 8
+                items:
+                  type: string
+                  enum: [open, waiting, snoozed, closed, bot]
+              agent:
+                type: string
+                pattern: '^a[0-9]+$'
+              team:
+                type: string
+                pattern: '^t[0-9]+$'
     ask_visit:
       type: object
       required: [session, trail]
@@ -1581,6 +1600,11 @@ components:
       type: object
       required: [lines]
       properties:
+        moved:
+          type: array
+          description: With lists, the other conversations whose state, agent or team may have changed.
+          items:
+            $ref: '#/components/schemas/session'
         lines:
           type: array
           maxItems: 200

@@ -51,6 +51,15 @@ export interface InboxChanges {
   lines: readonly LineView[]
   /** Sessions that were removed from all lists. */
   gone?: readonly string[]
+  /** Sessions that changed their state, agent or team, and are now in none of the subscribed lists. */
+  moved?: readonly string[]
+}
+
+/** A list whose rows a socket subscribes to. An omitted field matches everything. */
+export interface ListFilter {
+  states?: readonly string[]
+  agent?: string
+  team?: string
 }
 
 declare module './frames.ts' {
@@ -59,7 +68,7 @@ declare module './frames.ts' {
     accept: { session: string; offer: number }
     decline: { session: string; offer: number }
     watch: { session: string; on: boolean; seq?: number }
-    inbox: { on: boolean }
+    inbox: { on: boolean; lists?: readonly ListFilter[] }
   }
   interface ServerFrame {
     seat?: Seat

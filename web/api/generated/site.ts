@@ -768,6 +768,7 @@ export interface components {
         readonly InboxCounts: {
             readonly agents: readonly components["schemas"]["AgentCount"][];
             readonly bot: number;
+            readonly online_visitors?: components["schemas"]["OnlineCount"];
             readonly open: number;
             readonly partial: boolean;
             readonly sla: components["schemas"]["SlaCounts"];
@@ -1084,6 +1085,10 @@ export interface components {
             readonly tabs: number;
             readonly visit?: components["schemas"]["Visited"] | null;
             readonly visitor: string;
+        };
+        readonly OnlineCount: {
+            readonly count: number;
+            readonly partial: boolean;
         };
         readonly OnlineView: {
             readonly count: number;

@@ -4,7 +4,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
-import { pollInterval } from './poll-interval.ts'
+import { MAX_AGE_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { isCounted, isSearch, queryOf, type SavedView } from './views.ts'
 
 /** A `partial` count is a lower bound. A `stale` count is the last known one, because the latest request failed. */
@@ -30,6 +30,8 @@ export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved
 /** Changes trigger a refresh, but polling is still needed because conversations become at risk as time passes. */
 const POLL_MS = 15_000
 const POLL_MS_MIN = 4000
+/** The least delay between a change and its refresh. The refresh can share an answer of that age with other agents. */
+const DELAY_MS = 300
 /** Counting takes one request for each saved view. */
 const SAVED_MAX = 20
 const SAVED_EVERY_MS = 30_000
@@ -40,12 +42,18 @@ export class Counts {
   #state = NO_COUNTS
   #views: readonly SavedView[] = []
   #refreshedAt = 0
+  #changedAt = Number.NEGATIVE_INFINITY
   #savedAt = 0
   #dueAt = Number.POSITIVE_INFINITY
   #timer: ReturnType<typeof setTimeout> | undefined
   #isStopped = false
   /** Whether the socket is not pushing inbox changes, so that the counts must be polled more often. */
   isPollingOnly = true
+  /** The number of the site's agents. */
+  agentCount = 0
+  #requestId = 0
+  /** The request whose counts are shown. Answers can arrive out of order. */
+  #shownId = 0
 
   constructor(api: SiteApi, onChange: (viewCounts: CountsState) => void) {
     this.#api = api
@@ -66,11 +74,20 @@ export class Counts {
 
   /** Schedules a refresh. Later calls never postpone it, so a steady stream of changes cannot freeze the counts. */
   refreshSoon(): void {
-    const wait_ms = Math.max(300, this.#refreshedAt + POLL_MS_MIN - Date.now())
-    if (Date.now() + wait_ms < this.#dueAt) this.#schedule(wait_ms)
+    this.#changedAt = Date.now()
+    this.#schedule(Math.max(DELAY_MS, this.#refreshedAt + POLL_MS_MIN - Date.now()))
   }
 
+  /** Shows the result of the agent's own action, without the usual pause between two refreshes. */
+  refreshAfterOwnChange(): void {
+    this.#changedAt = Date.now()
+    this.#dueAt = Number.POSITIVE_INFINITY
+    this.#schedule(DELAY_MS)
+  }
+
+  /** Keeps a refresh that is due earlier. */
   #schedule(wait_ms: number) {
+    if (Date.now() + wait_ms >= this.#dueAt) return
     clearTimeout(this.#timer)
     this.#dueAt = Date.now() + wait_ms
     if (!this.#isStopped) this.#timer = setTimeout(() => void this.#refresh(), wait_ms)
@@ -79,10 +96,18 @@ export class Counts {
   async #refresh() {
     this.#refreshedAt = Date.now()
     this.#dueAt = Number.POSITIVE_INFINITY
-    const [site, online] = await Promise.all([
-      this.#api.get<CountsView>('inbox/counts').catch(() => null),
-      this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null),
-    ])
+    const requestId = ++this.#requestId
+    // The answer must be newer than the last change. A change that is too recent for that gets another refresh.
+    const quiet_ms = Date.now() - this.#changedAt
+    if (quiet_ms < DELAY_MS) this.#schedule(POLL_MS_MIN)
+    const path = `inbox/counts?summary=true&max_age_ms=${Math.min(MAX_AGE_MS, Math.max(DELAY_MS, quiet_ms))}`
+    const site = await this.#api.get<CountsView>(path).catch(() => null)
+    // Nodes before 0.4.0 do not count the visitors here.
+    const online =
+      site?.online_visitors ??
+      (await this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null))
+    if (requestId < this.#shownId) return
+    this.#shownId = requestId
     const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
     // Saved views are counted less often, but the start and the end of an outage affect them too.
     if (siteAccuracy !== this.#state.siteAccuracy) this.#savedAt = 0
@@ -93,7 +118,7 @@ export class Counts {
   }
 
   async #countSaved(): Promise<CountsState['saved']> {
-    if (Date.now() - this.#savedAt < SAVED_EVERY_MS) return this.#state.saved
+    if (Date.now() - this.#savedAt < reloadInterval(SAVED_EVERY_MS, this.agentCount)) return this.#state.saved
     this.#savedAt = Date.now()
     const counted = this.#views.slice(0, SAVED_MAX).map(async ({ name, filters }) => {
       if (isSearch(filters) || !isCounted(filters)) return []

@@ -14,7 +14,7 @@ import type {
   ProfileView,
   Role,
 } from '../../api/types.ts'
-import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
+import type { InboxChanges, ListFilter, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { decryptFrame } from '../../protocol/end-to-end/events.ts'
 import { Fallback } from '../../protocol/fallback.ts'
@@ -31,7 +31,7 @@ import { Conversation } from './conversation.ts'
 import { Drafts } from './drafts.ts'
 import { DeskEncryption } from './encryption.ts'
 import type { InboxRow } from './inbox-row.ts'
-import { pollInterval } from './poll-interval.ts'
+import { MAX_AGE_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
 import { hasTargets, type SlaSettings } from './sla.ts'
 import { SuggestedReplies } from './suggested-replies.ts'
@@ -40,6 +40,8 @@ const POLL_MS = 5000
 const RETRY_MS = 1000
 /** The size of the conversation cache. The agent's own conversations and the open one are never evicted. */
 const CONVERSATIONS_MAX = 60
+/** A site with at most this many agents always loads every seat, so that the transfer dialog opens complete. */
+const PRELOADED_SEATS_MAX = 20
 const PEOPLE_EVERY_MS = 60_000
 /** The delay between a change and the refresh that follows it, which gives the server time to apply the change. */
 const REFRESH_DELAY_MS = 300
@@ -55,7 +57,7 @@ export interface DeskState {
   mentions: readonly { session: string; seq: number }[]
   /** The agent's conversations, unordered. `row` is undefined until the conversation has loaded. */
   mine: readonly { session: string; row: InboxRow | undefined }[]
-  /** Null until the first response. */
+  /** Null until the first response. It may have only this agent's seat: see `watchSeats`. */
   site: DeskView | null
   people: readonly Person[]
   /** The labels that the site has defined, with their colors. Agents can also use other labels. */
@@ -71,8 +73,9 @@ export interface DeskState {
   passwordLinkExpiresMs: number | null
 }
 
-/** Receives the changes to all conversations of the site, regardless of assignee. */
+/** Receives the changes to the conversations in its lists. Nodes before 0.4.0 send those of the whole site. */
 export interface InboxSubscriber {
+  lists(): readonly ListFilter[]
   onChanges(changes: InboxChanges): void
   /** Reports whether changes are being pushed. Changes may have been missed before each `true`. */
   setLive(isLive: boolean): void
@@ -118,6 +121,8 @@ export class Desk extends Observable<DeskState> {
   #state: DeskState
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #peopleLoadedAt = 0
+  #seatWatchers = 0
+  #siteRequests = { started: 0, shown: 0 }
   #isLoggingOut = false
   #stopNetwork = () => {}
 
@@ -332,18 +337,43 @@ export class Desk extends Observable<DeskState> {
   /** Subscribes to inbox changes. Older nodes without the inbox API reject the request. */
   #requestInbox() {
     const onResponse = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
-    if (this.#subscriber) this.#connection.request('inbox', { on: true }, onResponse)
+    if (this.#subscriber) this.#connection.request('inbox', { on: true, lists: this.#subscriber.lists() }, onResponse)
+  }
+
+  /** Subscribes to the subscriber's current lists. `onDone` runs once their changes are being pushed. */
+  updateInboxLists(onDone: () => void): void {
+    const lists = this.#subscriber?.lists()
+    const onResponse = ({ ok }: ServerFrame) => (ok === undefined ? this.#subscriber?.setLive(false) : onDone())
+    if (lists) this.#connection.request('inbox', { on: true, lists }, onResponse)
   }
 
   // --- The site and its people
 
+  /** Loads every agent's seat now and with each poll. Returns a function that stops this. */
+  watchSeats(): () => void {
+    this.#seatWatchers++
+    void this.refresh()
+    return () => void this.#seatWatchers--
+  }
+
+  /** Only a poll accepts a shared answer, which may predate the agent's last action. */
+  async #loadSite(isPoll: boolean) {
+    const request = ++this.#siteRequests.started
+    const needsAll = this.#seatWatchers > 0 || this.#state.people.length <= PRELOADED_SEATS_MAX
+    const path = `desk?seats=${needsAll ? 'all' : 'mine'}${isPoll ? `&max_age_ms=${MAX_AGE_MS}` : ''}`
+    const site = await this.api.get<DeskView>(path).catch(() => null)
+    if (!site || request < this.#siteRequests.shown) return
+    this.#siteRequests.shown = request
+    this.#set({ site })
+  }
+
   /** Loads the teams, seats, queue length and people, and schedules the next poll. */
-  async refresh(): Promise<void> {
+  async refresh(isPoll = false): Promise<void> {
     clearTimeout(this.#refreshTimer)
     void this.encryption.refresh()
-    const isPeopleDue = Date.now() - this.#peopleLoadedAt > PEOPLE_EVERY_MS
-    const [site, people, labelList, attributeList, account, sla] = await Promise.all([
-      this.api.get<DeskView>('desk').catch(() => null),
+    const isPeopleDue = Date.now() - this.#peopleLoadedAt > reloadInterval(PEOPLE_EVERY_MS, this.#state.people.length)
+    const [, people, labelList, attributeList, account, sla] = await Promise.all([
+      this.#loadSite(isPoll),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
       isPeopleDue ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
       isPeopleDue ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
@@ -359,13 +389,12 @@ export class Desk extends Observable<DeskState> {
         void conversation.refresh()
     }
     this.#set({
-      ...(site && { site }),
       ...labelList,
       ...attributeList,
       ...(people && { people, me: this.#findMe(people) }),
     })
     clearTimeout(this.#refreshTimer)
-    this.#refreshTimer = setTimeout(() => void this.refresh(), pollInterval(POLL_MS))
+    this.#refreshTimer = setTimeout(() => void this.refresh(true), pollInterval(POLL_MS))
   }
 
   #findMe(people: readonly Person[]) {

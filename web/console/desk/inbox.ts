@@ -38,7 +38,7 @@ export class Inbox {
   #isOutdated = false
   #loading: Promise<void> | null = null
   /** The updates that arrived during the current request. They are applied again, because the response may be older. */
-  #updatesDuringLoad: RowUpdate[] = []
+  #updatesDuringLoad: (RowUpdate | { removed: string })[] = []
 
   constructor(api: SiteApi, filters: Filters, order: Order, onChange: () => void) {
     this.#api = api
@@ -75,14 +75,22 @@ export class Inbox {
     void this.#startLoading()
   }
 
-  /** Removes a session that no longer belongs in any list. */
+  /** Removes a session that no longer belongs in this list. */
   remove(session: string): void {
+    if (this.#loading) this.#updatesDuringLoad.push({ removed: session })
+    if (!this.#delete(session)) return
+    this.#onChange()
+    void this.#startLoading()
+  }
+
+  /** Returns whether the list had the session. */
+  #delete(session: string): boolean {
     const known = this.#bySession.get(session)
-    if (!known) return
+    if (!known) return false
     this.#bySession.delete(session)
     this.rows = this.rows.filter(each => each !== known)
     if (this.total !== null) this.total--
-    this.#onChange()
+    return true
   }
 
   #startLoading(): Promise<void> {
@@ -104,7 +112,10 @@ export class Inbox {
       } catch {
         this.hasFailed = true
       }
-      for (const update of this.#updatesDuringLoad) this.#put(update)
+      for (const update of this.#updatesDuringLoad) {
+        if ('removed' in update) this.#delete(update.removed)
+        else this.#put(update)
+      }
       this.#onChange()
       if (this.hasFailed) return
     }

@@ -5,7 +5,7 @@
 import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary } from '../../api/site-api.ts'
 import type { HitView, OnlineView } from '../../api/types.ts'
-import type { InboxChanges, LineView } from '../../protocol/agent-frames.ts'
+import type { InboxChanges, LineView, ListFilter } from '../../protocol/agent-frames.ts'
 import { decryptAll } from '../../protocol/end-to-end/events.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
@@ -15,10 +15,11 @@ import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
 import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
-import { pollInterval } from './poll-interval.ts'
+import { pollInterval, reloadInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
 import { searchMessages } from './search-messages.ts'
 import { type SearchItems, searchPages } from './search-pages.ts'
+import { SessionTeams } from './session-teams.ts'
 import { plainSnippet } from './snippet.ts'
 import {
   compareBy,
@@ -26,6 +27,7 @@ import {
   filtersOf,
   hasOrder,
   isSearch,
+  listFilterOf,
   type Order,
   queryOf,
   type SavedView,
@@ -77,7 +79,8 @@ const RETRY_MS_MAX = 10_000
 const VISITORS_PAGE = 200
 const VISITORS_MAX = 10_000
 const HITS_MAX = 100
-const TEAMS_MAX = 10_000
+/** Today began at most this long ago, in every time zone. */
+const DAY_MS_MAX = 26 * 3_600_000
 /** Recently shown lists are cached, so that they appear immediately. */
 const INBOXES_MAX = 12
 /** The minimum number of placeholder rows at the end of a list that has more pages. */
@@ -100,13 +103,14 @@ export class Lists extends Observable<ListState> {
   }
   /** The cached lists by order and filters, least recently used first. */
   #inboxes = new Map<string, Inbox>()
-  /** The agent's closed conversations. */
+  /** The agent's recently closed conversations. */
   #closed: Inbox
   /** The agent's open conversations. Only the inbox API has their teams and response targets. */
   #open: Inbox
   #openLoadedAt = 0
-  /** The team of each session for which a change was pushed. */
-  #teams = new Map<string, string | null>()
+  #teams: SessionTeams
+  /** The lists whose changes the socket has subscribed to, as JSON. */
+  #subscribed = ''
   #counts: Counts
   #rowLoader: RowLoader
   /** The results of a view that does not use the inbox API: a search or the online visitors. */
@@ -127,6 +131,7 @@ export class Lists extends Observable<ListState> {
     super()
     this.#desk = desk
     this.#rowLoader = new RowLoader(desk.api, () => this.#changed())
+    this.#teams = new SessionTeams(desk.api, () => this.#changed())
     this.#counts = new Counts(desk.api, viewCounts => {
       // The counts are polled more often than a live list, so they notice an outage first.
       const isNewOutage = viewCounts.siteAccuracy === 'partial' && this.#state.viewCounts.siteAccuracy !== 'partial'
@@ -135,10 +140,20 @@ export class Lists extends Observable<ListState> {
       if (isNewOutage) void this.#refresh()
     })
     const { agent } = desk.account
-    this.#closed = new Inbox(desk.api, { state: 'closed', agent }, 'last', () => this.#changed())
+    // Without a start time, the server would scan the site's whole history for this agent's conversations.
+    const closed = {
+      state: 'closed',
+      agent,
+      get from() {
+        return Math.max(0, Date.now() - DAY_MS_MAX)
+      },
+    }
+    this.#closed = new Inbox(desk.api, closed, 'last', () => this.#changed())
     this.#open = new Inbox(desk.api, { state: 'open', agent }, 'last', () => this.#changed())
     this.#stop = desk.subscribe(({ mine }) => this.#syncOwnRows(mine))
+    this.#subscribed = JSON.stringify(this.#shownLists())
     desk.subscribeToInbox({
+      lists: () => this.#shownLists(),
       onChanges: changes => this.#handleChanges(changes),
       setLive: isLive => this.#setLive(isLive),
     })
@@ -196,9 +211,11 @@ export class Lists extends Observable<ListState> {
 
   /** Returns the name of the team that a conversation is queued for or assigned to. */
   teamOf(session: string): string | null {
-    const listed = this.#allInboxes.map(inbox => inbox.get(session)).find(row => row?.team)
+    const teams = this.#desk.state.site?.teams ?? []
+    if (teams.length === 0) return null
+    const listed = [this.#inbox(), this.#open, this.#closed].map(inbox => inbox?.get(session)).find(row => row?.team)
     const team = listed?.team ?? this.#teams.get(session)
-    return this.#desk.state.site?.teams.find(each => each.team === team)?.name ?? null
+    return teams.find(each => each.team === team)?.name ?? null
   }
 
   /** The site's labels, followed by any others that the loaded conversations have. */
@@ -264,12 +281,26 @@ export class Lists extends Observable<ListState> {
     return [...this.#inboxes.values(), this.#open, this.#closed]
   }
 
-  #handleChanges({ lines, gone = [] }: InboxChanges) {
-    if (this.#teams.size > TEAMS_MAX) this.#teams.clear()
-    for (const { session, team } of lines) this.#teams.set(session, team)
+  /** The agent's own conversations, and the visible list. Other cached lists are reloaded when they are shown. */
+  #shownLists(): ListFilter[] {
+    const inbox = this.#inbox()
+    return [{ agent: this.#desk.account.agent }, ...(inbox ? [listFilterOf(inbox.filters)] : [])]
+  }
+
+  #updateSubscription() {
+    const lists = JSON.stringify(this.#shownLists())
+    if (lists === this.#subscribed) return
+    this.#subscribed = lists
+    // Changes from before the subscription are never pushed.
+    this.#desk.updateInboxLists(() => void this.#inbox()?.load())
+  }
+
+  #handleChanges(changes: InboxChanges) {
+    const { lines, gone = [], moved = [] } = changes
+    this.#teams.applyChanges(changes)
     for (const inbox of this.#allInboxes) {
       for (const view of lines) inbox.applyChange(rowFromView(view))
-      for (const session of gone) inbox.remove(session)
+      for (const session of [...gone, ...moved]) inbox.remove(session)
     }
     this.#counts.refreshSoon()
   }
@@ -288,6 +319,9 @@ export class Lists extends Observable<ListState> {
       const { row } = this.#desk.conversation(session)
       if (row && !this.#own.has(session)) this.#applyOwnRow(row)
     }
+    this.#counts.agentCount = this.#desk.state.people.length
+    if (before.size !== mine.length || mine.some(({ session }) => !before.has(session)))
+      this.#counts.refreshAfterOwnChange()
     this.#changed()
   }
 
@@ -302,22 +336,26 @@ export class Lists extends Observable<ListState> {
 
   // --- Polling
 
-  async #refresh() {
+  async #refresh(isPoll = false) {
     clearTimeout(this.#timer)
+    this.#updateSubscription()
     const refreshId = ++this.#refreshId
     const startedAt = Date.now()
     const { view } = this.#state
     const inbox = this.#inbox()
-    const isOpenDue = view === 'mine' || startedAt - this.#openLoadedAt >= RESYNC_MS
+    const reload_ms = reloadInterval(RESYNC_MS, this.#desk.state.people.length)
+    const isOpenDue = view === 'mine' || startedAt - this.#openLoadedAt >= reload_ms
     if (isOpenDue) this.#openLoadedAt = startedAt
     const loadingOpen = isOpenDue && this.#open.load()
+    // Finding an agent's closed conversations is the most expensive query, and the socket reports each of them.
+    const isClosedDue = !isPoll || !this.#isLive || this.#closed.isPartial || this.#closed.hasFailed
     if (inbox) await inbox.load()
-    else if (view === 'mine') await Promise.all([loadingOpen, this.#closed.load()])
+    else if (view === 'mine') await Promise.all([loadingOpen, isClosedDue && this.#closed.load()])
     else if (view !== 'mentions') await this.#loadResults(view, refreshId)
     if (refreshId !== this.#refreshId) return
     this.#changed()
     const isPushed = this.#isLive && (inbox || view === 'mine')
-    const resync_ms = view === 'risk' ? RISK_RESYNC_MS : RESYNC_MS
+    const resync_ms = view === 'risk' ? RISK_RESYNC_MS : reload_ms
     // Long lists are loaded less often. A request that is slow because of an outage must not delay the recovery.
     const backoff_ms = 10 * (Date.now() - startedAt)
     const { isPartial, hasFailed } = this.#computeState()
@@ -325,7 +363,7 @@ export class Lists extends Observable<ListState> {
       isPartial || hasFailed
         ? Math.min(Math.max(RETRY_MS_MIN, backoff_ms), RETRY_MS_MAX)
         : Math.max(isPushed ? resync_ms : POLL_MS, backoff_ms)
-    this.#timer = setTimeout(() => void this.#refresh(), pollInterval(delay_ms))
+    this.#timer = setTimeout(() => void this.#refresh(true), pollInterval(delay_ms))
   }
 
   async #loadResults(view: ViewId, refreshId: number) {

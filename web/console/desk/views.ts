@@ -1,5 +1,6 @@
 // Pure functions that define the filters and the sort order of each view.
 import type { SiteSchema } from '../../api/schemas.ts'
+import type { ListFilter } from '../../protocol/agent-frames.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { isAtRisk } from './sla.ts'
 
@@ -53,6 +54,13 @@ export const filterView = (filters: Filters): ViewId => `filter:${queryOf(filter
 
 export const queryOf = (filters: Filters): URLSearchParams =>
   new URLSearchParams(Object.entries(filters).map(([name, value]) => [name, String(value)]))
+
+/** The part of the filters that a node applies to pushed changes. */
+export const listFilterOf = ({ state, agent, team }: Filters): ListFilter => ({
+  ...(state && { states: state.split(',') }),
+  ...(agent && { agent }),
+  ...(team && { team }),
+})
 
 /** Text and author filters need the search API. All others use the inbox API. */
 export const isSearch = (filters: Filters) => filters.q !== undefined || filters.by !== undefined

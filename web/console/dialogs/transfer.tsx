@@ -57,8 +57,7 @@ export function RecipientPicker({ label, includesMe, includesTeams, onPick, chil
   const { site, people, me } = useDesk()
   const [query, setQuery] = useState('')
   const canForce = isSupervisor(me.role)
-  // Statuses and capacities may have changed since the last poll.
-  useEffect(() => void screen.desk.refresh(), [])
+  useEffect(() => screen.desk.watchSeats(), [])
 
   const teams: Option[] = (site?.teams ?? []).map(({ team, name }) => ({
     key: `team ${team}`,

@@ -17,6 +17,7 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
   const conversation = screen.desk.conversation(offer.session)
   // Subscribe, so that the offer re-renders when the conversation has loaded.
   useStore(conversation)
+  useStore(screen.lists)
   const now = useNow(1000)
   const left_ms = Math.max(0, offer.until - screen.desk.api.skewMs - now)
   const total_ms = useRef(Math.max(left_ms, 1))

@@ -25,6 +25,7 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   const [chosenTeam, setTeam] = useState(lastTeam)
   const [resolving, setResolving] = useState<{ session: string; name: string } | null>(null)
   const [revision, reload] = useRevision()
+  useEffect(() => desk.watchSeats(), [desk])
   const teams = site?.teams ?? []
   const team = teams.some(each => each.team === chosenTeam) ? chosenTeam : ''
   const queue = useLiveList({ state: 'waiting', team }, revision)

@@ -14,7 +14,7 @@ import type {
   ProfileView,
   SuggestedReply,
 } from '../../api/types.ts'
-import type { Offer, Seat } from '../../protocol/agent-frames.ts'
+import type { LineView, ListFilter, Offer, Seat } from '../../protocol/agent-frames.ts'
 import type { BotRecord, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import type { Connect, TransportEvents } from '../../protocol/transport.ts'
 import type { SavedView } from '../desk/views.ts'
@@ -64,6 +64,10 @@ export class FakeSite {
   isDown = false
   /** False simulates an older node, which has neither the inbox routes nor the inbox frames. */
   hasInbox = true
+  /** True simulates a node of 0.3.0, which ignores `lists`, `seats` and `summary`. */
+  ignoresOptions = false
+  /** The URL of every request. */
+  urls: URL[] = []
   /** The sessions of a shard that has no leader. */
   unavailableSessions: readonly string[] = []
   /** The server's clock. */
@@ -71,7 +75,7 @@ export class FakeSite {
   #random: () => number
   #sockets = new Set<TransportEvents>()
   /** The sockets that subscribe to inbox changes. */
-  #inboxSubscribers = new Set<TransportEvents>()
+  #inboxSubscribers = new Map<TransportEvents, readonly ListFilter[] | undefined>()
   #changed = new Set<string>()
   #responses = new Map<string, FakeResponse>()
 
@@ -183,7 +187,11 @@ export class FakeSite {
       return stored ? [lineView(stored)] : []
     })
     this.#changed.clear()
-    for (const socket of this.#inboxSubscribers) socket.onFrame(JSON.stringify({ inbox: { lines } }))
+    for (const [socket, lists] of this.#inboxSubscribers) {
+      const isShown = (line: LineView) => lists?.some(list => isInList(list, line)) ?? true
+      const moved = lines.filter(line => !isShown(line)).map(({ session }) => session)
+      socket.onFrame(JSON.stringify({ inbox: { lines: lines.filter(isShown), ...(lists && { moved }) } }))
+    }
   }
 
   #count() {
@@ -224,7 +232,8 @@ export class FakeSite {
         } else if (ping) sendFrame({ id, pong: { heads: [] } })
         else if (inbox && !this.hasInbox) sendFrame({ id, error: { code: 'unknown_verb', message: '' } })
         else if (inbox) {
-          this.#inboxSubscribers[inbox.on ? 'add' : 'delete'](events)
+          if (inbox.on) this.#inboxSubscribers.set(events, this.ignoresOptions ? undefined : inbox.lists)
+          else this.#inboxSubscribers.delete(events)
           sendFrame({ id, ok: {} })
         } else sendFrame({ id, ok: {} })
       },
@@ -262,6 +271,7 @@ export class FakeSite {
     const key = new Headers(init.headers).get('Idempotency-Key')
     const body = typeof init.body === 'string' ? JSON.parse(init.body) : {}
     this.requests.push({ path, body })
+    this.urls.push(url)
     if (path.endsWith('/assist')) return this.assist.respond()
     const known = key ? this.#responses.get(key) : undefined
     const response = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
@@ -284,6 +294,7 @@ export class FakeSite {
     const available = [...this.sessions.values()].filter(({ view }) => !this.unavailableSessions.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
+    const option = (name: string) => (this.ignoresOptions ? null : query.get(name))
     const routes: Record<string, () => unknown> = {
       'agents/login': () => ({ agent: 'a1', token: 'at_1' }),
       me: () => ({ agent: this.people[0] }),
@@ -305,7 +316,10 @@ export class FakeSite {
       }),
       'me/logins': () => ({ logins: this.logins }),
       labels: () => ({ labels: this.labels }),
-      desk: () => this.desk,
+      desk: () => ({
+        ...this.desk,
+        seats: this.desk.seats.filter(({ agent }) => option('seats') !== 'mine' || agent === 'a1'),
+      }),
       agents: () => ({ agents: this.people.map(person => this.#agentView(person)), next: null }),
       canned: () => ({ canned: this.canned }),
       macros: () => ({ macros: this.macros }),
@@ -320,7 +334,11 @@ export class FakeSite {
       }),
       ...(this.hasInbox && {
         inbox: () => ({ ...inboxPage(available, query), partial }),
-        'inbox/counts': () => ({ ...inboxCounts(available), partial }),
+        'inbox/counts': () => ({
+          ...inboxCounts(available),
+          partial,
+          ...(option('summary') && { agents: [], online_visitors: { count: this.online.length, partial: false } }),
+        }),
         'inbox/lines': () => {
           const requested = query.get('sessions')?.split(',') ?? []
           const stored = requested
@@ -420,6 +438,9 @@ export class FakeSite {
     return { status: 200, body: stored.view }
   }
 }
+
+const isInList = ({ states, agent, team }: ListFilter, line: LineView) =>
+  (!states || states.includes(line.state)) && (!agent || agent === line.agent) && (!team || team === line.team)
 
 /** Builds the event that the server creates for a send request. */
 function eventOf({
