@@ -81,6 +81,7 @@ pub fn read_back(field: &Field) -> Option<Option<ReadBack>> {
 /// Returns whether an agent sends the field.
 pub fn is_sent_by_agent(field: &Field) -> bool {
     matches!(field.verb.as_str(), "accept" | "decline" | "take" | "seat" | "transfer" | "close" | "dismiss" | "watch")
+        || field.verb == "inbox"
         || field.at.starts_with("note")
         || field.at.starts_with("label")
 }
@@ -91,6 +92,7 @@ pub fn bodies(verb: &str, session: &str, token: &str) -> Vec<Value> {
         "hello" => return vec![json!({ "token": token, "device": "d", "resume": [{ "session": session, "seq": 0 }] })],
         "ping" => return vec![json!({ "heads": [{ "session": session, "seq": 0 }] })],
         "seat" => return vec![json!({ "state": "online" })],
+        "inbox" => return vec![json!({ "lists": [{ "states": ["open"], "agent": "a1", "team": "t9" }] })],
         "send" => vec![
             json!({ "cid": "c", "text": "hello" }),
             json!({ "cid": "c", "text": "hello", "attachments": ["0a1b2c3d4e5f60718293a4b5c6d7e8f9"] }),
