@@ -17,6 +17,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const DOWNTIME: Duration = Duration::from_secs(35);
 /// More entries than a log keeps when no member needs them.
 const ENTRIES_MISSED: u64 = 3_000;
+/// More entries than the idle groups have, and fewer than one purge deletes.
+const PURGED_MIN: f64 = 500.0;
 
 async fn health(cluster: &Cluster) -> Option<Value> {
     Some(cluster.status(1).await.ok()?.raw["health"].clone())
@@ -47,6 +49,7 @@ async fn upload(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
 async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyhow::Result<()> {
     let mut cluster = released::start(3).await?;
     admin_call(&cluster, "PUT", "/admin/v1/settings/rate_limits", &json!({ "value": "off" })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
     for _ in 0..2 {
         cluster.run_in("").await?;
     }
@@ -70,9 +73,8 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
     ensure!(snapshots(&cluster) == before, "node 3 got a snapshot:\n{}", cluster.log_tail(3));
 
     // Once the others have purged their logs, a node that loses its database needs a copy.
-    admin_call(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
     for node in [1, 2] {
-        let is_purged = async || (cluster.metric(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
+        let is_purged = async || (cluster.metric(node, "chat_log_purged_index").await.ok()? > PURGED_MIN).then_some(());
         wait::until("the node has purged its log", WAIT_TIMEOUT, is_purged).await?;
     }
     cluster.kill(3);

@@ -135,6 +135,7 @@ impl ClusterNode {
     /// any.
     async fn purge(&self, group: Arc<Group>) -> Option<PostponedPurge> {
         let (purged, batch) = (purged_index(&group), self.compaction.flush_entries_min);
+        metrics::gauge!("chat_log_purged_index", "shard" => group.shard.to_string()).set(purged as f64);
         let upto = group.flushed_index()?.saturating_sub(self.compaction.logs_kept);
         let is_due = upto >= purged + batch;
         let skips_holds = !is_due || Mutant::PurgeIgnoresMembers.is_on();

@@ -183,6 +183,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
         "Age of the oldest erasure that is still in this node's files",
     ),
     (Gauge, "chat_log_held_bytes", Unit::Bytes, "Size of the logs that this node keeps for replicas that are behind"),
+    (Gauge, "chat_log_purged_index", Unit::Count, "The last log entry of a shard that this node has deleted"),
     (Counter, "chat_snapshots_started_total", Unit::Count, "Copies of a shard that this node has begun to receive"),
     (
         Counter,
