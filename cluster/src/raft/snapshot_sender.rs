@@ -56,6 +56,7 @@ pub struct SnapshotSender {
     limits: Arc<SnapshotLimits>,
     /// The last attempt for each replica that needs a snapshot.
     attempts: Mutex<BTreeMap<u64, Attempt>>,
+    stall: Mutex<Stall>,
 }
 
 impl SnapshotSender {
@@ -65,7 +66,7 @@ impl SnapshotSender {
         log: Arc<RaftLog>,
         limits: Arc<SnapshotLimits>,
     ) -> SnapshotSender {
-        SnapshotSender { shard, core, log, limits, attempts: Mutex::default() }
+        SnapshotSender { shard, core, log, limits, attempts: Mutex::default(), stall: Mutex::default() }
     }
 
     /// The progress of the snapshot that a replica is receiving or waiting for.
@@ -184,7 +185,19 @@ impl SnapshotSender {
     fn is_urgent(&self) -> bool {
         let applied = self.core.applied_index();
         let has_waiting = self.log.state().last.is_some_and(|(last, _)| last > applied);
-        self.shard == META_SHARD || has_waiting && self.core.history.applied_before(STALLED_AFTER) == applied
+        self.shard == META_SHARD || has_waiting && self.stall.lock().duration_at(applied) >= STALLED_AFTER
+    }
+}
+
+/// The applied index at which entries were last seen waiting, and since when.
+#[derive(Default)]
+struct Stall(Option<(u64, Instant)>);
+
+impl Stall {
+    /// Records that entries are waiting. The time for which a group was idle before them does not count.
+    fn duration_at(&mut self, applied: u64) -> Duration {
+        self.0.take_if(|(index, _)| *index != applied);
+        self.0.get_or_insert_with(|| (applied, Instant::now())).1.elapsed()
     }
 }
 
@@ -205,4 +218,19 @@ async fn finish(to: &Network, from: Vote, last: Option<LogId>, chunks: u32) -> R
         }
     }
     Err(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stall_begins_when_an_entry_waits_and_ends_with_any_progress() {
+        let (mut stall, mut seconds) = (Stall::default(), Vec::new());
+        for applied in [7, 7, 7, 8, 8] {
+            tokio::time::advance(Duration::from_secs(1)).await;
+            seconds.push(stall.duration_at(applied).as_secs());
+        }
+        assert_eq!(seconds, [0, 1, 2, 0, 1]);
+    }
 }
