@@ -44,6 +44,13 @@ const DEBT_PRESSURE_BYTES: (u64, u64) = (8 << 30, 32 << 30);
 const BUFFERS: i32 = 3;
 /// During a peak, each log buffer is split into this many, because syncs wait behind a large flush.
 const PEAK_LOG_PARTS: i32 = 4;
+/// RocksDB spreads flushes and compactions over time. It raises their rate while they wait for it, from a twentieth of
+/// this value.
+const BACKGROUND_BYTES_PER_S_MAX: i64 = 2_000 << 20;
+/// At the lowest rate, this allows bursts of half a megabyte.
+const BACKGROUND_REFILL_MICROS: i64 = 5_000;
+/// A compaction goes before a waiting flush once in this many turns. This is RocksDB's default.
+const BACKGROUND_FAIRNESS: i32 = 10;
 
 /// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at
 /// most about 400 MiB.
@@ -111,6 +118,8 @@ pub(crate) fn db_options(dir: &Path, options: &RocksOptions) -> Options {
     // Large background files are written to the disk one megabyte at a time. Otherwise their final sync would delay the
     // log writer's.
     db.set_bytes_per_sync(MIB as u64);
+    // A flush at the disk's full speed would make every sync wait, for example once per second during a shard's copy.
+    db.set_auto_tuned_ratelimiter(BACKGROUND_BYTES_PER_S_MAX, BACKGROUND_REFILL_MICROS, BACKGROUND_FAIRNESS);
     db.set_keep_log_file_num(3);
     db.set_max_log_file_size(4 * MIB);
     db.set_stats_dump_period_sec(0);
