@@ -3,6 +3,7 @@
 
 pub use channels::email::fuzz as email;
 pub use channels::fuzzing as channel;
+pub use matcher::cli::{fuzz_questions, question_seeds};
 
 pub use node_admin::api::fuzzing::text as admin_text;
 

@@ -74,6 +74,10 @@ pub const TARGETS: &[Target] = &[
         extra_bytes: 32 << 20,
         ..target("knowledge_workbook", knowledge::fuzzing::run_workbook, knowledge::fuzzing::workbook_seeds)
     },
+    Target {
+        extra_bytes: 32 << 20,
+        ..target("labeled_questions", node::testing::fuzzing::fuzz_questions, node::testing::fuzzing::question_seeds)
+    },
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),
     target("admin_text", nodes::admin_text, seeds::admin_texts),
     target("admin_json", nodes::admin_json, seeds::admin_jsons),

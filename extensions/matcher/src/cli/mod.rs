@@ -2,6 +2,9 @@
 
 mod questions;
 
+#[doc(hidden)]
+pub use questions::{fuzz as fuzz_questions, fuzz_seeds as question_seeds};
+
 use std::collections::HashMap;
 use std::io::{Read, Write};
 use std::num::NonZeroUsize;

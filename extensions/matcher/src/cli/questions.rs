@@ -26,12 +26,16 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Question>> {
     );
     let (text, warnings) = decode_text(bytes)?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    parse_text(&text)
+}
+
+fn parse_text(text: &str) -> Result<Vec<Question>> {
     let mut questions = Questions::default();
     let start = text.trim_start();
     if start.starts_with('{') || start.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['{', ']'])) {
-        parse_json(&text, &mut questions)?;
+        parse_json(text, &mut questions)?;
     } else {
-        parse_csv(&text, &mut questions)?;
+        parse_csv(text, &mut questions)?;
     }
     ensure!(!questions.0.is_empty(), "the file has no questions");
     Ok(questions.0)
@@ -169,6 +173,29 @@ impl Layout {
     }
 }
 
+/// The body of the fuzz target `labeled_questions`.
+/// # Panics
+/// A question or its label is blank.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    let Ok((text, _)) = decode_text(bytes) else { return };
+    for Question { text, label } in parse_text(&text).unwrap_or_default() {
+        assert!(!text.trim().is_empty() && label.is_none_or(|label| !label.trim().is_empty()));
+    }
+}
+
+/// Returns one small file of each layout.
+#[doc(hidden)]
+pub fn fuzz_seeds() -> Vec<Vec<u8>> {
+    let seeds = [
+        "sep=;\n序号;意图;问题\n1;物流;\"a; b\"\n2;;c\n",
+        "a\tx\nb\tx\n",
+        "{\"text\":\"a\",\"label\":1}\n{\"Question\":\"b\",\"Intent\":null}",
+        "[{\"text\":\"a\",\"label\":\"x\"}, {\"text\":\"b\"}]",
+    ];
+    seeds.map(Vec::from).into()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -199,6 +226,13 @@ mod tests {
                 {"text":"我的包裹到哪里了","label":"物流"}, {"text":"今天天气怎么样"}]"#,
         ] {
             assert_eq!(parse(file.as_bytes()).unwrap(), expected(), "{file}");
+        }
+    }
+
+    #[test]
+    fn every_fuzz_seed_is_read_to_its_end() {
+        for seed in fuzz_seeds() {
+            assert_eq!(parse(&seed).unwrap().len(), 2, "{}", String::from_utf8_lossy(&seed));
         }
     }
 
