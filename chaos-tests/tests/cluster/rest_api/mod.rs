@@ -30,6 +30,8 @@ mod expiry;
 mod filters;
 /// The examples in the guides.
 mod guides;
+/// A mock IMAP server.
+mod imap;
 /// Lists of conversations.
 mod inbox;
 /// Hostile texts in every field.

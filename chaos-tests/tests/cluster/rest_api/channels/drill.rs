@@ -2,7 +2,9 @@
 //! encryption at rest.
 
 use super::super::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
+use super::super::imap::ImapServer;
 use super::super::restores::backup_dir;
+use super::restores::causes;
 use super::*;
 use crate::bots::plugins::{module_with_request, upload};
 use crate::bots::shop::NODE_ARGS;
@@ -21,8 +23,7 @@ const WATCH_TIME: Duration = Duration::from_secs(4);
 /// The systems that the cluster contacts, apart from the platforms.
 struct Outside {
     smtp: SmtpServer,
-    /// Only counts connections.
-    imap: Receiver,
+    imap: ImapServer,
     /// The service that the plug-in calls.
     crm: Receiver,
     archive: PathBuf,
@@ -39,8 +40,30 @@ impl Outside {
     fn contacts(&self, inbox: &Inbox) -> [usize; 5] {
         let requests = inbox.mocks.iter().map(|mock| mock.state().requests.len()).sum();
         let (commands, objects) = (self.smtp.plaintext_commands().len(), files(&self.archive).len());
-        [commands, self.imap.connections(), self.crm.connections(), objects, requests]
+        let imap = self.imap.state().connections;
+        [commands, imap, self.crm.connections(), objects, requests]
     }
+
+    /// Puts an email into the mailbox. `number` goes into its Message-ID.
+    fn receive(&self, name: &str, number: u32, text: &str) -> anyhow::Result<()> {
+        let header = format!("From: {name}@example.org\r\nTo: support@shop.example\r\nSubject: Order 7\r\n");
+        self.imap.receive(&[format!("{header}Message-ID: <{number}@example.org>\r\n\r\n{text}\r\n")])
+    }
+
+    /// Waits for the email to Ada that has this text. It waits half a minute for further messages.
+    async fn sent_email(&self, text: &str) -> anyhow::Result<String> {
+        let find = async || {
+            let emails = self.smtp.accepted().into_iter().filter(|email| email.to == ["ada@example.org"]);
+            emails.map(|email| String::from_utf8_lossy(&email.text).into_owned()).find(|raw| raw.contains(text))
+        };
+        wait::until("the email is sent", ARCHIVE_TIMEOUT, find).await
+    }
+}
+
+/// Waits for a response that has this text. A mailbox is polled only every 15 seconds.
+async fn wait_for_text(shop: &Shop, path: &str, text: &str) -> anyhow::Result<Value> {
+    let find = async || shop.get(path).await.ok().filter(|found| found.to_string().contains(text));
+    wait::until(text, ARCHIVE_TIMEOUT, find).await
 }
 
 async fn send_file(user: User<'_>) -> anyhow::Result<()> {
@@ -100,11 +123,27 @@ async fn back_up_and_continue(inbox: &Inbox) -> anyhow::Result<()> {
     shop.delete(&format!("/v1/agents/{carl}/sign-in")).await
 }
 
+/// Receives an email by IMAP and erases its sender. Returns the path of their events.
+async fn receive_and_erase(shop: &Shop, outside: &Outside) -> anyhow::Result<String> {
+    outside.receive("evelyn", 2, "my diagnosis")?;
+    // Saving the account starts a poll.
+    shop.put(MAILBOX, outside.mailbox()).await?;
+    let found = wait_for_text(shop, "/v1/customers?q=evelyn", "evelyn@example.org").await?;
+    let id = |field: &str| found["customers"][0][field].as_str().with_context(|| found.to_string());
+    let events = format!("/v1/conversations/{}/events", id("session")?);
+    // The subject is stored last.
+    wait_for_text(shop, &events, "Order 7").await?;
+    shop.delete(&format!("/v1/visitors/{}", id("visitor")?)).await?;
+    Ok(events)
+}
+
 /// Restores a copy, and enters the credentials and secrets again.
 async fn restore_copy(inbox: &mut Inbox, outside: &Outside, args: &[&str], key_file: &str) -> anyhow::Result<()> {
     let (location, mut copy) = (backup_dir(&inbox.shop.cluster), Cluster::empty(args)?);
     let dir = copy.dir().join("restored");
     let target = dir.display().to_string();
+    ensure!(copy.offline(&["backup", "list", &location], "").await?.contains("master key"));
+    ensure!(copy.offline(&["backup", "verify", &location, KEY_FILE, key_file], "").await?.contains("no damage"));
     let restore = ["backup", "restore", &location, "--copy", "--data-dir", &target, KEY_FILE, key_file];
     let printed = copy.offline(&restore, "").await?;
     ensure!(printed.contains("sign-in has changed: shop/carl") && !printed.contains("WARNING"), "{printed}");
@@ -113,6 +152,8 @@ async fn restore_copy(inbox: &mut Inbox, outside: &Outside, args: &[&str], key_f
     chaos_tests::restored::wait_for_voters(&copy, DEFAULT_TIMEOUT).await?;
     inbox.nodes = copy.clients_from(0);
     inbox.shop.cluster = copy;
+    let warnings = causes(&inbox.shop).await?;
+    ensure!(warnings.contains("restored_copy") && warnings.contains("secrets of the channel support"), "{warnings}");
     let owner = http::login(&inbox.nodes[0], inbox.shop.site, "olga", PASSWORD).await?.token;
     inbox.key = create_key(&inbox.nodes[0], &owner, "replies", &["conversations:read", "conversations:write"]).await?;
     inbox.shop.owner.token = owner;
@@ -123,7 +164,7 @@ async fn restore_copy(inbox: &mut Inbox, outside: &Outside, args: &[&str], key_f
     inbox.shop.wait_for_training().await
 }
 
-async fn check_promoted(inbox: &Inbox, outside: &Outside) -> anyhow::Result<()> {
+async fn check_channels(inbox: &Inbox) -> anyhow::Result<()> {
     let shop = &inbox.shop;
     inbox.user(Kind::Feishu, 1).mock.shows(&["lost", "new"]).await?;
     let asker = inbox.user(Kind::Wechat, 2);
@@ -140,12 +181,22 @@ async fn check_promoted(inbox: &Inbox, outside: &Outside) -> anyhow::Result<()> 
         ensure!(http::login(&inbox.nodes[0], shop.site, name, PASSWORD).await.is_err(), "{name} is back");
     }
     ensure!(shop.get("/v1/agent-emails").await?["emails"] == json!([]));
+    Ok(())
+}
 
-    // An email waits half a minute for further messages.
-    let has_email = async || {
-        outside.smtp.accepted().into_iter().find(|email| String::from_utf8_lossy(&email.text).contains("Hello Ada"))
-    };
-    wait::until("the email is sent", ARCHIVE_TIMEOUT, has_email).await?;
+/// Checks that the email which arrived during the restore is received and answered, and that the erased one is skipped.
+async fn check_mailbox(inbox: &Inbox, outside: &Outside, by_email: &str, erased: &str) -> anyhow::Result<()> {
+    let shop = &inbox.shop;
+    wait_for_text(shop, by_email, "Where is my refund?").await?;
+    ensure!(outside.imap.state().fetched.starts_with(&[1, 2]), "the erased email was not delivered again");
+    ensure!(shop.get("/v1/customers?q=evelyn").await?["customers"] == json!([]), "an erased sender is back");
+    let events = shop.request(&shop.owner.token, "GET", erased, Value::Null).await?;
+    ensure!(events.status == 404, "{}", events.text());
+
+    call_ok(&shop.cluster, &inbox.key, "POST", by_email, Some(json!({ "text": "We have paid it." }))).await?;
+    outside.sent_email("Hello Ada").await?;
+    let reply = outside.sent_email("We have paid it.").await?;
+    ensure!(reply.contains("In-Reply-To: <3@example.org>"), "{reply}");
     Ok(())
 }
 
@@ -162,7 +213,7 @@ fn text_of(path: &Path) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn disaster_drill_follows_the_backup_guide() -> anyhow::Result<()> {
     let (home, smtp) = (tempfile::tempdir()?, SmtpServer::start().await?);
-    let (imap, crm) = (Receiver::start("127.0.0.1").await?, Receiver::start("127.0.0.1").await?);
+    let (imap, crm) = (ImapServer::start().await?, Receiver::start("127.0.0.1").await?);
     let outside = Outside { smtp, imap, crm, archive: create_archive(home.path().join("archive"))? };
     let (archive, key_file) = (text_of(&outside.archive), text_of(&home.path().join("key")));
     std::fs::write(&key_file, String::from(at_rest::Key::generate()))?;
@@ -170,8 +221,11 @@ async fn disaster_drill_follows_the_backup_guide() -> anyhow::Result<()> {
     let mut inbox = Box::pin(start(&args)).await?;
     let by_email = Box::pin(fill(&inbox, &outside)).await?;
     Box::pin(back_up_and_continue(&inbox)).await?;
+    let erased = Box::pin(receive_and_erase(&inbox.shop, &outside)).await?;
     inbox.shop.cluster.process(1).context("not running")?.terminate(DEFAULT_TIMEOUT).await?;
 
+    outside.receive("ada", 3, "Where is my refund?")?;
+    outside.imap.state().fetched.clear();
     let before = outside.contacts(&inbox);
     Box::pin(restore_copy(&mut inbox, &outside, &args, &key_file)).await?;
     let (shop, customer) = (&inbox.shop, inbox.user(Kind::Feishu, 1));
@@ -190,9 +244,15 @@ async fn disaster_drill_follows_the_backup_guide() -> anyhow::Result<()> {
     let contacted = async || Some(outside.contacts(&inbox)).filter(|now| *now != before);
     let contacts = wait::until("a contact", WATCH_TIME, contacted).await.ok();
     ensure!(contacts.is_none(), "the copy has made contact: {before:?} became {contacts:?}");
+    ensure!(!shop.get(&by_email).await?.to_string().contains("refund"), "the copy has fetched an email");
 
     shop.cluster.command(&["backup", "promote", "--yes"], "").await?;
-    Box::pin(check_promoted(&inbox, &outside)).await?;
+    Box::pin(check_channels(&inbox)).await?;
+    Box::pin(check_mailbox(&inbox, &outside, &by_email, &erased)).await?;
+    let warnings = causes(shop).await?;
+    let codes = ["restored_copy", "missing_secrets", "foreign_archive"];
+    ensure!(!codes.iter().any(|code| warnings.contains(code)), "{warnings}");
+    shop.back_up().await?;
     let contacted = async || outside.contacts(&inbox).iter().zip(before).all(|(now, then)| *now > then).then_some(());
     let contacts = wait::until("every system is contacted", ARCHIVE_TIMEOUT, contacted).await;
     contacts.with_context(|| format!("{before:?} became {:?}", outside.contacts(&inbox)))

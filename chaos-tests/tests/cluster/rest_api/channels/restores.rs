@@ -1,16 +1,48 @@
 //! Tests that a restored copy contacts nobody, and that a promoted one neither repeats nor loses replies.
 
 use super::*;
+use chaos_tests::receiver::Receiver;
+use std::collections::BTreeSet;
 
-async fn causes(shop: &Shop) -> anyhow::Result<String> {
+pub(super) async fn causes(shop: &Shop) -> anyhow::Result<String> {
     Ok(admin_call(&shop.cluster, "GET", "/admin/v1/cluster", &json!({})).await?["health"]["causes"].to_string())
+}
+
+/// Waits until the webhook has received this reply to all three users, and returns the IDs of those events.
+async fn webhook_ids(webhook: &Receiver, text: &str) -> anyhow::Result<BTreeSet<String>> {
+    let received = async || {
+        let replies = webhook.deliveries().into_iter().filter(|one| one.text.contains(&format!("\"{text}\"")));
+        Some(replies.map(|one| one.id).collect::<BTreeSet<_>>()).filter(|ids| ids.len() >= 3)
+    };
+    wait::until("the webhook has the replies", DEFAULT_TIMEOUT, received).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_does_not_reuse_the_message_ids_of_another() -> anyhow::Result<()> {
+    // Both have the same site number, user and seq, as in a move from a trial to production.
+    let (trial, production) = tokio::try_join!(Box::pin(Inbox::start(1)), Box::pin(Inbox::start(1)))?;
+    for (kind, field) in [(Kind::Wecom, "\"msgid\":\""), (Kind::Feishu, "\"uuid\":\"")] {
+        let mut prefixes = BTreeSet::new();
+        for user in [trial.user(kind, 1), production.user(kind, 1)] {
+            user.write(1, "hello").await?;
+            user.has_written(&["hello"]).await?;
+            user.reply("welcome").await?;
+            user.mock.shows(&["welcome"]).await?;
+            let requests = user.mock.state().requests.concat();
+            let (_, id) = requests.split_once(field).context("no message ID")?;
+            prefixes.insert(id.split('_').next().map(str::to_owned));
+        }
+        ensure!(trial.user(kind, 1).session() == production.user(kind, 1).session() && prefixes.len() == 2);
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_sends_nothing_and_new_replies_get_new_ids() -> anyhow::Result<()> {
     // These platforms drop a message whose ID they know.
     let kinds = [Kind::Wecom, Kind::Feishu, Kind::Api];
-    let mut inbox = Inbox::start(1).await?;
+    let (mut inbox, webhook) = (Inbox::start(1).await?, Receiver::start("127.0.0.1").await?);
+    inbox.shop.put("/v1/webhooks/crm", json!({ "url": webhook.url() })).await?;
     for user in kinds.map(|kind| inbox.user(kind, 1)) {
         user.write(1, "hello").await?;
         user.has_written(&["hello"]).await?;
@@ -26,9 +58,12 @@ async fn a_copy_sends_nothing_and_new_replies_get_new_ids() -> anyhow::Result<()
         user.mock.shows(&["queued", "after the backup"]).await?;
     }
 
+    let old_ids = webhook_ids(&webhook, "after the backup").await?;
     let printed = inbox.shop.restore_with(&["--copy"]).await?;
     ensure!(printed.contains("shop: secrets of the channel feishu"), "{printed}");
     ensure!(causes(&inbox.shop).await?.contains("shop: secrets of the channel feishu"));
+    let connections = webhook.connections();
+    inbox.shop.cluster.command(&["admin", "webhooks", "rotate", inbox.shop.site, "crm"], "").await?;
     for mock in &inbox.mocks {
         mock.state().requests.clear();
         inbox.shop.put(&format!("/v1/channel-accounts/{}", mock.kind.name()), mock.account()).await?;
@@ -49,13 +84,14 @@ async fn a_copy_sends_nothing_and_new_replies_get_new_ids() -> anyhow::Result<()
     ensure!(shop.cluster.command(&["backup", "promote"], "no\n").await.is_err());
     let warnings = causes(shop).await?;
     ensure!(warnings.contains("restored_copy") && !warnings.contains("missing_secrets"), "{warnings}");
-    ensure!(inbox.mocks.iter().all(|mock| mock.state().requests.is_empty()));
+    ensure!(inbox.mocks.iter().all(|mock| mock.state().requests.is_empty()) && webhook.connections() == connections);
 
     let printed = shop.cluster.command(&["backup", "promote"], "yes\n").await?;
     ensure!(printed.contains("6 channel messages"), "{printed}");
     for user in kinds.map(|kind| inbox.user(kind, 1)) {
         user.mock.shows(&["queued", "after the backup", "new"]).await?;
     }
+    ensure!(webhook_ids(&webhook, "new").await?.is_disjoint(&old_ids));
     ensure!(!causes(shop).await?.contains("restored_copy"));
     Ok(())
 }

@@ -1,9 +1,9 @@
 //! Tests of the email channel, in which an email starts a conversation.
 
+use super::super::imap::ImapServer;
 use super::replies::deliver;
 use super::*;
 use std::path::Path;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _};
 
 const MAILBOX: &str = "support@shop.example";
 const ACCOUNT: &str = "/v1/channel-accounts/support";
@@ -149,39 +149,14 @@ async fn private_mail_server_is_contacted_only_if_allowed() -> anyhow::Result<()
     Ok(())
 }
 
-/// Answers one IMAP connection. The inbox has two emails, and the server cannot return the first.
-async fn serve_imap(mut stream: tokio::net::TcpStream) -> std::io::Result<()> {
-    let (reader, mut writer) = stream.split();
-    let (mut lines, raw) = (tokio::io::BufReader::new(reader).lines(), email("ada@example.org", 2, "the second email"));
-    let listed =
-        |uid: u32| format!("* {uid} FETCH (UID {uid} RFC822.SIZE 99 INTERNALDATE \"01-Jan-2100 00:00:00 +0000\")\r\n");
-    writer.write_all(b"* OK\r\n").await?;
-    while let Some(line) = lines.next_line().await? {
-        let (tag, command) = line.split_once(' ').unwrap_or_default();
-        let (data, status) = match command {
-            "STARTTLS" | "UID FETCH 1 (BODY.PEEK[])" => (String::new(), "NO try later"),
-            "EXAMINE INBOX" => ("* 2 EXISTS\r\n* OK [UIDVALIDITY 7] ok\r\n".to_owned(), "OK"),
-            "UID FETCH 2 (BODY.PEEK[])" => (format!("* 2 FETCH (UID 2 BODY[] {{{}}}\r\n{raw})\r\n", raw.len()), "OK"),
-            _ if command.contains("FETCH") => ([1, 2].map(listed).concat(), "OK"),
-            _ => (String::new(), "OK"),
-        };
-        writer.write_all(format!("{data}{tag} {status}\r\n").as_bytes()).await?;
-    }
-    Ok(())
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result<()> {
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let fields = json!({ "address": MAILBOX, "imap_server": listener.local_addr()?.to_string(), "password": "sesame" });
-    let mut server = tokio::task::JoinSet::new();
-    server.spawn(async move {
-        while let Ok((stream, _)) = listener.accept().await {
-            let _ = serve_imap(stream).await;
-        }
-    });
+    let imap = ImapServer::start().await?;
+    let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
     let bearer = add_channel(&mail, fields).await?;
+    imap.state().refused = Some(1);
+    imap.receive(&[email("ada@example.org", 1, "the first email"), email("ada@example.org", 2, "the second email")])?;
     let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
     let is_done = async || {
         let accounts = mail.call_ok("GET", "/v1/channel-accounts", None).await.ok()?.to_string();

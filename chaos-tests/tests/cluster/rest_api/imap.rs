@@ -1,0 +1,94 @@
+//! An IMAP server on loopback with one inbox. An email's UID is its position, from 1.
+
+use mail_parser::DateTime;
+use parking_lot::{Mutex, MutexGuard};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+
+const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+/// The server. It stops when it is dropped.
+pub struct ImapServer {
+    pub address: SocketAddr,
+    state: Arc<Mutex<State>>,
+    _tasks: JoinSet<()>,
+}
+
+#[derive(Default)]
+pub struct State {
+    pub connections: usize,
+    /// The UID of each email that was returned.
+    pub fetched: Vec<usize>,
+    /// The UID of an email that the server cannot return.
+    pub refused: Option<usize>,
+    /// The time of arrival in IMAP's format, and the text.
+    emails: Vec<(String, String)>,
+}
+
+impl ImapServer {
+    pub async fn start() -> anyhow::Result<ImapServer> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let (address, state) = (listener.local_addr()?, Arc::new(Mutex::new(State::default())));
+        let (shared, mut tasks) = (state.clone(), JoinSet::new());
+        tasks.spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((stream, _)) = listener.accept().await {
+                shared.lock().connections += 1;
+                connections.spawn(serve(stream, shared.clone()));
+            }
+        });
+        Ok(ImapServer { address, state, _tasks: tasks })
+    }
+
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+
+    /// Adds emails that arrive now.
+    pub fn receive(&self, emails: &[String]) -> anyhow::Result<()> {
+        let now_s = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs())?;
+        let DateTime { year, month, day, hour, minute, second, .. } = DateTime::from_timestamp(now_s);
+        let date =
+            format!("{day:02}-{}-{year} {hour:02}:{minute:02}:{second:02} +0000", MONTHS[usize::from(month) - 1]);
+        self.state().emails.extend(emails.iter().map(|raw| (date.clone(), raw.clone())));
+        Ok(())
+    }
+}
+
+async fn serve(mut stream: TcpStream, state: Arc<Mutex<State>>) -> std::io::Result<()> {
+    let (reader, mut writer) = stream.split();
+    let mut lines = BufReader::new(reader).lines();
+    writer.write_all(b"* OK\r\n").await?;
+    while let Some(line) = lines.next_line().await? {
+        let (tag, command) = line.split_once(' ').unwrap_or_default();
+        let response = state.lock().respond(command);
+        let response = response.map_or_else(|| format!("{tag} NO try later\r\n"), |data| format!("{data}{tag} OK\r\n"));
+        writer.write_all(response.as_bytes()).await?;
+    }
+    Ok(())
+}
+
+impl State {
+    /// Returns the untagged responses, or `None` to refuse the command. A listing always has all emails.
+    fn respond(&mut self, command: &str) -> Option<String> {
+        if let Some(uid) = command.strip_prefix("UID FETCH ").and_then(|rest| rest.strip_suffix(" (BODY.PEEK[])")) {
+            let uid = uid.parse::<usize>().ok().filter(|uid| self.refused != Some(*uid))?;
+            let (_, raw) = self.emails.get(uid.checked_sub(1)?)?;
+            self.fetched.push(uid);
+            return Some(format!("* {uid} FETCH (UID {uid} BODY[] {{{}}}\r\n{raw})\r\n", raw.len()));
+        }
+        let listed = self.emails.iter().zip(1_usize..).map(|((date, raw), uid)| {
+            format!("* {uid} FETCH (UID {uid} RFC822.SIZE {} INTERNALDATE \"{date}\")\r\n", raw.len())
+        });
+        match command {
+            "STARTTLS" => None,
+            "EXAMINE INBOX" => Some(format!("* {} EXISTS\r\n* OK [UIDVALIDITY 7] ok\r\n", self.emails.len())),
+            _ if command.contains("FETCH") => Some(listed.collect()),
+            _ => Some(String::new()),
+        }
+    }
+}
