@@ -332,7 +332,7 @@ impl Shard {
     }
 
     /// Starts a command. The clock never moves backward, even if a new leader's clock is behind.
-    fn begin(&mut self, now_ms: u64) {
+    pub(crate) fn begin(&mut self, now_ms: u64) {
         self.work.first_new_hour = hour_of(self.work.clock_ms).saturating_add(1);
         self.work.clock_ms = self.work.clock_ms.max(now_ms);
         self.work.tick += 1;

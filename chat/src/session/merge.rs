@@ -67,6 +67,20 @@ impl Shard {
         into: SessionId,
         by: MergeInitiator,
     ) -> Result<Reply, ApplyError> {
+        let mails = self.move_out(rows, id, into, by)?;
+        let reply = if mails.is_empty() { Reply::Rejected(Rejection::UnknownSession) } else { Reply::Done };
+        mails.into_iter().for_each(|mail| self.work.mail(mail));
+        Ok(reply)
+    }
+
+    /// Like [`Shard::move_into`], but returns the mails. There are none if the session does not exist.
+    pub(super) fn move_out(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        into: SessionId,
+        by: MergeInitiator,
+    ) -> Result<Vec<Mail>, ApplyError> {
         let is_open = |session: &Session| session.open.is_some() && session.merged_into.is_none();
         let is_open = self.with_session(rows, id, is_open)? == Some(true);
         if is_open {
@@ -75,7 +89,7 @@ impl Shard {
         let unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
-            return Ok(Reply::Rejected(Rejection::UnknownSession));
+            return Ok(Vec::new());
         };
         let session = session.change();
         session.merged_into = Some(into);
@@ -101,11 +115,11 @@ impl Shard {
             // use it.
             session.end_logins(id, work);
         }
-        work.mail(Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) });
+        let mut mails = vec![Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) }];
         if is_open && session.is_encrypted {
-            work.mail(Mail::Encrypted { session: into, from: id });
+            mails.push(Mail::Encrypted { session: into, from: id });
         }
-        Ok(Reply::Done)
+        Ok(mails)
     }
 
     /// Receives the visitor who was merged from the session `from`.

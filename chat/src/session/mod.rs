@@ -19,6 +19,7 @@ pub(crate) mod message;
 pub(crate) mod notes;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
+mod restored;
 pub(crate) mod snooze;
 mod stored;
 pub(crate) mod visitor_facts;

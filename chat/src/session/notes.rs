@@ -14,7 +14,7 @@ use proto::model::action::Act;
 use std::collections::BTreeMap;
 
 /// The first version in which notes can be changed.
-const EDITABLE_SINCE: u16 = 4;
+pub(super) const EDITABLE_SINCE: u16 = 4;
 
 impl Session {
     /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be

@@ -113,3 +113,19 @@ fn longest_emoji_is_a_valid_reaction_from_version_4() {
         assert_eq!(matches!(with_note(version, plain_note()).reply(react), Reply::Sent { .. }), is_sent);
     }
 }
+
+#[test]
+fn restore_repeats_a_recall_once_and_only_for_the_same_event() {
+    let mut world = with_note(4, note_with_file());
+    for (seq, text) in [(1, "hello"), (3, "4111")] {
+        let sent_ms = world.shard.event(&world.rows, session(1), seq).unwrap().unwrap().ts_ms;
+        // This is long after the time limit for recalls.
+        let mut repeat = |sent_ms| {
+            let is_recalled = world.shard.repeat_recall(&world.rows, 1 << 40, session(1), (seq, sent_ms)).unwrap();
+            (is_recalled, is_stored(&mut world, text))
+        };
+        assert_eq!([sent_ms + 1, sent_ms, sent_ms].map(&mut repeat), [(false, true), (true, false), (false, false)]);
+    }
+    let is_internal = |seq| world.shard.event(&world.rows, session(1), seq).unwrap().unwrap().body.is_internal();
+    assert_eq!(([4, 5].map(is_internal), world.rows.count(b'M')), ([false, true], 0));
+}

@@ -22,6 +22,7 @@ chat::row_kinds! {
     Erasure = b'e': erase Never, expire Automatic, export No, restore Copied;
     ErasedSite = b'E': erase Never, expire Never, export No, restore Adjusted;
     VisitorAccess = b'z': erase Never, expire Automatic, export No, restore Copied;
+    Amendment = b'n': erase Never, expire Automatic, export No, restore Copied;
     BackupLocations = b'B': erase Never, expire Never, export No, restore Adjusted;
 
     Site = b'S': erase Never, expire Never, export No, restore Copied;

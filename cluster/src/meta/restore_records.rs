@@ -1,6 +1,6 @@
-//! Records the backup locations, erased sites, and visitors who were signed out or blocked. Nodes write these records
+//! Records the backup locations, erased sites, sign-outs, blocks, recalls, edits and merges. Nodes write these records
 //! next to the backups, so that a restore can repeat them.
-//! Invariant: locations and visitors are bounded. Above the limit, the oldest ones are removed.
+//! Invariant: locations, visitors and amendments are bounded. Above the limit, the oldest ones are removed.
 
 use super::kinds::Kind;
 use super::rows::{BackupLocationsRow, ErasureRow, VisitorAccessRow};
@@ -8,26 +8,33 @@ use super::state::{MetaState, refused};
 use proto::ids::{NodeId, SessionId, SiteId};
 use proto::log::command::{MetaCommand, SiteChange};
 use proto::model::email::EmailRules;
-use proto::model::restore_record::RestoreRecord;
+use proto::model::restore_record::{Amendment, RESTORE_RECORDS_SINCE, RestoreRecord};
 use proto::peer::MetaReply;
 
 /// Maximum number of remembered backup locations.
 pub const BACKUP_LOCATIONS_MAX: usize = 16;
 /// Maximum number of visitors whose sign-out or block is recorded.
 const VISITORS_MAX: usize = 20_000;
+/// Maximum number of recorded recalls, edits and merges.
+const AMENDMENTS_MAX: usize = 20_000;
 
 impl MetaState {
+    /// Whether a backup may exist that lacks a change to a visitor.
+    pub fn needs_restore_records(&self) -> bool {
+        self.version() >= RESTORE_RECORDS_SINCE && (!self.backup_locations().is_empty() || self.lineage.is_some())
+    }
+
     /// The backup locations, each with the node that last made a backup there. The newest is last.
     pub fn backup_locations(&self) -> &[(String, NodeId)] {
         self.backup_locations.as_ref().map_or(&[][..], |row| row.locations.as_slice())
     }
 
-    /// Sign-outs and blocks up to this time, in milliseconds since 1970, may have been removed to make room.
+    /// Sign-outs, blocks and amendments up to this time, in milliseconds since 1970, may have been removed to make room.
     pub fn visitors_dropped_until_ms(&self) -> u64 {
-        match self.visitor_access.len() >= VISITORS_MAX {
-            true => self.visitor_access.values().map(|row| row.at_ms).min().unwrap_or(0),
-            false => 0,
-        }
+        let (visitors, amendments) = (&self.visitor_access, &self.amendments);
+        let visitors = (visitors.len() >= VISITORS_MAX).then(|| visitors.values().map(|row| row.at_ms).min());
+        let amendments = (amendments.len() >= AMENDMENTS_MAX).then(|| amendments.values().map(|row| row.at_ms).min());
+        visitors.max(amendments).flatten().unwrap_or(0)
     }
 
     /// The commands that remove an erased site's integrations and their secrets.
@@ -62,6 +69,7 @@ impl MetaState {
             RestoreRecord::Blocked { session, until_ms } => {
                 self.change_visitor_access(now_ms, session, |row| row.blocked_until_ms = until_ms);
             }
+            RestoreRecord::Amended { session, amendment } => self.put_amendment(now_ms, (session, amendment)),
         }
         MetaReply::Done
     }
@@ -76,6 +84,17 @@ impl MetaState {
         self.changed(Kind::BackupLocations, &[]);
     }
 
+    fn put_amendment(&mut self, now_ms: u64, id: (SessionId, Amendment)) {
+        self.amendments.insert(id, ErasureRow { at_ms: now_ms });
+        self.changed(Kind::Amendment, &amendment_id(id));
+        if self.amendments.len() > AMENDMENTS_MAX
+            && let Some(oldest) = self.amendments.iter().min_by_key(|(_, row)| row.at_ms).map(|(id, _)| *id)
+        {
+            self.amendments.remove(&oldest);
+            self.changed(Kind::Amendment, &amendment_id(oldest));
+        }
+    }
+
     fn change_visitor_access(&mut self, now_ms: u64, session: SessionId, change: impl FnOnce(&mut VisitorAccessRow)) {
         let row = self.visitor_access.entry(session).or_default();
         row.at_ms = now_ms;
@@ -88,6 +107,30 @@ impl MetaState {
             self.changed(Kind::VisitorAccess, &oldest.0.to_be_bytes());
         }
     }
+}
+
+pub(super) fn amendment_id((session, amendment): (SessionId, Amendment)) -> Vec<u8> {
+    let pair = |seq: u64, sent_ms: u64| (u128::from(seq) << 64) | u128::from(sent_ms);
+    let (tag, target): (u8, u128) = match amendment {
+        Amendment::Recalled { seq, sent_ms } => (0, pair(seq, sent_ms)),
+        Amendment::Edited { seq, sent_ms } => (1, pair(seq, sent_ms)),
+        Amendment::Merged { into } => (2, into.0),
+    };
+    [&session.0.to_be_bytes()[..], &[tag], &target.to_be_bytes()].concat()
+}
+
+pub(super) fn amendment_key(id: &[u8]) -> Option<(SessionId, Amendment)> {
+    let (session, rest) = id.split_first_chunk::<16>()?;
+    let (tag, target) = rest.split_first()?;
+    let target = u128::from_be_bytes(target.try_into().ok()?);
+    let (seq, sent_ms) = ((target >> 64) as u64, target as u64);
+    let amendment = match tag {
+        0 => Amendment::Recalled { seq, sent_ms },
+        1 => Amendment::Edited { seq, sent_ms },
+        2 => Amendment::Merged { into: SessionId(target) },
+        _ => return None,
+    };
+    Some((SessionId(u128::from_be_bytes(*session)), amendment))
 }
 
 #[cfg(test)]
@@ -121,6 +164,26 @@ mod tests {
         }
         assert_eq!(reloaded.backup_locations(), state.backup_locations());
         assert_eq!((reloaded.erased_sites, reloaded.visitor_access), (state.erased_sites, state.visitor_access));
+    }
+
+    #[test]
+    fn amendments_are_stored_and_never_displace_a_sign_out() {
+        let (mut state, session) = (cluster(), SessionId(1));
+        record(&mut state, 1, RestoreRecord::SignedOut { session });
+        for seq in 0..=AMENDMENTS_MAX as u64 {
+            let amendment = match seq % 3 {
+                0 => Amendment::Recalled { seq, sent_ms: u64::MAX },
+                1 => Amendment::Edited { seq, sent_ms: 5 },
+                _ => Amendment::Merged { into: SessionId(u128::MAX - u128::from(seq)) },
+            };
+            record(&mut state, 10 + seq, RestoreRecord::Amended { session, amendment });
+        }
+        assert_eq!((state.amendments.len(), state.visitors_dropped_until_ms()), (AMENDMENTS_MAX, 11));
+        let mut reloaded = MetaState::default();
+        for (key, row) in state.rows() {
+            reloaded.load(&key, &row.unwrap()).unwrap();
+        }
+        assert_eq!((reloaded.amendments, reloaded.visitor_access.len()), (state.amendments, 1));
     }
 
     #[test]

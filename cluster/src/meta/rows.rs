@@ -232,7 +232,7 @@ pub struct VisitorAccessRow {
     pub blocked_until_ms: u64,
 }
 
-/// A session or a site that was erased completely, or a site's keys that were replaced.
+/// The time at which a session or a site was erased, a session was amended, or a site's keys were replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ErasureRow {
     /// Milliseconds since 1970.

@@ -18,6 +18,7 @@ use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, Sit
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
 use proto::model::connector::ConnectorKey;
 use proto::model::end_to_end::KeyringRow;
+use proto::model::restore_record::Amendment;
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
 use proto::version::Versions;
@@ -83,6 +84,8 @@ pub struct MetaState {
     pub erasures: BTreeMap<SessionId, ErasureRow>,
     pub erased_sites: BTreeMap<SiteId, ErasureRow>,
     pub visitor_access: BTreeMap<SessionId, VisitorAccessRow>,
+    /// When each recall, edit and merge was recorded.
+    pub amendments: BTreeMap<(SessionId, Amendment), ErasureRow>,
     pub(super) backup_locations: Option<BackupLocationsRow>,
     /// By chain and position in the chain's queue.
     pub(super) audit_queue: BTreeMap<(SiteId, u64), QueuedAuditRow>,

@@ -2,6 +2,7 @@
 //! Invariant: a row that this version does not know stops the replica.
 
 use super::kinds::Kind;
+use super::restore_records::{amendment_id, amendment_key};
 use super::rows::{ClusterRow, NUMBER_MAX, NodeRowV1, ReplicaRowV1, VersionsRow};
 use super::state::MetaState;
 use crate::raft::Halt;
@@ -59,6 +60,7 @@ impl MetaState {
             Kind::ErasedSite => put(self.erased_sites.get(&SiteId(number(id)?))),
             Kind::KeysReplaced => put(self.keys_replaced.get(&SiteId(number(id)?))),
             Kind::VisitorAccess => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
+            Kind::Amendment => put(self.amendments.get(&amendment_key(id)?)),
             Kind::BackupLocations => put(self.backup_locations.as_ref()),
             Kind::ApiToken => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
             Kind::Setting => put(self.settings.get(std::str::from_utf8(id).ok()?)),
@@ -110,6 +112,7 @@ impl MetaState {
         let erasures = erasures
             .chain(self.erased_sites.keys().map(|id| per_site(Kind::ErasedSite, id)))
             .chain(self.keys_replaced.keys().map(|id| per_site(Kind::KeysReplaced, id)))
+            .chain(self.amendments.keys().map(|id| key(Kind::Amendment, &amendment_id(*id))))
             .chain([key(Kind::BackupLocations, &[])]);
         let erasures =
             erasures.chain(self.visitor_access.keys().map(|id| key(Kind::VisitorAccess, &id.0.to_be_bytes())));
@@ -171,6 +174,7 @@ impl MetaState {
             Kind::ErasedSite => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
             Kind::KeysReplaced => drop(self.keys_replaced.insert(SiteId(number(id)?), get(value)?)),
             Kind::VisitorAccess => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
+            Kind::Amendment => drop(self.amendments.insert(amendment_key(id).ok_or_else(unknown)?, get(value)?)),
             Kind::BackupLocations => self.backup_locations = Some(get(value)?),
             Kind::ApiToken => drop(self.api_tokens.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),
             Kind::Setting => {

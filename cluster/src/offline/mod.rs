@@ -12,6 +12,7 @@ mod shard_builder;
 
 pub use best_replicas::{AcceptedLosses, ChosenReplica, Survivors};
 pub use new_cluster::{ClusterBuilder, RestoreSummary};
+pub use revocations::MergeOutcome;
 pub use shard_builder::{Erasure, ErasureOutcome, ShardBuilder};
 
 use proto::ids::ShardId;

@@ -2,13 +2,14 @@
 //! Invariant: `identity` is written last, when everything else is on the disk. No node starts without it.
 
 use super::OfflineError;
+use super::revocations::{self, MergeOutcome};
 use super::shard_builder::{EMPTY_SHARD_POSITION, ShardBuilder};
 use crate::meta::{MetaState, NewClusterParams, RevokedCredentials};
 use crate::node::{Identity, UNFINISHED, write_version_marker};
 use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
 use proto::codec;
-use proto::ids::{AgentId, ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
+use proto::ids::{AgentId, ClusterId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId};
 use proto::log::command::MetaCommand;
 use proto::log::command::Target;
 use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
@@ -123,13 +124,31 @@ impl ClusterBuilder {
         Ok(())
     }
 
+    /// Merges the first session of each pair into the second. Call it when all shards are filled.
+    /// # Errors
+    /// `Storage`, `Shard`.
+    pub fn merge(&mut self, pairs: &[(SessionId, SessionId)]) -> Result<Vec<MergeOutcome>, OfflineError> {
+        self.check_filled()?;
+        let tables = self.filled.iter().map(|(id, (table, _))| ShardBuilder::new(*id, self.shards, table.clone()));
+        let mut builders: Vec<ShardBuilder> = tables.collect();
+        let outcomes = pairs.iter().map(|pair| revocations::merge(&mut builders, *pair, self.at_ms));
+        let outcomes = outcomes.collect::<Result<Vec<_>, _>>()?;
+        builders.iter_mut().try_for_each(ShardBuilder::flush)?;
+        Ok(outcomes)
+    }
+
+    fn check_filled(&self) -> Result<(), OfflineError> {
+        match self.data_shards().find(|shard| !self.filled.contains_key(shard)) {
+            Some(missing) => Err(OfflineError::of(missing, "no data was written for this shard")),
+            None => Ok(()),
+        }
+    }
+
     /// Reconciles the shards and writes the remaining files. This takes seconds per GiB.
     /// # Errors
     /// `Shard` when a shard was not filled or cannot be read; `Storage`, `Identity`.
     pub fn finish(mut self) -> Result<RestoreSummary, OfflineError> {
-        if let Some(missing) = self.data_shards().find(|shard| !self.filled.contains_key(shard)) {
-            return Err(OfflineError::of(missing, "no data was written for this shard"));
-        }
+        self.check_filled()?;
         let (reconciled, unknown_agents) = self.reconcile()?;
         let without_identity_keys = self.meta.without_identity_keys();
         let mut revoked = RevokedCredentials::default();

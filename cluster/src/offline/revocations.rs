@@ -1,16 +1,75 @@
-//! Repeats sign-outs, blocks, resets and the erasure of a site in a shard that is being restored.
-//! Invariant: nothing here gives anyone access that they lack in the backup.
+//! Repeats sign-outs, blocks, resets, recalls, merges and the erasure of a site in shards that are being restored.
+//! Invariant: nothing here gives anyone access that they did not have in the original cluster.
 
 use super::{Erasure, OfflineError, ShardBuilder};
 use proto::ids::{AgentId, SessionId, SiteId};
-use proto::log::command::Command;
+use proto::log::command::{Command, Target};
 use proto::model::desk::SiteRules;
 use proto::model::resources::ItemKind;
 
 /// The number of sessions that are read at once.
 const SESSIONS_PER_PAGE: usize = 1_000;
 
+/// What a restore did with a merge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MergeOutcome {
+    /// The backup has the merge, or has nothing of the merged visitor.
+    Unchanged,
+    Merged,
+    /// The backup lacks the other session, so the visitor was only signed out.
+    SignedOut,
+}
+
+/// Merges the session `from` into another one. `builders` has all data shards, in their order.
+pub(super) fn merge(
+    builders: &mut [ShardBuilder],
+    (from, into): (SessionId, SessionId),
+    now_ms: u64,
+) -> Result<MergeOutcome, OfflineError> {
+    let shards = builders.len() as u32;
+    let [source, target] = [from, into].map(|session| Target::Session(session).shard(shards).0 as usize - 1);
+    if !builders[source].with_state(|state, rows| state.has_visitor(rows, from))? {
+        return Ok(MergeOutcome::Unchanged);
+    }
+    let view = builders[target].with_state(|state, rows| match state.has_visitor(rows, into)? {
+        true => state.session(rows, into),
+        false => Ok(None),
+    })?;
+    let Some(view) = view else {
+        builders[source].sign_out(from, now_ms)?;
+        return Ok(MergeOutcome::SignedOut);
+    };
+    if view.merged.contains(&from) || view.merged_into == Some(from) {
+        return Ok(MergeOutcome::Unchanged);
+    }
+    let (sender, into) = (builders[source].id, (into, view.is_identified));
+    let mails = builders[source].with_state(|state, rows| state.repeat_merge(rows, now_ms, from, into))?;
+    let outcome = if mails.is_empty() { MergeOutcome::Unchanged } else { MergeOutcome::Merged };
+    builders[target].with_state(|state, rows| {
+        mails.into_iter().try_for_each(|message| {
+            // The numbering of mails restarts when the shards are reconciled.
+            let seq = state.last_applied_mail_seq(sender) + 1;
+            state.apply(rows, now_ms, Command::DeliverMail { from: sender, seq, message }).map(drop)
+        })
+    })?;
+    Ok(outcome)
+}
+
 impl ShardBuilder {
+    /// Recalls the message or note with this seq and time. Returns false if the backup lacks its content.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn recall(&mut self, session: SessionId, sent: (u64, u64), now_ms: u64) -> Result<bool, OfflineError> {
+        self.with_state(|state, rows| state.repeat_recall(rows, now_ms, session, sent))
+    }
+
+    /// Whether the backup has the content of the message or note with this seq and time.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn has_content(&mut self, session: SessionId, sent: (u64, u64)) -> Result<bool, OfflineError> {
+        self.with_state(|state, rows| Ok(state.amendable(rows, session, sent)?.is_some()))
+    }
+
     /// Revokes all of a visitor's tokens. Returns false if they had none.
     /// # Errors
     /// `Shard` if a row cannot be decoded.

@@ -3,6 +3,7 @@
 
 use crate::ids::{NodeId, SessionId, SiteId};
 use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
 
 /// The first format version with these records.
 pub const RESTORE_RECORDS_SINCE: u16 = 5;
@@ -10,13 +11,39 @@ pub const RESTORE_RECORDS_SINCE: u16 = 5;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum RestoreRecord {
     /// `node` makes a backup at this location.
-    Location { location: String, node: NodeId },
+    Location {
+        location: String,
+        node: NodeId,
+    },
     /// Nodes stop writing to this location.
-    ForgetLocation { location: String },
+    ForgetLocation {
+        location: String,
+    },
     /// The site's data is being erased.
-    SiteErased { site: SiteId },
+    SiteErased {
+        site: SiteId,
+    },
     /// One or all of the visitor's tokens were revoked.
-    SignedOut { session: SessionId },
+    SignedOut {
+        session: SessionId,
+    },
     /// The visitor is blocked until this time, in milliseconds since 1970. 0 unblocks them.
-    Blocked { session: SessionId, until_ms: u64 },
+    Blocked {
+        session: SessionId,
+        until_ms: u64,
+    },
+    Amended {
+        session: SessionId,
+        amendment: Amendment,
+    },
+}
+
+/// A change to what a session already had. It holds no content. A restore reuses seqs, so a message or note is also
+/// identified by the time at which it was sent, in milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Amendment {
+    Recalled { seq: u64, sent_ms: u64 },
+    Edited { seq: u64, sent_ms: u64 },
+    Merged { into: SessionId },
 }

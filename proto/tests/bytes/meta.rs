@@ -8,7 +8,7 @@ use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{ReplicaId, ShardId};
 use proto::log::command::*;
-use proto::model::restore_record::RestoreRecord;
+use proto::model::restore_record::{Amendment, RestoreRecord};
 use proto::model::sign_in::{SignInOwner, SignInRow};
 use proto::version::Versions;
 
@@ -62,12 +62,16 @@ pub fn samples() -> Vec<(&'static str, MetaCommand)> {
 }
 
 pub fn restore_samples() -> Vec<(&'static str, MetaCommand)> {
+    let amended = |amendment| RestoreRecord::Amended { session: SESSION, amendment };
     let records = [
         ("backup location", RestoreRecord::Location { location: "/backups".into(), node: NODE }),
         ("forget backup location", RestoreRecord::ForgetLocation { location: "/backups".into() }),
         ("site erased", RestoreRecord::SiteErased { site: SITE }),
         ("visitor signed out", RestoreRecord::SignedOut { session: SESSION }),
         ("visitor blocked", RestoreRecord::Blocked { session: SESSION, until_ms: NOW_MS }),
+        ("message recalled", amended(Amendment::Recalled { seq: 7, sent_ms: NOW_MS })),
+        ("message edited", amended(Amendment::Edited { seq: 7, sent_ms: NOW_MS })),
+        ("visitor merged", amended(Amendment::Merged { into: SESSION })),
     ];
     records.map(|(name, record)| (name, MetaCommand::RecordForRestore { record })).into()
 }

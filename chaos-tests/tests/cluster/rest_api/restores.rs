@@ -7,6 +7,7 @@ use base64ct::{Base64UrlUnpadded, Encoding};
 use everdesk_client::Config;
 use proto::client::Party;
 use proto::client::http::VisitorCreated;
+use proto::model::action::Act;
 use std::path::PathBuf;
 
 pub fn backup_dir(cluster: &Cluster) -> String {
@@ -106,6 +107,91 @@ async fn restore_replays_an_erasure_from_just_before_a_stop() -> anyhow::Result<
     Ok(())
 }
 
+async fn events_of(cluster: &Cluster, owner: &str, visitor: &VisitorCreated) -> anyhow::Result<String> {
+    let path = format!("/v1/conversations/{}/events", visitor.session);
+    Ok(call_ok(cluster, owner, "GET", &path, None).await?.to_string())
+}
+
+/// Signs an anonymous visitor in, and waits until their verified session has the merge.
+async fn merge(cluster: &Cluster, (owner, key): (&str, &[u8]), was: &VisitorCreated, user: &str) -> anyhow::Result<()> {
+    let body = json!({ "identity": { "token": token(key, user, &format!("{user} merges")) }, "was": was.token });
+    let created = call_ok(cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
+    let path = format!("/v1/conversations/{}", created["session"].as_str().context("no session")?);
+    let is_merged = async || {
+        let view = call_ok(cluster, owner, "GET", &path, None).await.ok()?;
+        view["merged"].to_string().contains(&was.session.to_string()).then_some(())
+    };
+    wait::until("the sessions are merged", DEFAULT_TIMEOUT, is_merged).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
+    // The third user first signs in after the backup.
+    let (users, mut anonymous) = (["erased", "kept", "late"], Vec::new());
+    for _ in users {
+        let (new, visitor) = Person::visitor(&cluster, 0).await?;
+        visitor.client.send(new.session, "own-text").await?;
+        anonymous.push(new);
+    }
+    let erased = write(&cluster, &key, "erased", "own-text").await?;
+    let kept = write(&cluster, &key, "kept", "own-text").await?;
+    let (author, visitor) = Person::visitor(&cluster, 0).await?;
+    let recalled = visitor.client.send(author.session, "recalled-text").await?.seq;
+    let edited = visitor.client.send(author.session, "edited-text").await?.seq;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+
+    visitor.client.act(author.session, Act::Recall { seq: recalled }).await?;
+    visitor.client.act(author.session, Act::Edit { seq: edited, text: "new-text".into() }).await?;
+    for (was, user) in anonymous.iter().zip(users) {
+        merge(&cluster, (owner.as_str(), key.as_slice()), was, user).await?;
+    }
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", erased.visitor), None).await?;
+    ensure!(!std::fs::read_to_string(wait_for_list(&cluster, &owner).await?)?.contains("-text"));
+
+    let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
+    let edit = format!("earlier text: {} (seq {edited})\n", author.session);
+    let separate = format!("the other customer: {} into", anonymous[2].session);
+    for line in ["notes deleted): 1\n", "(customers merged): 1\n", edit.as_str(), separate.as_str()] {
+        ensure!(printed.contains(line), "{line}: {printed}");
+    }
+    let events = events_of(&new, &owner, &author).await?;
+    ensure!(!events.contains("recalled-text") && events.contains("edited-text"), "{events}");
+    for visitor in &anonymous {
+        let path = format!("/v1/files/{}/{:032x}", visitor.session, 1);
+        ensure!(call_any(&new, &visitor.token, "GET", &path, None).await?.status == 401, "a merged token works again");
+    }
+    for (visitor, is_kept) in [(&erased, false), (&anonymous[0], false), (&kept, true), (&anonymous[1], true)] {
+        let events = events_of(&new, &owner, visitor).await?;
+        ensure!(events.contains("own-text") == is_kept, "{events}");
+    }
+    call_ok(&new, &owner, "DELETE", &format!("/v1/visitors/{}", kept.visitor), None).await?;
+    ensure!(!events_of(&new, &owner, &anonymous[1]).await?.contains("own-text"), "an erasure missed a merged session");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_leader_records_a_recall_that_has_no_record() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(1).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let seq = visitor.client.send(new.session, "first-text").await?.seq;
+    // Nothing is recorded before the first backup, as if the leader had died before it could.
+    visitor.client.act(new.session, Act::Recall { seq }).await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+    cluster.kill(1);
+    cluster.restart(&[1]).await?;
+    let is_listed = async || {
+        let files = std::fs::read_dir(cluster.dir().join("backups/erasures")).ok()?.flatten();
+        files.filter_map(|file| std::fs::read_to_string(file.path()).ok()).find(|list| list.contains("recalled"))
+    };
+    let list = wait::until("the recall is listed", DEFAULT_TIMEOUT, is_listed).await?;
+    ensure!(list.contains(&new.session.to_string()), "{list}");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_invalidates_links_and_keeps_lowered_roles() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
@@ -194,9 +280,12 @@ async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Re
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (bob, _) = add_account(&cluster, SITE, "bob", "agent").await?;
     let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let (erased, visitor) = Person::visitor(&cluster, 1).await?;
+    visitor.client.send(erased.session, "first-text").await?;
     let (location, folder) = (backup_dir(&cluster), cluster.dir().join("backups/erasures"));
     cluster.command(&["backup", "create", &location], "").await?;
     cluster.process(1).context("not running")?.terminate(DEFAULT_TIMEOUT).await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", erased.visitor), None).await?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{bob}"), None).await?;
     let listed = wait::until("both other nodes list the removal", DEFAULT_TIMEOUT, async || {
         let files = std::fs::read_dir(&folder).ok()?.flatten();
@@ -207,6 +296,8 @@ async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Re
     let (new, printed) = restore(&cluster, &[]).await?;
     ensure!(printed.contains("erasure list was last updated") && !printed.contains("WARNING"), "{printed}");
     ensure!(http::login(&new.node(1).client, SITE, "bob", PASSWORD).await.is_err(), "a removed agent is back");
+    let login = http::login(&new.node(1).client, SITE, "olga", PASSWORD).await?;
+    ensure!(!events_of(&new, &login.token, &erased).await?.contains("first-text"), "an erased visitor is back");
 
     std::fs::remove_dir_all(&folder)?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
@@ -225,7 +316,11 @@ async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Re
     let args = ["backup", "restore", &location, "--data-dir", &target, "--require-encrypted"];
     let refused = cluster.offline(&args, "").await;
     ensure!(refused.is_err_and(|error| error.to_string().contains("is not encrypted")));
-    let printed = cluster.offline(&args[..5], "").await?;
+    let key_file = cluster.dir().join("key").display().to_string();
+    std::fs::write(&key_file, String::from(at_rest::Key::generate()))?;
+    let with_key = ["backup", "restore", &location, "--data-dir", &target, "--encryption-key-file", &key_file];
+    let printed = cluster.offline(&with_key, "").await?;
+    ensure!(printed.starts_with("This backup is not encrypted"), "the warning must come first: {printed}");
     ensure!(printed.contains("WARNING: this location has no erasure list"), "{printed}");
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Connects the cluster to this node: passes calls to actors, effects to subscribers, and pushes to sockets.
 //! Invariant: no hook blocks.
 
+mod amendments;
 mod reads;
 
 use crate::agent::Agents;
@@ -164,6 +165,7 @@ impl Hooks for NodeHooks {
             let message = self.trace_effect(at_ms, epoch, index, &effect);
             self.hub.notices.note(shard, &effect);
             self.bots.on_effect(shard, &effect);
+            amendments::on_effect(&node, shard, &effect);
             let routed = self.subscribers.route(shard, origin, effect, &mut by_node);
             if let Some((session, seq)) = message {
                 self.hub.trace.record_at(at_ms, session, seq, Step::Routed { nodes: routed });
@@ -215,7 +217,13 @@ impl Hooks for NodeHooks {
             (None, _) => {}
         }
         match epoch {
-            Some(_) => self.agents.on_became_leader(shard),
+            Some(_) => {
+                self.agents.on_became_leader(shard);
+                let head = shard.feed_head();
+                if head > 0 {
+                    self.runtime.spawn(amendments::catch_up(self.node.clone(), Arc::downgrade(shard), head));
+                }
+            }
             None => {
                 // The next leader can rebuild what the actors hold.
                 self.subscribers.forget_shard(shard.id);

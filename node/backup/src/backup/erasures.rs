@@ -10,6 +10,7 @@ use cluster::shard::now_ms;
 use node_base::roles::Role;
 use node_base::unrecorded::{self, UNRECORDED_MAX, VisitorChange};
 use proto::ids::{AgentId, ClusterId, SessionId, SiteId};
+use proto::model::restore_record::Amendment;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,7 @@ struct Erasures {
     /// Older builds did not write this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     snapshot: Option<Snapshot>,
-    /// The writer's sign-outs and blocks that the meta group lacks.
+    /// The writer's changes to visitors that the meta group lacks.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     unrecorded: BTreeSet<VisitorChange>,
 }
@@ -56,10 +57,17 @@ pub struct Access {
     /// When each visitor was last signed out, and until when they are blocked.
     pub visitors: BTreeMap<SessionId, (u64, u64)>,
     pub visitors_dropped_until_ms: u64,
+    /// The recalls, edits and merges in ascending order, each with the time of its record.
+    #[serde(default)]
+    pub amendments: Vec<((SessionId, Amendment), u64)>,
 }
 
 impl Access {
     fn includes(&self, change: &VisitorChange) -> bool {
+        if let Some(amendment) = change.amendment {
+            let found = self.amendments.binary_search_by_key(&(change.session, amendment), |(id, _)| *id);
+            return found.is_ok_and(|at| self.amendments[at].1 >= change.at_ms);
+        }
         let (signed_out_ms, blocked_until_ms) = self.visitors.get(&change.session).copied().unwrap_or_default();
         change.blocked_until_ms.map_or(signed_out_ms >= change.at_ms, |until_ms| blocked_until_ms >= until_ms)
     }
@@ -108,7 +116,7 @@ pub struct ChangesSinceBackup {
     /// The newest snapshot from after the backup, of the backup's cluster and of each one that was restored later.
     /// All of them apply, so a test copy cannot hide a revocation in the original.
     pub snapshots: Vec<Snapshot>,
-    /// The sign-outs and blocks that the meta group did not record.
+    /// The changes to visitors that the meta group did not record.
     pub unrecorded: Vec<VisitorChange>,
     /// The number of lists that were found.
     pub lists: usize,
@@ -232,6 +240,7 @@ impl CurrentState {
             erased_sites: state.erased_sites.iter().map(|(site, row)| (*site, row.at_ms)).collect(),
             visitors: visitors.collect(),
             visitors_dropped_until_ms: state.visitors_dropped_until_ms(),
+            amendments: state.amendments.iter().map(|(id, row)| (*id, row.at_ms)).collect(),
         };
         let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
         CurrentState {
@@ -300,7 +309,7 @@ mod tests {
     async fn unrecorded_sign_out_stays_listed_until_the_meta_group_has_it() {
         let dir = tempfile::tempdir().unwrap();
         let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
-        let change = VisitorChange { at_ms: 20, session: SessionId(1), blocked_until_ms: None };
+        let change = VisitorChange { at_ms: 20, session: SessionId(1), blocked_until_ms: None, amendment: None };
         // Without a quorum, then after a restart, and then with the record.
         for (unrecorded, signed_out_ms, listed) in
             [(vec![change], 10, vec![change]), (vec![], 10, vec![change]), (vec![], 30, vec![])]

@@ -5,6 +5,7 @@
 //! A backup location holds `chunks/ab/abcd….zst`, `manifests/ID.json`, `erasures/CLUSTER-NODE.json`, and
 //! `running/KIND-ID` while a backup or a deletion is running.
 
+mod amendments;
 mod audit_tail;
 pub mod chunk;
 mod create;

@@ -84,7 +84,7 @@ impl Revocations {
                 *known = (known.0.max(*signed_out_ms), known.1.max(*blocked_until_ms));
             }
         }
-        for change in &since.unrecorded {
+        for change in since.unrecorded.iter().filter(|change| change.amendment.is_none()) {
             let known = visitors.entry(change.session).or_default();
             match change.blocked_until_ms {
                 Some(until_ms) => known.1 = known.1.max(until_ms),
@@ -145,8 +145,8 @@ impl Revocations {
     }
 }
 
-const BEFORE_UPGRADE: &str = "WARNING: this backup is from before format version 5. Until that upgrade was finalized, nodes did not record erased sites or signed-out and blocked visitors: repeat those changes from your own records.";
-const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: recalled or edited messages, deleted notes and entries, merged customers, new blocklist entries, unsubscribed addresses, agents' changed email addresses, and single revoked agent logins.";
+const BEFORE_UPGRADE: &str = "WARNING: this backup is from before format version 5. Until that upgrade was finalized, nodes did not record erased sites, sign-outs, blocks, recalls, edits or merges: repeat those changes from your own records.";
+const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: deleted knowledge base entries and canned replies, new blocklist entries, unsubscribed addresses, agents' changed email addresses, and single revoked agent logins.";
 
 fn is_self_saved(address: &str) -> bool {
     serde_json::from_str::<serde_json::Value>(address).is_ok_and(|address| address["entered_by"].is_null())
@@ -186,7 +186,7 @@ fn describe_list(since: &ChangesSinceBackup, backup: &BackupPoint, now_ms: u64) 
     let dropped_ms = since.snapshots.iter().map(|snapshot| snapshot.access.visitors_dropped_until_ms).max();
     if let Some(until_ms) = dropped_ms.filter(|until_ms| *until_ms >= backup.started_ms) {
         lines.push(format!(
-            "WARNING: the erasure list was full. Visitors who were signed out or blocked before {} may have access again.",
+            "WARNING: the erasure list was full. Sign-outs, blocks, recalls, edits and merges from before {} may be undone.",
             format_time(until_ms)
         ));
     }
@@ -223,7 +223,12 @@ mod tests {
             state.visitor_access.insert(SessionId(id), row);
             snapshot.access.visitors.insert(SessionId(id), (listed_ms, listed_ms * 2));
         }
-        let change = |id, blocked_until_ms| VisitorChange { at_ms: 150, session: SessionId(id), blocked_until_ms };
+        let change = |id, blocked_until_ms| VisitorChange {
+            at_ms: 150,
+            session: SessionId(id),
+            blocked_until_ms,
+            amendment: None,
+        };
         let unrecorded = vec![change(5, None), change(6, Some(500))];
         let since = ChangesSinceBackup { snapshots: vec![snapshot], unrecorded, ..ChangesSinceBackup::default() };
         let found = Revocations::find(&state, &since, &BACKUP, 300);

@@ -58,14 +58,17 @@ pub async fn watch(node: Weak<ClusterNode>) {
         match changes {
             Some(mut changes) => {
                 tokio::time::sleep(CHECK_PAUSE).await;
-                let _ = timeout(POLL_INTERVAL, changes.changed()).await;
+                tokio::select! {
+                    _ = timeout(POLL_INTERVAL, changes.changed()) => {}
+                    () = unrecorded::pushed() => {}
+                }
             }
             None => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }
 
-/// Proposes the sign-outs and blocks that the meta group lacks, until one fails.
+/// Proposes the changes to visitors that the meta group lacks, until one fails.
 async fn propose_unrecorded(node: &ClusterNode) {
     for change in unrecorded::all() {
         let command = MetaCommand::RecordForRestore { record: change.record() };
@@ -86,7 +89,8 @@ pub async fn list_unrecorded(node: &ClusterNode, session: SessionId) -> bool {
 
 fn is_listed(session: SessionId) -> bool {
     let lists: Vec<Arc<CurrentState>> = ATTEMPTS.lock().values().filter_map(|last| last.written.clone()).collect();
-    let waiting = unrecorded::all();
+    let mut waiting = unrecorded::all();
+    waiting.retain(|change| change.amendment.is_none());
     waiting.iter().all(|change| change.session != session || lists.iter().any(|list| list.includes(change)))
 }
 
@@ -222,7 +226,7 @@ mod tests {
     #[test]
     fn a_sign_out_is_safe_only_once_a_list_or_the_meta_group_has_it() {
         let (session, other) = (SessionId(1), SessionId(2));
-        let sign_out = |at_ms| VisitorChange { at_ms, session, blocked_until_ms: None };
+        let sign_out = |at_ms| VisitorChange { at_ms, session, blocked_until_ms: None, amendment: None };
         finish_attempt(true);
         assert!(unrecorded::push(sign_out(10)));
         assert!(!is_listed(session) && is_listed(other), "the list is older than the sign-out");

@@ -1,6 +1,7 @@
 //! Restores a backup into a new data directory, which `cluster::offline` writes.
 //! Invariant: every chunk is checked against its name before it is used.
 
+use super::amendments::Amendments;
 use super::erasures::{BackupPoint, erasure_of, lineage_ms, since};
 use super::manifest::{self, Group, Manifest};
 use super::reapply::Revocations;
@@ -86,6 +87,7 @@ pub async fn restore(
     let links_revoked = state.revoke_links(fresh.at_ms);
     state.apply(fresh.at_ms, setup_link::revoke());
     let mut revocations = Revocations::apply_to_meta(&mut state, &since, &point, fresh)?;
+    let mut amendments = Amendments::find(&state, &since, started_ms);
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
     let erasures: Vec<_> = erasures.collect();
     state.import_erasures(since.erased.iter().filter_map(|(id, at_ms)| Some((*id, (*at_ms)?))));
@@ -109,8 +111,10 @@ pub async fn restore(
             }
         }
         revocations.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
+        amendments.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         builder.filled(shard_builder, Some(at(group)))?;
     }
+    let later_changes = [amendments.finish(&mut builder)?, revocations.report()].concat();
     let restore_summary = builder.finish()?;
     Ok(Restored {
         manifest,
@@ -120,7 +124,7 @@ pub async fn restore(
         agents_deactivated,
         agents_demoted,
         links_revoked,
-        later_changes: revocations.report(),
+        later_changes,
     })
 }
 

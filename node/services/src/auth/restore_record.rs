@@ -10,7 +10,6 @@ use node_base::unrecorded::{self, VisitorChange};
 use node_sockets::calls::meta::propose;
 use proto::ids::SessionId;
 use proto::log::command::MetaCommand;
-use proto::model::restore_record::RESTORE_RECORDS_SINCE;
 use std::time::Duration;
 
 /// The maximum wait for the erasure lists.
@@ -20,11 +19,8 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(20);
 /// # Errors
 /// Neither the meta group nor a backup location is available.
 pub async fn record_for_restore(app: &App, session: SessionId, blocked_until_ms: Option<u64>) -> Result<(), Problem> {
-    let change = VisitorChange { at_ms: now_ms(), session, blocked_until_ms };
-    let is_needed = |state: &MetaState| {
-        state.version() >= RESTORE_RECORDS_SINCE && (!state.backup_locations().is_empty() || state.lineage.is_some())
-    };
-    if app.cluster.with_meta(is_needed) != Some(true)
+    let change = VisitorChange { at_ms: now_ms(), session, blocked_until_ms, amendment: None };
+    if app.cluster.with_meta(MetaState::needs_restore_records) != Some(true)
         || propose(app, MetaCommand::RecordForRestore { record: change.record() }).await.is_ok()
     {
         return Ok(());

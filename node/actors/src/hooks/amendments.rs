@@ -1,0 +1,77 @@
+//! Queues a record of each recall, edit and merge, so that a restore can repeat or report it. Every way to make one
+//! ends in an event, which the shard's leader passes here.
+
+use chat::Effect;
+use cluster::meta::MetaState;
+use cluster::node::ClusterNode;
+use cluster::shard::Shard;
+use node_base::unrecorded::{self, VisitorChange};
+use proto::ids::SessionId;
+use proto::log::command::Event;
+use proto::model::action::Act;
+use proto::model::restore_record::Amendment;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// The number of recent events that a new leader checks.
+const RECENT_EVENTS: u64 = 2_000;
+/// The maximum wait for the meta group. After it, this node's replica is used as it is.
+const META_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) fn on_effect(node: &ClusterNode, shard: &Shard, effect: &Effect) {
+    if let Effect::Event { session, event } = effect
+        && let Some(change) = change_of(node, shard, *session, event)
+    {
+        push(change);
+    }
+}
+
+/// Records what the previous leader may have lost, in the events up to the number `head` of the shard's feed.
+pub(super) async fn catch_up(node: Weak<ClusterNode>, shard: Weak<Shard>, head: u64) {
+    let Some(node) = node.upgrade() else { return };
+    Box::pin(node.meta_catch_up(META_TIMEOUT)).await;
+    if node.with_meta(MetaState::needs_restore_records) != Some(true) {
+        return;
+    }
+    for after in head.saturating_sub(RECENT_EVENTS)..head {
+        // Reading one event at a time keeps the shard free for messages.
+        tokio::task::yield_now().await;
+        let Some(shard) = shard.upgrade() else { return };
+        // An event that is already archived cannot be read here, and is too old to matter.
+        let Ok(page) = shard.peek(|state, rows| state.feed_for_all_sites(rows, after, 1)) else { continue };
+        for entry in page.events {
+            let change = entry.event.and_then(|event| change_of(&node, &shard, entry.session, &event));
+            if let Some(change) = change.filter(|change| !is_recorded(&node, change)) {
+                push(change);
+            }
+        }
+    }
+}
+
+/// Returns `None` for other events, and if no backup can lack the change.
+fn change_of(node: &ClusterNode, shard: &Shard, session: SessionId, event: &Event) -> Option<VisitorChange> {
+    let (_, act) = event.body.act()?;
+    let is_amendment = matches!(act, Act::Recall { .. } | Act::Edit { .. } | Act::Merge { .. });
+    if !is_amendment || node.with_meta(MetaState::needs_restore_records) != Some(true) {
+        return None;
+    }
+    let sent_ms = |seq| shard.peek(|state, rows| state.event(rows, session, seq)).ok().flatten().map(|sent| sent.ts_ms);
+    let (session, amendment) = match *act {
+        Act::Recall { seq } => (session, Amendment::Recalled { seq, sent_ms: sent_ms(seq)? }),
+        Act::Edit { seq, .. } => (session, Amendment::Edited { seq, sent_ms: sent_ms(seq)? }),
+        Act::Merge { session: from, .. } => (from, Amendment::Merged { into: session }),
+        _ => return None,
+    };
+    Some(VisitorChange { at_ms: event.ts_ms, session, blocked_until_ms: None, amendment: Some(amendment) })
+}
+
+fn is_recorded(node: &ClusterNode, change: &VisitorChange) -> bool {
+    let recorded_ms = |state: &MetaState| Some(state.amendments.get(&(change.session, change.amendment?))?.at_ms);
+    node.with_meta(recorded_ms).flatten() >= Some(change.at_ms)
+}
+
+fn push(change: VisitorChange) {
+    if !unrecorded::push(change) {
+        tracing::error!(?change, "too many changes wait for the meta group; restoring a backup would undo this one");
+    }
+}
