@@ -76,7 +76,7 @@ pub const INVITES_PER_DAY_MAX: usize = 5;
 pub const INVITE_COOLDOWN_MS: u64 = 3_600_000;
 /// Attachments per message.
 pub const ATTACHMENTS_PER_MESSAGE_MAX: usize = proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
-/// The size of one attachment, in bytes.
+/// The size of one attachment in a channel, and of any attachment before version 5, in bytes.
 pub const ATTACHMENT_BYTES_MAX: u64 = proto::client::limits::ATTACHMENT_BYTES_MAX as u64;
 /// The thumbnail of an image, in bytes.
 pub const ATTACHMENT_THUMBNAIL_BYTES_MAX: u64 = 1 << 20;
@@ -85,10 +85,12 @@ pub const ATTACHMENT_NAME_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_N
 /// Files uploaded per session per day (UTC).
 pub const ATTACHMENT_DAY_FILES_MAX: u64 = 100;
 /// Bytes uploaded per session per day (UTC).
-pub const ATTACHMENT_DAY_BYTES_MAX: u64 = 200 << 20;
-/// Files per site across the cluster. Each shard may hold an equal share.
+pub const ATTACHMENT_DAY_BYTES_MAX: u64 = 1 << 30;
+/// The same before version 5.
+pub const LEGACY_ATTACHMENT_DAY_BYTES_MAX: u64 = 200 << 20;
+/// Files per site across the cluster before version 5. Each shard may hold an equal share.
 pub const ATTACHMENT_SITE_FILES_MAX: u64 = 1_000_000;
-/// The total size of a site's files across the cluster, in bytes. Each shard may hold an equal share.
+/// The total size of a site's files across the cluster before version 5, in bytes. Each shard may hold an equal share.
 pub const ATTACHMENT_SITE_BYTES_MAX: u64 = 64 << 30;
 /// An upload that was not sent in a message is deleted after this time, in milliseconds.
 pub const ATTACHMENT_UNSENT_MS: u64 = 86_400_000;

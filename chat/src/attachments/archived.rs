@@ -25,6 +25,8 @@ pub struct LocalFile {
     pub file: AttachmentId,
     /// The size of the file and its thumbnail.
     pub bytes: u64,
+    /// When it was sent in a message, in milliseconds since 1970.
+    pub sent_ms: u64,
 }
 
 impl MemorySize for StoredFileRow {
@@ -52,8 +54,8 @@ impl AttachmentRow {
     /// True if the objects match the file and its thumbnail, in this order.
     fn matches_objects(&self, objects: &[FileObject]) -> bool {
         let Some(done) = &self.done else { return false };
-        let sizes = [done.attachment.bytes, u64::from(done.attachment.thumbnail)];
-        let sizes: Vec<u64> = sizes.into_iter().filter(|bytes| *bytes > 0).collect();
+        let sizes: Vec<u64> =
+            done.attachment.object_ranges().iter().map(|(_, range)| range.end - range.start).collect();
         let matches_size = |(object, bytes): (&FileObject, &u64)| {
             u64::from(object.bytes) == *bytes && object.parts.len() as u64 == bytes.div_ceil(FILE_PART_BYTES as u64)
         };
@@ -169,8 +171,12 @@ impl Shard {
         let first = (site, 0, SessionId(0), AttachmentId(0));
         let in_memory = local.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
         found.extend(in_memory.filter_map(|(key, row)| Some((*key, (*row)?))).take(limit));
-        let file =
-            |((.., session, file), row): (LocalFileKey, StoredFileRow)| LocalFile { session, file, bytes: row.bytes };
+        let file = |((_, sent_ms, session, file), row): (LocalFileKey, StoredFileRow)| LocalFile {
+            session,
+            file,
+            bytes: row.bytes,
+            sent_ms,
+        };
         Ok(found.into_iter().take(limit).map(file).collect())
     }
 }

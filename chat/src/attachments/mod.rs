@@ -13,7 +13,7 @@ use crate::attachments::archived::LocalFileKey;
 use crate::attachments::erased::UPLOADS_ERASED_SINCE;
 use crate::limits::{
     ATTACHMENT_DAY_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_SITE_FILES_MAX,
-    ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX,
+    ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX, LEGACY_ATTACHMENT_DAY_BYTES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session;
@@ -27,7 +27,7 @@ use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
-use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
+use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, Variant};
 use row::{bytes_max, is_well_formed};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -168,20 +168,25 @@ impl Attachments {
             let is_same = row.by == by && (known.bytes as usize, known.hash) == (len, hash);
             return Ok(if is_same { Reply::Done } else { Reply::Rejected(Rejection::AttachmentInvalid) });
         }
-        let after = row.bytes_of(variant) + len as u64;
-        if row.by != by || row.done.is_some() || !(1..=CHUNK_BYTES_MAX).contains(&len) || after > bytes_max(variant) {
+        let is_legacy = work.version < LARGE_FILES_SINCE;
+        let is_too_large = row.bytes_of(variant) + len as u64 > bytes_max(variant, is_legacy);
+        if row.by != by || row.done.is_some() || !(1..=CHUNK_BYTES_MAX).contains(&len) || is_too_large {
             return Ok(Reply::Rejected(Rejection::AttachmentInvalid));
         }
         let mut day = self.day(rows, key.0, work.clock_ms / DAY_MS)?;
         day.files += u64::from(is_new);
         day.bytes += len as u64;
-        if day.files > ATTACHMENT_DAY_FILES_MAX || day.bytes > ATTACHMENT_DAY_BYTES_MAX {
+        let day_bytes_max = if is_legacy { LEGACY_ATTACHMENT_DAY_BYTES_MAX } else { ATTACHMENT_DAY_BYTES_MAX };
+        if day.files > ATTACHMENT_DAY_FILES_MAX || day.bytes > day_bytes_max {
             return Ok(Reply::Rejected(Rejection::DailyUploadLimit));
         }
         let mut usage = self.usage(rows, site)?;
         usage.files += u64::from(is_new);
         usage.bytes += len as u64;
-        if usage.files > work.share(ATTACHMENT_SITE_FILES_MAX) || usage.bytes > work.share(ATTACHMENT_SITE_BYTES_MAX) {
+        if is_legacy
+            && (usage.files > work.share(ATTACHMENT_SITE_FILES_MAX)
+                || usage.bytes > work.share(ATTACHMENT_SITE_BYTES_MAX))
+        {
             return Ok(Reply::Rejected(Rejection::SiteStorageFull));
         }
         if is_new {

@@ -4,7 +4,7 @@ use crate::limits::{ATTACHMENT_BYTES_MAX, ATTACHMENT_NAME_BYTES_MAX, ATTACHMENT_
 use crate::state::rows::{AttachmentRow, CompletedUploadRow, PieceRow};
 use proto::ids::SiteId;
 use proto::log::command::Party;
-use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, Variant};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX, Variant};
 
 impl AttachmentRow {
     pub(super) fn new(site: SiteId, by: Party, created_at_ms: u64) -> AttachmentRow {
@@ -42,9 +42,10 @@ impl CompletedUploadRow {
     }
 }
 
-pub(super) fn bytes_max(variant: Variant) -> u64 {
+pub(super) fn bytes_max(variant: Variant, is_legacy: bool) -> u64 {
     match variant {
-        Variant::Whole => ATTACHMENT_BYTES_MAX,
+        Variant::Whole if is_legacy => ATTACHMENT_BYTES_MAX,
+        Variant::Whole => LARGE_FILE_BYTES_MAX,
         Variant::Thumbnail => ATTACHMENT_THUMBNAIL_BYTES_MAX,
     }
 }

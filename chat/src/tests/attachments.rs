@@ -2,14 +2,17 @@
 
 use super::world::*;
 use crate::limits::{
-    ATTACHMENT_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_UNSENT_MS,
-    ATTACHMENTS_PER_MESSAGE_MAX, RECALL_WINDOW_MS, UNSENT_PER_COMMAND_MAX,
+    ATTACHMENT_BYTES_MAX, ATTACHMENT_DAY_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX,
+    ATTACHMENT_SITE_FILES_MAX, ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX, LEGACY_ATTACHMENT_DAY_BYTES_MAX,
+    RECALL_WINDOW_MS, UNSENT_PER_COMMAND_MAX,
 };
+use crate::state::keys;
+use crate::state::rows::{DailyUsageRow, UsageRow};
 use crate::{HistoryRange, Rejection, Reply};
 use proto::ids::{AgentId, AttachmentId};
 use proto::log::command::{Command, EventBody, Party, SecretBytes};
 use proto::model::action::Act;
-use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX, UrlSecret, Variant};
 
 const INVALID: Reply = Reply::Rejected(Rejection::AttachmentInvalid);
 const MIB: usize = 1 << 20;
@@ -344,6 +347,44 @@ fn daily_session_limit_and_site_limit_are_enforced() {
     let mut replies = (0..13).map(|number| world.reply(chunk(id, 7, Party::Visitor, number, vec![1; CHUNK_BYTES_MAX])));
     assert!(replies.by_ref().take(12).all(|reply| reply == Reply::Done));
     assert_eq!(replies.next(), Some(Reply::Rejected(Rejection::SiteStorageFull)));
+}
+
+#[test]
+fn site_has_no_file_limit_from_version_5() {
+    for (files, bytes) in [(1, ATTACHMENT_SITE_BYTES_MAX), (ATTACHMENT_SITE_FILES_MAX, 1)] {
+        let mut world = with_session();
+        let usage = UsageRow { files, bytes, moved: 0 };
+        world.rows.write(vec![(keys::attachment_usage(SITE), Some(proto::codec::encode(&usage)))]);
+        for (version, reply) in [(4, Reply::Rejected(Rejection::SiteStorageFull)), (5, Reply::Done)] {
+            world.apply(Command::SetShardVersion { version });
+            assert_eq!(world.reply(chunk(1, 7, Party::Visitor, 0, vec![1])), reply);
+        }
+        assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap(), (files + 1, bytes + 1));
+    }
+}
+
+#[test]
+fn daily_bytes_of_a_session_rise_with_version_5() {
+    for (version, bytes_max) in [(4, LEGACY_ATTACHMENT_DAY_BYTES_MAX), (5, ATTACHMENT_DAY_BYTES_MAX)] {
+        let mut world = with_session();
+        world.apply(Command::SetShardVersion { version });
+        let day = DailyUsageRow { day: 0, files: 1, bytes: bytes_max - 1 };
+        world.rows.write(vec![(keys::attachment_day(session(1)), Some(proto::codec::encode(&day)))]);
+        assert_eq!(world.reply(chunk(1, 7, Party::Visitor, 0, vec![1])), Reply::Done);
+        assert_eq!(world.reply(chunk(1, 8, Party::Visitor, 0, vec![1])), Reply::Rejected(Rejection::DailyUploadLimit));
+    }
+}
+
+#[test]
+fn file_can_have_100_mib_from_version_5() {
+    let mut world = with_session();
+    world.apply(Command::SetShardVersion { version: 5 });
+    let full = (LARGE_FILE_BYTES_MAX / CHUNK_BYTES_MAX as u64) as u32;
+    for number in 0..full {
+        assert_eq!(world.reply(chunk(1, 7, Party::Visitor, number, vec![1; CHUNK_BYTES_MAX])), Reply::Done);
+    }
+    assert_eq!(world.reply(chunk(1, 7, Party::Visitor, full, vec![1])), INVALID);
+    assert_eq!(world.reply(done(1, 7, Party::Visitor, LARGE_FILE_BYTES_MAX)), Reply::Done);
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! Tests of archived files. The objects themselves are not needed.
 
-use super::attachments::{all_bytes, file, read, send, upload, upload_small, with_session};
+use super::attachments::{all_bytes, chunk, done, file, read, send, upload, upload_small, with_session};
 use super::world::*;
 use crate::limits::RECALL_WINDOW_MS;
 use crate::{LocalFile, Rejection, Reply, Shard};
 use proto::ids::AttachmentId;
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
-use proto::model::archive::{ArchiveChange, FILE_PART_BYTES, FileObject};
-use proto::model::attachment::{Attachment, Variant};
+use proto::model::archive::{ArchiveChange, FILE_OBJECT_BYTES, FILE_PART_BYTES, FileObject};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, Variant};
 
 const CHANGED: Reply = Reply::Rejected(Rejection::Changed);
 
@@ -135,7 +135,8 @@ fn sent_files_are_listed_for_archiving_in_send_order() {
         assert_eq!(upto(&world, world.now_ms, 2), [8, 6]);
         assert_eq!(upto(&world, world.now_ms - 3_000, 9), [] as [u128; 0]);
         let first = world.shard.local_files(&world.rows, SITE, u64::MAX, 1).unwrap();
-        assert_eq!(first, [LocalFile { session: session(1), file: AttachmentId(8), bytes: 9 }]);
+        let sent_ms = world.now_ms - 2_002;
+        assert_eq!(first, [LocalFile { session: session(1), file: AttachmentId(8), bytes: 9, sent_ms }]);
         world.checkpoint_and_evict();
     }
     // Changes that are not in rows yet count too.
@@ -236,4 +237,48 @@ fn recall_or_erasure_marks_the_file_object_for_deletion() {
         assert_eq!((orphans(&world), world.rows.count(b'h')), (vec![], 0));
         assert!(!world.shard.has_archived(&world.rows).unwrap());
     }
+}
+
+/// Session 1 has a message with file 7, which needs two objects. A leader has announced the first one as "old".
+fn with_interrupted_move() -> World {
+    let mut world = with_session();
+    world.apply(Command::SetShardVersion { version: LARGE_FILES_SINCE });
+    let full = (FILE_OBJECT_BYTES / CHUNK_BYTES_MAX as u64) as u32;
+    for number in 0..=full {
+        world.apply(chunk(1, 7, Party::Visitor, number, vec![1; if number < full { CHUNK_BYTES_MAX } else { 9 }]));
+    }
+    assert_eq!(world.reply(done(1, 7, Party::Visitor, FILE_OBJECT_BYTES + 9)), Reply::Done);
+    world.apply(send(1, Party::Visitor, "a", "", &[7]));
+    assert_eq!(world.reply(begin(1, 7, &["old"])), Reply::Done);
+    world
+}
+
+#[test]
+fn next_leader_moves_a_large_file_to_new_objects() {
+    let mut world = with_interrupted_move();
+    world.checkpoint_and_evict();
+    assert!(read(&world, 1, 7).is_some(), "the chunks remain");
+    world.apply(begin(1, 7, &["a", "b"]));
+    let right = [object("a", FILE_OBJECT_BYTES), object("b", 9)];
+    let swapped = [right[1].clone(), right[0].clone()];
+    for wrong in [&right[..1], &swapped[..], &[object("a", FILE_OBJECT_BYTES + 9)][..]] {
+        assert_eq!(world.reply(moved(1, 7, wrong)), CHANGED);
+    }
+    assert_eq!(world.reply(moved(1, 7, &right)), Reply::Done);
+    assert_eq!(orphans(&world), [("old".to_owned(), false)]);
+    world.apply(recall(1));
+    assert_eq!(orphans(&world)[..2], dropped(&["a", "b"]));
+}
+
+#[test]
+fn erasure_during_a_move_refuses_it_and_keeps_track_of_its_objects() {
+    let mut world = with_interrupted_move();
+    world.apply(begin(1, 7, &["last"]));
+    world.apply(close(1, Party::System));
+    assert!(matches!(world.reply(Command::Erase { session: session(1), upto: 9, forget: true }), Reply::Sent { .. }));
+    assert_eq!(world.reply(begin(1, 7, &["more"])), CHANGED);
+    assert_eq!(world.reply(moved(1, 7, &[object("old", FILE_OBJECT_BYTES), object("last", 9)])), CHANGED);
+    world.checkpoint_and_evict();
+    assert_eq!(orphans(&world), [("last".to_owned(), false), ("old".to_owned(), false)]);
+    assert_eq!(world.rows.count(b'M') + world.rows.count(b'N'), 0);
 }

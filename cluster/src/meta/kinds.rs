@@ -29,6 +29,7 @@ chat::row_kinds! {
     SiteConfig = b'F': erase Never, expire Never, export No, restore Copied;
     SiteRules = b'r': erase Never, expire Never, export No, restore Copied;
     SiteExpiry = b'x': erase Never, expire Never, export No, restore Copied;
+    SiteFiles = b'l': erase Never, expire Never, export No, restore Copied;
     Revision = b'v': erase Never, expire Never, export No, restore Copied;
     SiteEmail = b'm': erase Site, expire Never, export No, restore Copied;
     IdentityKeys = b'I': erase Site, expire Never, export No, restore Omitted;

@@ -49,8 +49,8 @@ pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdempotencyRow, IdentityKeysRow, LineageRow, LoginRules,
     ModuleChunkRow, NodeRow, NodeRowV1, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow,
-    SiteConfigRow, SiteEmailRow, SiteExpiryRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow,
-    WebhookSecretRow,
+    SiteConfigRow, SiteEmailRow, SiteExpiryRow, SiteFilesRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow,
+    WebhookRow, WebhookSecretRow,
 };
 pub use rows::{BackupLocationsRow, VisitorAccessRow};
 pub use sign_in::SIGN_IN_CONFLICT;

@@ -288,6 +288,13 @@ pub struct SiteExpiryRow {
     pub kinds: Vec<(proto::model::expiry::ExpiryKind, u64)>,
 }
 
+/// A site's limit on the files of its visitors. Added in version 5.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct SiteFilesRow {
+    /// The size of the largest file, in MiB.
+    pub mib_max: u32,
+}
+
 /// How many days an agent's login is valid. 0 means forever.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LoginRules {
@@ -425,6 +432,7 @@ proto::frozen!(
     ErasureRow = 161,
     AgentProfileRow = 170,
     SiteExpiryRow = 185,
+    SiteFilesRow = 239,
     ConnectorRow = 193,
     ConnectorSecretRow = 194,
     AcmeRow = 220,

@@ -3,10 +3,11 @@
 //! Invariant: at most two identity keys are valid at a time, so that a new key can replace an old one without a gap.
 
 use super::kinds::Kind;
-use super::rows::{LoginRules, SiteEmailRow, SiteRulesRow};
+use super::rows::{LoginRules, SiteEmailRow, SiteFilesRow, SiteRulesRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
 use proto::log::command::{SecretBytes, SiteChange};
+use proto::model::attachment::LARGE_FILE_BYTES_MAX;
 use proto::model::email::EmailRules;
 use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
@@ -15,6 +16,8 @@ use proto::peer::MetaReply;
 const RETENTION_DAYS_MAX: u32 = 36_500;
 /// Longest time that files stay in the shards before they are moved to the archive, in hours.
 const FILES_HOURS_MAX: u32 = 24 * RETENTION_DAYS_MAX;
+/// The size of the largest file that a visitor can upload unless the site sets another, in MiB.
+const FILE_MIB_DEFAULT: u32 = 25;
 const DAY_MS: u64 = 86_400_000;
 /// Maximum number of identity keys that are valid at a time.
 const KEYS_MAX: usize = 2;
@@ -34,6 +37,11 @@ impl MetaState {
     /// Whether the site is closed: it accepts nothing from visitors, and neither agents nor API keys can use it.
     pub fn is_closed(&self, site: SiteId) -> bool {
         self.site_rules.get(&site).is_some_and(|rules| rules.closed)
+    }
+
+    /// The size of the largest file that the site's visitors can upload, in MiB.
+    pub fn file_mib_max(&self, site: SiteId) -> u32 {
+        self.site_files.get(&site).map_or(FILE_MIB_DEFAULT, |row| row.mib_max)
     }
 
     /// How many days the site keeps conversations; 0 means forever. A shorter retention takes effect one day after it
@@ -130,6 +138,7 @@ impl MetaState {
             }
             SiteChange::ArchiveFiles { hours } => config.archive_files_hours = hours,
             SiteChange::Expiry { kind, on } => return self.set_expiry(now_ms, site, kind, on),
+            SiteChange::FileSize { mib } => return self.set_file_size(site, mib),
             SiteChange::Identity { mode } => config.identity = mode,
             SiteChange::IdentityKey { name, secret } => return self.set_identity_key(site, name, secret),
             SiteChange::Email { rules } => return self.set_email_rules(site, rules),
@@ -137,6 +146,15 @@ impl MetaState {
             SiteChange::AgentPicture { agent, picture } => return self.set_agent_picture(site, agent, picture),
         }
         self.changed(Kind::SiteConfig, &site.0.to_be_bytes());
+        MetaReply::Done
+    }
+
+    fn set_file_size(&mut self, site: SiteId, mib_max: u32) -> MetaReply {
+        if !(1..=LARGE_FILE_BYTES_MAX >> 20).contains(&u64::from(mib_max)) {
+            return refused("file_mib_max must be 1 to 100");
+        }
+        self.site_files.insert(site, SiteFilesRow { mib_max });
+        self.changed(Kind::SiteFiles, &site.0.to_be_bytes());
         MetaReply::Done
     }
 
@@ -235,6 +253,20 @@ mod tests {
             reloaded.load(&key, &row.unwrap()).unwrap();
         }
         assert_eq!(days(&reloaded, 2 * DAY_MS), [None, None, Some(90), None]);
+    }
+
+    #[test]
+    fn file_size_is_validated_and_stored() {
+        let mut state = cluster();
+        for (mib, expected) in [(0, 25), (101, 25), (1, 1), (100, 100)] {
+            let reply = configure(&mut state, SITE, SiteChange::FileSize { mib });
+            assert_eq!((reply == MetaReply::Done, state.file_mib_max(SITE)), (mib == expected, expected));
+        }
+        let mut reloaded = MetaState::default();
+        for (key, row) in state.rows() {
+            reloaded.load(&key, &row.unwrap()).unwrap();
+        }
+        assert_eq!((reloaded.file_mib_max(SITE), reloaded.file_mib_max(SiteId(2))), (100, 25));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdempotencyRow, IdentityKeysRow, LineageRow, ModuleChunkRow, NodeRow,
     PluginRow, QueuedAuditRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteExpiryRow,
-    SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
+    SiteFilesRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
 use super::rows::{BackupLocationsRow, VisitorAccessRow};
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
@@ -50,6 +50,7 @@ pub struct MetaState {
     /// Only sites that changed a setting added in version 2 have a row.
     pub site_rules: BTreeMap<SiteId, SiteRulesRow>,
     pub(super) site_expiries: BTreeMap<SiteId, SiteExpiryRow>,
+    pub(super) site_files: BTreeMap<SiteId, SiteFilesRow>,
     pub identity_keys: BTreeMap<SiteId, IdentityKeysRow>,
     pub site_emails: BTreeMap<SiteId, SiteEmailRow>,
     pub agents: BTreeMap<AgentId, AgentRow>,

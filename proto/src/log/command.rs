@@ -5,7 +5,7 @@ use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamI
 use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
-use crate::model::attachment::{Attachment, Variant};
+use crate::model::attachment::{Attachment, LARGE_FILES_SINCE, LEGACY_CHUNKS_MAX, Variant};
 use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
@@ -268,6 +268,7 @@ impl Command {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 6,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
+            Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,

@@ -3,6 +3,7 @@
 
 use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use crate::log::command::{SecretBytes, TokenHash};
+use crate::model::attachment::LARGE_FILES_SINCE;
 use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
@@ -201,6 +202,12 @@ impl MetaCommand {
             | MetaCommand::RecordErasures { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
+            MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => LARGE_FILES_SINCE,
+            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
+                if changes.iter().any(|change| matches!(change, SiteChange::FileSize { .. })) =>
+            {
+                LARGE_FILES_SINCE
+            }
             MetaCommand::ConfigureSite { change: SiteChange::Expiry { .. }, .. } => EXPIRY_SINCE,
             MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
                 if changes.iter().any(|change| matches!(change, SiteChange::Expiry { .. })) =>
@@ -257,6 +264,8 @@ pub enum SiteChange {
     KeepLogins { keep: bool },
     /// Whether this kind of data expires. Version 5.
     Expiry { kind: ExpiryKind, on: bool },
+    /// The size of the largest file that a visitor can upload, in MiB. Version 5.
+    FileSize { mib: u32 },
 }
 
 /// Whether visitors of a site must verify their identity.

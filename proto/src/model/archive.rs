@@ -20,8 +20,10 @@ pub struct ArchivedObject {
 
 /// Size of one part of an archived file, in bytes. Files are read and checked part by part.
 pub const FILE_PART_BYTES: usize = 1 << 20;
+/// A larger file is stored as consecutive objects of this size, in bytes. It is a multiple of a part and of a chunk.
+pub const FILE_OBJECT_BYTES: u64 = 10 << 20;
 
-/// An object of the archive that holds one variant of an attachment, uncompressed.
+/// An object of the archive that holds a range of one variant of an attachment, uncompressed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct FileObject {
     /// Its path below the root of the archive.

@@ -3,11 +3,18 @@
 
 use crate::ids::{AttachmentId, SiteId};
 use crate::log::command::{Party, TokenHash};
-use crate::model::archive::FileObject;
+use crate::model::archive::{FILE_OBJECT_BYTES, FileObject};
 use bincode::{Decode, Encode};
+use std::ops::Range;
 
 /// Size of the largest chunk of a file, in bytes. Each chunk is one command.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
+/// The first version with files of up to `LARGE_FILE_BYTES_MAX`, and without a limit on the files of a site.
+pub const LARGE_FILES_SINCE: u16 = 5;
+/// The number of chunks of the largest file before that version.
+pub(crate) const LEGACY_CHUNKS_MAX: u32 = (crate::client::limits::ATTACHMENT_BYTES_MAX / CHUNK_BYTES_MAX) as u32;
+/// Size of the largest file, in bytes.
+pub const LARGE_FILE_BYTES_MAX: u64 = 100 << 20;
 
 /// The secret of one attachment. It signs URLs that work without a token.
 /// `Debug` hides it, so that it never shows up in logs.
@@ -50,6 +57,16 @@ impl Attachment {
     pub fn is_image(&self) -> bool {
         self.width > 0
     }
+
+    /// The bytes that each of its archive objects holds: consecutive ranges of the file, and then the thumbnail.
+    pub fn object_ranges(&self) -> Vec<(Variant, Range<u64>)> {
+        let mut ranges = Vec::new();
+        for (variant, bytes) in [(Variant::Whole, self.bytes), (Variant::Thumbnail, u64::from(self.thumbnail))] {
+            let starts = (0..bytes).step_by(FILE_OBJECT_BYTES as usize);
+            ranges.extend(starts.map(|start| (variant, start..bytes.min(start + FILE_OBJECT_BYTES))));
+        }
+        ranges
+    }
 }
 
 /// The state of a finished attachment, as the session's leader reports it.
@@ -64,6 +81,6 @@ pub struct AttachmentState {
     pub source: TokenHash,
     /// SHA-256 of the stored bytes.
     pub sha256: TokenHash,
-    /// The archive objects that hold its bytes, by `Variant`. Empty if the bytes are in the shard.
+    /// The archive objects that hold its bytes; see [`Attachment::object_ranges`]. Empty if they are in the shard.
     pub objects: Vec<FileObject>,
 }

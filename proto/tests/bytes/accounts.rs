@@ -106,5 +106,6 @@ fn site_change() -> impl Strategy<Value = SiteChange> {
         any::<bool>().prop_map(|closed| SiteChange::Closed { closed }),
         any::<bool>().prop_map(|keep| SiteChange::KeepLogins { keep }),
         super::expiry::site_change(),
+        any::<u32>().prop_map(|mib| SiteChange::FileSize { mib }),
     ]
 }

@@ -280,6 +280,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         audit::meta_samples(),
         meta::restore_samples(),
         super::expiry::meta_samples(),
+        attachments::meta_samples(),
     ]
     .concat()
 }

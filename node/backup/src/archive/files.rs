@@ -1,5 +1,5 @@
 //! Moves the bytes of attachments to archive objects of their own, and reads them back.
-//! Invariant: one file at a time is in memory here, and every part that is read is checked against its SHA-256.
+//! Invariant: one object at a time is in memory here, and every part that is read is checked against its SHA-256.
 
 use super::mover::{ArchivePass, CHECK_INTERVAL, MoveError, Rules, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
@@ -13,6 +13,7 @@ use proto::model::archive::{ArchiveChange, FILE_PART_BYTES, FileObject};
 use proto::model::attachment::{AttachmentState, CHUNK_BYTES_MAX, Variant};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -30,6 +31,8 @@ pub(super) struct FileMoves {
     after: Option<SiteId>,
     /// Files whose stored pieces do not match what was uploaded.
     pub stuck: BTreeSet<(SessionId, AttachmentId)>,
+    /// When the oldest waiting file of each site became due, in milliseconds since 1970.
+    pub due_ms: BTreeMap<SiteId, u64>,
 }
 
 impl FileMoves {
@@ -78,6 +81,9 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
                 }
             }
         }
+        let oldest_ms = progress.values().flat_map(|moves| moves.due_ms.values()).min();
+        let waited_ms = oldest_ms.map_or(0, |due_ms| now_ms().saturating_sub(*due_ms));
+        metrics::gauge!("chat_archive_file_wait_seconds").set(waited_ms as f64 / 1_000.0);
     }
 }
 
@@ -109,6 +115,11 @@ impl ArchivePass<'_> {
             sites.iter().map(site_files).collect::<Result<Vec<_>, _>>()
         };
         let found = if sites.is_empty() { Vec::new() } else { shard.peek(scan)? };
+        progress.due_ms.retain(|site, _| rules.get(site).is_some_and(|rules| rules.files.is_some()));
+        for ((site, after), site_files) in sites.iter().zip(&found) {
+            progress.due_ms.remove(site);
+            progress.due_ms.extend(site_files.first().map(|oldest| (*site, oldest.sent_ms + after.as_millis() as u64)));
+        }
         let mut is_complete = true;
         for site_files in found {
             let mut moved = 0;
@@ -132,79 +143,95 @@ impl ArchivePass<'_> {
 
     async fn file(&self, shard: &Arc<Shard>, folder: &str, local: LocalFile) -> Result<MoveResult, MoveError> {
         let LocalFile { session, file, .. } = local;
-        let state = || shard.peek(|state, rows| state.attachment(rows, session, file));
-        let (Some(known), Some(attempt)) = (state()?, attempt()) else { return Ok(MoveResult::RetryLater) };
+        let Some(known) = shard.peek(|state, rows| state.attachment(rows, session, file))? else {
+            return Ok(MoveResult::RetryLater);
+        };
         self.gate.pass().await?;
-        let name = |variant| format!("{folder}{session}/file-{file}-{variant}-{attempt:016x}");
-        let mut packed = Vec::new();
-        for (variant, len) in variants(&known) {
-            let bytes = read_chunks(shard, local, variant, len)?;
-            let (name, sha256) = (name(variant as u8), (variant == Variant::Whole).then_some(known.sha256));
-            let Ok(object) = cluster::blocking(move || pack(name, bytes?, sha256)).await else {
+        let mut announced = Vec::new();
+        let result = Box::pin(self.write_objects(shard, folder, local, &known, &mut announced)).await;
+        if matches!(result, Ok(MoveResult::Moved)) {
+            metrics::counter!("chat_archive_files_moved_total").increment(1);
+            metrics::counter!("chat_archive_file_bytes_total").increment(local.bytes);
+        } else {
+            // If the move was logged after all, dropping the objects is refused.
+            discard_objects(shard, session, announced).await;
+        }
+        result
+    }
+
+    /// Writes a file's objects one by one, and logs the move. Adds the names that the log knows to `announced`.
+    async fn write_objects(
+        &self,
+        shard: &Arc<Shard>,
+        folder: &str,
+        local: LocalFile,
+        known: &AttachmentState,
+        announced: &mut Vec<String>,
+    ) -> Result<MoveResult, MoveError> {
+        let LocalFile { session, file, .. } = local;
+        let (mut objects, mut hasher) = (Vec::new(), Sha256::new());
+        for (variant, range) in known.attachment.object_ranges() {
+            let Some(attempt) = attempt() else { return Ok(MoveResult::RetryLater) };
+            let name = format!("{folder}{session}/file-{file}-{}-{attempt:016x}", variant as u8);
+            let sha256 = (variant == Variant::Whole && range.end == known.attachment.bytes).then_some(known.sha256);
+            let bytes = read_chunks(shard, local, variant, range)?;
+            let Ok(packed) = cluster::blocking(move || pack(name, bytes?, hasher, sha256)).await else {
                 return Ok(MoveResult::RetryLater);
             };
-            let Some(object) = object else {
+            let Some((object, bytes, continued)) = packed else {
                 // The file may have been recalled or erased in the meantime.
-                let is_local = state()?.is_some_and(|now| now.objects.is_empty());
+                let now = shard.peek(|state, rows| state.attachment(rows, session, file))?;
+                let is_local = now.is_some_and(|now| now.objects.is_empty());
                 return Ok(if is_local { MoveResult::Damaged } else { MoveResult::RetryLater });
             };
-            packed.push(object);
-        }
-        let (objects, bytes): (Vec<FileObject>, Vec<Vec<u8>>) = packed.into_iter().unzip();
-        let names: Vec<String> = objects.iter().map(|object| object.name.clone()).collect();
-        if !log(shard, session, ArchiveChange::BeginFile { file, objects: names.clone() }).await {
-            return Ok(MoveResult::RetryLater);
-        }
-        for (object, bytes) in objects.iter().zip(bytes) {
-            if let Err(error) = self.archive.store_file(object, bytes).await {
-                discard_objects(shard, session, names).await;
-                return Err(error.into());
+            hasher = continued;
+            // An object is announced just before it is written, so that the cleanup does not take it for abandoned.
+            if !log(shard, session, ArchiveChange::BeginFile { file, objects: vec![object.name.clone()] }).await {
+                return Ok(MoveResult::RetryLater);
             }
+            announced.push(object.name.clone());
+            self.archive.store_file(&object, bytes).await?;
+            objects.push(object);
         }
-        if !log(shard, session, ArchiveChange::FileMoved { file, objects }).await {
-            // The file may have been recalled in the meantime. If the change was logged after all, dropping the objects
-            // is refused.
-            discard_objects(shard, session, names).await;
-            return Ok(MoveResult::RetryLater);
-        }
-        metrics::counter!("chat_archive_files_moved_total").increment(1);
-        metrics::counter!("chat_archive_file_bytes_total").increment(local.bytes);
-        Ok(MoveResult::Moved)
+        let is_moved = log(shard, session, ArchiveChange::FileMoved { file, objects }).await;
+        Ok(if is_moved { MoveResult::Moved } else { MoveResult::RetryLater })
     }
 }
 
-/// The variants of a file (whole and thumbnail) and their sizes in bytes.
-fn variants(state: &AttachmentState) -> impl Iterator<Item = (Variant, u64)> {
-    let thumbnail = u64::from(state.attachment.thumbnail);
-    let variants = [(Variant::Whole, state.attachment.bytes), (Variant::Thumbnail, thumbnail)];
-    variants.into_iter().filter(|(_, bytes)| *bytes > 0)
-}
-
-/// Reads a variant chunk by chunk, so that the shard is not locked for long.
+/// Reads a range of a variant chunk by chunk, so that the shard is not locked for long.
 fn read_chunks(
     shard: &Arc<Shard>,
     local: LocalFile,
     variant: Variant,
-    len: u64,
+    range: Range<u64>,
 ) -> Result<Option<Vec<u8>>, chat::ApplyError> {
-    let mut bytes = Vec::with_capacity(usize::try_from(len).unwrap_or(0));
-    for number in 0..len.div_ceil(CHUNK_BYTES_MAX as u64) as u32 {
+    let len = (range.end - range.start) as usize;
+    let mut bytes = Vec::with_capacity(len);
+    for start in range.step_by(CHUNK_BYTES_MAX) {
+        let number = (start / CHUNK_BYTES_MAX as u64) as u32;
         let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
             state.read_attachment_chunk(rows, local.session, local.file, variant, number)
         };
         let Some(piece) = shard.peek(read)? else { return Ok(None) };
         bytes.extend_from_slice(&piece);
     }
-    Ok((bytes.len() as u64 == len).then_some(bytes))
+    Ok((bytes.len() == len).then_some(bytes))
 }
 
-/// Builds the object's description for the log. Returns `None` if the bytes do not match what was uploaded.
-fn pack(name: String, bytes: Vec<u8>, sha256: Option<[u8; 32]>) -> Option<(FileObject, Vec<u8>)> {
-    if sha256.is_some_and(|known| <[u8; 32]>::from(Sha256::digest(&bytes)) != known) {
+/// Builds the object's description for the log. `hasher` has seen the file's earlier objects, and `sha256` is given for
+/// its last one. Returns `None` if the file does not match what was uploaded.
+fn pack(
+    name: String,
+    bytes: Vec<u8>,
+    mut hasher: Sha256,
+    sha256: Option<[u8; 32]>,
+) -> Option<(FileObject, Vec<u8>, Sha256)> {
+    hasher.update(&bytes);
+    if sha256.is_some_and(|known| <[u8; 32]>::from(hasher.clone().finalize()) != known) {
         return None;
     }
     let parts = bytes.chunks(FILE_PART_BYTES).map(|part| Sha256::digest(part).into()).collect();
-    Some((FileObject { name, bytes: u32::try_from(bytes.len()).ok()?, parts }, bytes))
+    Some((FileObject { name, bytes: u32::try_from(bytes.len()).ok()?, parts }, bytes, hasher))
 }
 
 impl Archive {
@@ -252,8 +279,9 @@ mod tests {
         for len in [1, FILE_PART_BYTES - 1, FILE_PART_BYTES, FILE_PART_BYTES + 1, 2 * FILE_PART_BYTES + 77] {
             let all: Vec<u8> = (0..len).map(|at| (at % 251) as u8).collect();
             let sha256: [u8; 32] = Sha256::digest(&all).into();
-            assert!(pack("c/1/s/x".into(), all.clone(), Some([7; 32])).is_none());
-            let (object, bytes) = pack(format!("c/1/s/file-{len}"), all.clone(), Some(sha256)).unwrap();
+            assert!(pack("c/1/s/x".into(), all.clone(), Sha256::new(), Some([7; 32])).is_none());
+            let (object, bytes, _) =
+                pack(format!("c/1/s/file-{len}"), all.clone(), Sha256::new(), Some(sha256)).unwrap();
             archive.store_file(&object, bytes).await.unwrap();
             let mut read = Vec::new();
             for part in 0..object.parts.len() {

@@ -11,8 +11,8 @@ use futures_util::future::BoxFuture;
 use node_base::bare_node::{self, TestArchive};
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, SecretBytes};
-use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
-use proto::model::attachment::{Attachment, UrlSecret, Variant};
+use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange, FILE_OBJECT_BYTES};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, UrlSecret, Variant};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -73,8 +73,12 @@ impl Node {
 
     /// If `is_intact` is false, the stored chunks do not match the attachment's SHA-256.
     async fn upload(&self, id: AttachmentId, is_intact: bool) {
-        let (bytes, by, variant) = (vec![id.0 as u8; 100], Party::Visitor, Variant::Whole);
-        let sha256 = if is_intact { Sha256::digest(&bytes).into() } else { [7; 32] };
+        self.upload_bytes(id, &[id.0 as u8; 100], is_intact).await;
+    }
+
+    async fn upload_bytes(&self, id: AttachmentId, bytes: &[u8], is_intact: bool) {
+        let (by, variant) = (Party::Visitor, Variant::Whole);
+        let sha256 = if is_intact { Sha256::digest(bytes).into() } else { [7; 32] };
         let attachment = Attachment {
             id,
             name: "bill.pdf".into(),
@@ -85,9 +89,11 @@ impl Node {
             thumbnail: 0,
             secret: UrlSecret([5; 16]),
         };
-        let bytes = SecretBytes(bytes);
         let session = SESSION;
-        self.propose(Command::AttachmentChunk { session, attachment: id, by, variant, number: 0, bytes }).await;
+        for (number, chunk) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
+            let bytes = SecretBytes(chunk.to_vec());
+            self.propose(Command::AttachmentChunk { session, attachment: id, by, variant, number, bytes }).await;
+        }
         self.propose(Command::AttachmentDone { session, by, attachment, source: [1; 32], sha256 }).await;
     }
 
@@ -149,6 +155,33 @@ async fn a_late_write_is_deleted_without_its_sender() {
     pass.orphan_after = Duration::ZERO;
     pass.clear(&shard, &mut progress[1]).await;
     assert!(!exists().await && recorded().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_file_is_moved_in_objects_only_if_its_hash_matches() {
+    let node = Node::start().await;
+    let shard = node.shard();
+    let activated = async {
+        while node.cluster.version() < LARGE_FILES_SINCE {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(DEADLINE, activated).await.unwrap();
+    let (damaged, good, bytes) = (AttachmentId(1), AttachmentId(2), vec![3; FILE_OBJECT_BYTES as usize + 9]);
+    node.upload_bytes(damaged, &bytes, false).await;
+    node.upload_bytes(good, &bytes, true).await;
+    node.send_message("both", vec![damaged, good]).await;
+    let rules = BTreeMap::from([(SITE, Rules { files: Some(Duration::ZERO), ..Rules::default() })]);
+    let (pass, mut progress) = (ArchivePass::new(&node.archive, &node.cluster, DAY), FileMoves::default());
+    assert!(pass.files(&shard, &rules, &mut progress).await.unwrap());
+    let sizes = |id| {
+        let state = shard.peek(|state, rows| state.attachment(rows, SESSION, id)).unwrap().unwrap();
+        state.objects.iter().map(|object| u64::from(object.bytes)).collect::<Vec<_>>()
+    };
+    assert_eq!((sizes(damaged), sizes(good)), (vec![], vec![FILE_OBJECT_BYTES, 9]));
+    let orphans = shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
+    assert!(orphans.len() == 1 && orphans[0].is_dropped, "the damaged file's first object is dropped: {orphans:?}");
+    assert!(progress.due_ms.contains_key(&SITE), "the damaged file still waits");
 }
 
 #[test]
