@@ -104,6 +104,14 @@ groups:
           summary: Reads from the archive are failing
           description: Archived conversations and files are unavailable. Live chat is not affected. See docs/operate/archive.md.
 
+      - alert: EverdeskArchiveBehind
+        expr: max(chat_archive_file_wait_seconds) > 3600
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: A file has waited more than an hour for the archive
+          description: Files stay on the nodes and fill their disks. Check the node logs for the cause. See docs/operate/archive.md.
+
       - alert: EverdeskArchiveLost
         # A node counts each object once per run, so the alert fires until that node restarts.
         expr: sum(chat_archive_lost_total) > 0
@@ -119,6 +127,14 @@ groups:
         annotations:
           summary: "The p99 send-to-ack latency is {{ $value | humanizeDuration }}"
           description: To find the slow stage, see the dashboard panel "p99 of each stage of a message".
+
+      - alert: EverdeskDiskSpace
+        expr: chat_disk_free_bytes / chat_disk_size_bytes < 0.15
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Less than 15% of the disk of {{ $labels.instance }} is free"
+          description: Uploads are rejected below disk_free_percent_min, and the node stops when the disk is full. Enlarge the disk, or archive files.
 
       - alert: EverdeskSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(chat_stage_fsync_seconds_bucket[5m]))) > 0.1

@@ -72,3 +72,25 @@ tests:
       - {series: 'chat_email_sent_total{instance="a", result="sent"}', values: "0+1x200"}
     alert_rule_test:
       - {eval_time: 40m, alertname: EverdeskEmailsFail, exp_alerts: []}
+  - interval: 15s
+    input_series:
+      - {series: 'chat_disk_free_bytes{instance="a"}', values: "10+0x200"}
+      - {series: 'chat_disk_size_bytes{instance="a"}', values: "100+0x200"}
+      - {series: 'chat_disk_free_bytes{instance="b"}', values: "50+0x200"}
+      - {series: 'chat_disk_size_bytes{instance="b"}', values: "100+0x200"}
+      - {series: 'chat_archive_file_wait_seconds{instance="a"}', values: "3600+15x200"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: EverdeskDiskSpace
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: Less than 15% of the disk of a is free
+              description: Uploads are rejected below disk_free_percent_min, and the node stops when the disk is full. Enlarge the disk, or archive files.
+      - eval_time: 20m
+        alertname: EverdeskArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: A file has waited more than an hour for the archive
+              description: Files stay on the nodes and fill their disks. Check the node logs for the cause. See docs/operate/archive.md.

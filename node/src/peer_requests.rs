@@ -46,7 +46,8 @@ use node_sockets::reads::customers::{self, CustomerRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest};
 use node_sockets::site::desk::{self, DeskRequest};
-use node_sockets::site::storage_quota::UsageRequest;
+use node_sockets::site::disk_guard::DiskFullRequest;
+use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
 use node_sockets::sla::departures::{self, PresentSessionsRequest};
 use proto::ids::{SessionId, ShardId};
 use serde_json::Value;
@@ -131,6 +132,8 @@ handlers! {
     OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
     BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,
     UsageRequest => |_| Ok(hub.storage_quotas.measured()),
+    FileBytesRequest => |request| read(node, move |node| Ok(storage_quota::local_file_bytes(node, request.site))).await,
+    DiskFullRequest => |_| Ok(warnings::is_disk_almost_full()),
     EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
     DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
     PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),

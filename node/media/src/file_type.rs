@@ -47,8 +47,13 @@ pub fn detect(bytes: &[u8]) -> Option<&'static str> {
 /// The type of an MP4 by its tracks. `None`: it is not an MP4, or has neither video nor sound.
 fn mp4_type(bytes: &[u8]) -> Option<&'static str> {
     let movie = movie_box(bytes).filter(|_| bytes.get(4..8) == Some(b"ftyp"))?;
+    tracks_type(movie)
+}
+
+/// The type of an MP4 by the tracks that are declared in these bytes.
+pub(crate) fn tracks_type(bytes: &[u8]) -> Option<&'static str> {
     // In a handler box, the kind of track follows the name, the flags and four unused bytes.
-    let has = |kind: &[u8]| memmem::find_iter(movie, b"hdlr").any(|at| movie.get(at + 12..at + 16) == Some(kind));
+    let has = |kind: &[u8]| memmem::find_iter(bytes, b"hdlr").any(|at| bytes.get(at + 12..at + 16) == Some(kind));
     if has(b"vide") { Some("video/mp4") } else { has(b"soun").then_some("audio/mp4") }
 }
 

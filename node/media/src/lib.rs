@@ -6,4 +6,5 @@ pub mod file_type;
 pub mod name;
 pub mod picture;
 pub mod shrink;
+pub mod streamed;
 mod strip_gps;

@@ -35,7 +35,7 @@ const THUMBNAIL_QUALITY: u8 = 80;
 /// How fast the GIF encoder chooses the colors of a frame, from 1 (best colors) to 30 (fastest).
 const GIF_SPEED: i32 = 30;
 /// The media type of a file of unknown type.
-const OCTET_STREAM: &str = "application/octet-stream";
+pub(crate) const OCTET_STREAM: &str = "application/octet-stream";
 /// How many bytes are inspected to detect the type of a text file.
 const TEXT_SNIFF_BYTES: usize = 4 << 10;
 
@@ -75,7 +75,7 @@ pub fn as_file(name: String, mut bytes: Vec<u8>) -> Prepared {
 }
 
 /// Detects the media type from the content.
-fn sniff_media_type(bytes: &[u8]) -> &'static str {
+pub(crate) fn sniff_media_type(bytes: &[u8]) -> &'static str {
     let start = &bytes[..bytes.len().min(TEXT_SNIFF_BYTES)];
     // The last character may be incomplete.
     let is_text = match std::str::from_utf8(start) {

@@ -36,11 +36,16 @@ const XMP_NAMES: [&[u8]; 7] = [
 ];
 const XMP_VALUE_BYTES_MAX: usize = 64;
 
-/// Erases the GPS location, if the file is an image that has one.
-pub fn erase(media: &str, bytes: &mut [u8]) {
+/// Whether a file of this type, which begins with these bytes, is an image.
+pub fn is_image(media: &str, bytes: &[u8]) -> bool {
     let is_heif =
         bytes.get(4..8) == Some(b"ftyp") && bytes.get(8..12).is_some_and(|brand| IMAGE_BRANDS.contains(&brand));
-    if !media.starts_with("image/") && !is_heif {
+    media.starts_with("image/") || is_heif
+}
+
+/// Erases the GPS location, if the file is an image that has one.
+pub fn erase(media: &str, bytes: &mut [u8]) {
+    if !is_image(media, bytes) {
         return;
     }
     let intact_chunks = png_metadata(bytes);

@@ -96,6 +96,7 @@ pub(super) fn start_watchers(app: &Data<App>) {
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(site::disk_guard::watch(Arc::downgrade(&app.hub)));
     app.runtime.spawn(site::storage_quota::watch(Arc::downgrade(&app.hub)));
     app.runtime
         .spawn(node_services::activity::leader_history::watch_meta(Arc::downgrade(&app.cluster), app.activity.clone()));

@@ -69,6 +69,7 @@ fn text(alert: &Alert, cluster: &str) -> String {
         Topic::LoadShedding => "load shedding has ended",
         Topic::DeadNodes => "no node is dead anymore",
         Topic::CircuitBreakers => "no circuit breaker has recent failures",
+        Topic::DiskSpace => "every disk has enough free space",
         Topic::Test => "this is a test alert",
     };
     let mut text = format!("Everdesk cluster {cluster:.8}: {state}");

@@ -1,4 +1,4 @@
-//! Sends alerts about load shedding, dead nodes and open circuit breakers to the operators' targets.
+//! Sends alerts about load shedding, dead nodes, open circuit breakers and full disks to the operators' targets.
 //! Invariant: only the meta leader sends them. An alert describes the current state, so nothing is queued.
 
 mod delivery;
@@ -11,6 +11,7 @@ use actix_web::web::Data;
 use futures_util::future::join_all;
 use node_base::peer_request::PeerRequest;
 use node_base::shedding;
+use node_base::telemetry::warnings::is_disk_almost_full;
 use node_base::util::circuit_breaker;
 use node_services::app::App;
 use node_sockets::calls::ask::ask_responsive;
@@ -30,6 +31,7 @@ enum Topic {
     LoadShedding,
     DeadNodes,
     CircuitBreakers,
+    DiskSpace,
     Test,
 }
 
@@ -44,10 +46,13 @@ struct Alert {
 pub struct Report {
     level: u8,
     open_breakers: Vec<String>,
+    /// Older nodes do not report this.
+    #[serde(default)]
+    is_disk_full: bool,
 }
 
 pub fn local_report() -> Report {
-    Report { level: shedding::level(), open_breakers: circuit_breaker::failing() }
+    Report { level: shedding::level(), open_breakers: circuit_breaker::failing(), is_disk_full: is_disk_almost_full() }
 }
 
 /// Runs until the process ends.
@@ -72,23 +77,29 @@ pub async fn watch(app: Data<App>) {
 }
 
 /// A node that does not respond keeps its last report until it is dead, because silence does not mean recovery.
-async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 3] {
+async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 4] {
     reports.extend(ask_responsive(app, &AlertReportRequest, RESPONSE_TIMEOUT).await);
     let is_dead: BTreeMap<NodeId, bool> = app
         .cluster
         .with_meta(|state| state.members().map(|(node, row)| (node, row.dead)).collect())
         .unwrap_or_default();
     reports.retain(|node, _| is_dead.get(node) == Some(&false));
-    let (mut levels, mut breakers) = (Vec::new(), Vec::new());
-    for (node, Report { level, open_breakers }) in reports.iter() {
+    let (mut levels, mut breakers, mut disks) = (Vec::new(), Vec::new(), Vec::new());
+    for (node, Report { level, open_breakers, is_disk_full }) in reports.iter() {
+        disks.extend(is_disk_full.then(|| format!("the disk of {node} is almost full")));
         levels.extend((*level > 0).then(|| format!("{node} sheds load at level {level}")));
         if !open_breakers.is_empty() {
             breakers.push(format!("{node} has open circuit breakers for {}", open_breakers.join(", ")));
         }
     }
     let dead = is_dead.iter().filter(|(_, is_dead)| **is_dead).map(|(node, _)| format!("{node} is dead")).collect();
-    [(Topic::LoadShedding, levels), (Topic::DeadNodes, dead), (Topic::CircuitBreakers, breakers)]
-        .map(|(topic, problems)| Alert { topic, problems })
+    [
+        (Topic::LoadShedding, levels),
+        (Topic::DeadNodes, dead),
+        (Topic::CircuitBreakers, breakers),
+        (Topic::DiskSpace, disks),
+    ]
+    .map(|(topic, problems)| Alert { topic, problems })
 }
 
 async fn send_due(app: &App, target: &Target, schedule: &mut Schedule, alerts: &[Alert]) {

@@ -13,10 +13,9 @@ use node_services::app::App;
 use node_services::auth::credentials::Permit;
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::{AccountChange, ChangedBy, MetaCommand, SiteChange};
-use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use std::ops::Bound;
 use utoipa::{IntoParams, ToSchema};
@@ -87,10 +86,7 @@ pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<CreatedSite
         }
         None => {}
     }
-    match propose(&app, MetaCommand::AddSite { name }).await? {
-        MetaReply::Site { site } => Ok(Json(CreatedSite { site })),
-        _ => Err(unexpected()),
-    }
+    Ok(Json(CreatedSite { site: node_api::settings::site::create(&app, name).await? }))
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

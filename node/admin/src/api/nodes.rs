@@ -181,7 +181,8 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
         .collect();
     texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
     let mut health = assess(&nodes, &shards, causes, texts);
-    if let Some(advice) = node_sockets::rate_limits::advice(&app.cluster) {
+    let archive_advice = node_api::settings::site::archive_advice(&app);
+    for advice in node_sockets::rate_limits::advice(&app.cluster).into_iter().chain(archive_advice) {
         health.summary = format!("{} {advice}", health.summary);
         health.advice.push(advice);
     }

@@ -13,6 +13,7 @@ use node_base::http::refusal::{refuse, refuse_with};
 use node_services::app::App;
 use node_services::appearance::widget_view::{ProfileView, WidgetAgent, WidgetTeam, WidgetView};
 use node_services::appearance::{etag_of, last_known, matches_etag};
+use node_services::attachments::file_bytes_max;
 use node_services::bots::Bots;
 use node_services::email::site_email_settings;
 use node_services::resources::all as all_resources;
@@ -21,6 +22,7 @@ use node_sockets::site::desk::{DeskView, SeatView, State, TeamView};
 use node_sockets::triggers::Rule;
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
+use proto::log::command::Party;
 use proto::model::bot::BotDesk;
 use proto::model::connector::ConnectorKind;
 use proto::model::resources::ItemKind;
@@ -128,6 +130,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
         triggers: has_triggers,
         choose_team: !offered.is_empty() && teams.len() > 1,
         greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),
+        file_bytes_max: file_bytes_max(app, site, Party::Visitor),
         appearance,
         teams,
         agents,

@@ -151,10 +151,7 @@ async fn create_owner(
     let site = match known {
         Some((_, true)) => return Err(Problem::refused("site: this site is closed: choose another name")),
         Some((site, false)) => site,
-        None => match propose(app, MetaCommand::AddSite { name: site }).await? {
-            MetaReply::Site { site } => site,
-            _ => return Err(unexpected()),
-        },
+        None => crate::settings::site::create(app, site).await?,
     };
     let command = MetaCommand::CreateAgent { site, name, password, role: AgentRole::Owner, by: ChangedBy::Operator };
     match propose(app, command).await? {

@@ -11,16 +11,20 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Scope, Who};
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::identity::tokens;
 use proto::ids::SiteId;
 use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
+use proto::model::attachment::LARGE_FILES_SINCE;
 use proto::model::expiry::{EXPIRY_SINCE, ExpiryKind};
+use proto::peer::MetaReply;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 /// Length of a new identity key, in bytes.
 const KEY_BYTES: usize = 32;
+/// How many sites the advice about the archive names.
+const ADVISED_SITES_MAX: usize = 5;
 
 /// Whether identity verification is required for visitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -80,6 +84,10 @@ pub struct SettingsBody {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<u32>, maximum = 876000)]
     pub archive_files_after_hours: Option<Option<u32>>,
+    /// The size of the largest file that a visitor can upload, in MiB.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 100)]
+    pub file_mib_max: Option<u32>,
     /// Days of inactivity before an agent's login expires. 0 disables this limit.
     #[serde(default)]
     #[schema(maximum = 36500)]
@@ -116,6 +124,9 @@ pub struct SettingsView {
     pub archive_after_days: u32,
     /// Hours after which files are moved to the archive, or null if they stay on the nodes.
     pub archive_files_after_hours: Option<u32>,
+    /// Omitted until the upgrade is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_mib_max: Option<u32>,
     pub login_idle_days: u32,
     pub login_max_days: u32,
     pub keep_logins_of_removed_keys: bool,
@@ -140,12 +151,40 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
         expire_empty_sessions: expires(ExpiryKind::EmptySession),
         archive_after_days: config.archive_days,
         archive_files_after_hours: config.archive_files_hours,
+        file_mib_max: (state.version() >= LARGE_FILES_SINCE).then(|| state.file_mib_max(site)),
         login_idle_days: state.login_rules(site).idle_days,
         login_max_days: state.login_rules(site).age_days,
         keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
         identity: config.identity.into(),
         identity_keys: keys.unwrap_or_default(),
     }
+}
+
+/// Creates a site. If the cluster has an archive, the site's files are moved there as soon as they are sent.
+/// # Errors
+/// The name is not valid, or the meta group is unavailable.
+pub async fn create(app: &App, name: String) -> Result<SiteId, Problem> {
+    let MetaReply::Site { site } = propose(app, MetaCommand::AddSite { name }).await? else { return Err(unexpected()) };
+    if app.archive.is_configured() && app.cluster.version() >= LARGE_FILES_SINCE {
+        propose(app, MetaCommand::ConfigureSite { site, change: SiteChange::ArchiveFiles { hours: Some(0) } }).await?;
+    }
+    Ok(site)
+}
+
+/// Advice for `everdesk status` if the cluster has an archive, and some sites do not move their files there.
+pub fn archive_advice(app: &App) -> Option<String> {
+    let names = app.cluster.with_meta(|state| {
+        let is_local = |site: &SiteId| {
+            !state.is_closed(*site) && state.site_configs.get(site).is_none_or(|row| row.archive_files_hours.is_none())
+        };
+        let sites = state.sites.iter().filter(|(site, _)| is_local(site));
+        sites.take(ADVISED_SITES_MAX).map(|(_, row)| row.name.clone()).collect::<Vec<_>>().join(", ")
+    })?;
+    (app.archive.is_configured() && !names.is_empty()).then(|| {
+        format!(
+            "The files of some sites ({names}) stay on the nodes: set archive_files_after_hours to 0 to archive them."
+        )
+    })
 }
 
 /// An API key needs the erase scope for a change of the settings that erases data.
@@ -184,6 +223,7 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         identity,
         archive_after_days,
         archive_files_after_hours,
+        file_mib_max,
         login_idle_days,
         login_max_days,
         keep_logins_of_removed_keys,
@@ -202,6 +242,10 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let identity = identity.map(|identity| SiteChange::Identity { mode: identity.into() });
     let archive = archive_after_days.map(|days| SiteChange::Archive { days });
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
+    if file_mib_max.is_some() && app.cluster.version() < LARGE_FILES_SINCE {
+        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
+    }
+    let file_size = file_mib_max.map(|mib| SiteChange::FileSize { mib });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
     let expiry = [
         (ExpiryKind::ConversationAttributes, expire_conversation_attributes),
@@ -210,7 +254,11 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         (ExpiryKind::EmptySession, expire_empty_sessions),
     ];
     let expiry = expiry_changes(app, caller, &expiry)?;
-    Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().chain(expiry).collect())
+    Ok([retention, identity, archive, files, file_size, logins, keep_logins]
+        .into_iter()
+        .flatten()
+        .chain(expiry)
+        .collect())
 }
 
 fn expiry_changes(

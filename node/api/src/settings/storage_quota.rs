@@ -4,16 +4,23 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::{catch_up, propose};
-use node_sockets::site::storage_quota::{quota_bytes, setting};
+use node_sockets::site::storage_quota::{FileBytesRequest, quota_bytes, setting};
 use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
 use utoipa::ToSchema;
+
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct StorageView {
     /// The size of the site's messages and files in bytes, as last measured. Null if the site has no quota or has not been measured yet.
     pub used_bytes: Option<u64>,
+    /// The size of the site's files in bytes, including archived ones. Null while a shard is unavailable.
+    pub file_bytes: Option<u64>,
     /// Null when the site has no quota.
     pub quota_bytes: Option<u64>,
 }
@@ -27,7 +34,11 @@ pub struct QuotaBody {
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
     let quota_bytes = quota_bytes(&app.cluster, site);
-    Ok(Json(StorageView { used_bytes: quota_bytes.and_then(|_| app.hub.storage_quotas.used_bytes(site)), quota_bytes }))
+    let used_bytes = quota_bytes.and_then(|_| app.hub.storage_quotas.used_bytes(site));
+    let responses = ask_responsive(&app, &FileBytesRequest { site }, RESPONSE_TIMEOUT).await;
+    let shards: BTreeMap<_, u64> = responses.into_iter().flat_map(|(_, shards)| shards).collect();
+    let file_bytes = (shards.len() == app.cluster.shards as usize).then(|| shards.values().sum::<u64>());
+    Ok(Json(StorageView { used_bytes, file_bytes, quota_bytes }))
 }
 
 pub async fn set(app: Data<App>, tenant: Tenant, body: Json<QuotaBody>) -> Answer<StorageView> {

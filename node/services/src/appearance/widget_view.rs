@@ -47,6 +47,8 @@ pub struct WidgetView {
     pub choose_team: bool,
     /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
     pub greeting_experiments: bool,
+    /// The size of the largest file that a visitor can upload, in bytes.
+    pub file_bytes_max: u64,
     /// Whether new conversations must be end-to-end encrypted. Omitted if not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub end_to_end: bool,

@@ -178,10 +178,21 @@ impl<'a> UploadPermit<'a> {
         }
         held.insert(self.site, own);
         self.bytes += count;
+        metrics::gauge!("chat_attachment_buffer_bytes").increment(count as f64);
         Ok(())
     }
 
-    /// Waits for a slot to process the whole file.
+    /// Releases the memory of reserved bytes that have been stored.
+    pub fn release_bytes(&mut self, count: usize) {
+        let mut held = self.uploads.share(self.sender).held.lock();
+        if let Some(own) = held.remove(&self.site).filter(|own| *own > count) {
+            held.insert(self.site, own - count);
+        }
+        self.bytes -= count;
+        metrics::gauge!("chat_attachment_buffer_bytes").decrement(count as f64);
+    }
+
+    /// Waits for a slot to process a whole file, or one chunk of a streamed one.
     /// # Errors
     /// 503: no slot became free within 30 seconds.
     pub async fn turn(&self) -> Result<SemaphorePermit<'a>, Problem> {
@@ -193,11 +204,7 @@ impl<'a> UploadPermit<'a> {
 
 impl Drop for UploadPermit<'_> {
     fn drop(&mut self) {
-        let mut held = self.uploads.share(self.sender).held.lock();
-        if let Some(own) = held.remove(&self.site).filter(|own| *own > self.bytes) {
-            held.insert(self.site, own - self.bytes);
-        }
-        drop(held);
+        self.release_bytes(self.bytes);
         let mut in_flight = self.uploads.in_flight.lock();
         for key in &self.counted {
             if let Some(entry) = in_flight.get_mut(key) {

@@ -4,8 +4,10 @@
 
 // Uploads.
 mod admission;
+mod body;
 mod form;
 mod portrait;
+mod store;
 mod upload;
 
 // Downloads.
@@ -13,6 +15,7 @@ mod range;
 mod serve;
 
 pub use admission::{Sender, Uploads};
+pub use body::file_bytes_max;
 pub use form::is_form;
 pub use portrait::{logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};

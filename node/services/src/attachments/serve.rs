@@ -20,7 +20,7 @@ use node_sockets::attachment_urls;
 use node_sockets::calls::shards::call_shard;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{AgentRole, Party, SecretBytes, Target};
-use proto::model::archive::{FILE_PART_BYTES, FileObject};
+use proto::model::archive::{FILE_OBJECT_BYTES, FILE_PART_BYTES, FileObject};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
@@ -123,8 +123,8 @@ async fn serve(
         }
         RequestedRange::Unsatisfiable => return Ok(range_not_satisfiable(bytes)),
     };
-    let mut reader = Reader { app, wanted, end: range.end, at: range.start, object: None };
-    reader.object = reader.object_of(state);
+    let mut reader = Reader { app, wanted, end: range.end, at: range.start, objects: Vec::new() };
+    reader.objects = reader.objects_of(state);
     // Read the first part before the response begins, because the archive may not be available.
     let first = reader.next().await?;
     metrics::counter!("chat_attachments_read_total").increment(1);
@@ -168,7 +168,7 @@ pub async fn read_file(app: &Data<App>, session: SessionId, file: &Attachment) -
 }
 
 async fn read_all(app: &Data<App>, wanted: AttachmentRequest, end: u64) -> Result<Vec<u8>, Problem> {
-    let (mut reader, mut bytes) = (Reader { app: app.clone(), wanted, end, at: 0, object: None }, Vec::new());
+    let (mut reader, mut bytes) = (Reader { app: app.clone(), wanted, end, at: 0, objects: Vec::new() }, Vec::new());
     while reader.at < end {
         bytes.extend_from_slice(&reader.next().await?);
     }
@@ -247,31 +247,27 @@ struct Reader {
     wanted: AttachmentRequest,
     end: u64,
     at: u64,
-    /// The archive object with the bytes, if they are no longer in the shard.
-    object: Option<FileObject>,
+    /// The variant's archive objects in order, if its bytes are no longer in the shard.
+    objects: Vec<FileObject>,
 }
 
 impl Reader {
-    fn object_of(&self, state: AttachmentState) -> Option<FileObject> {
-        state.objects.into_iter().nth(self.wanted.variant as usize)
+    fn objects_of(&self, state: AttachmentState) -> Vec<FileObject> {
+        let objects = state.attachment.object_ranges().into_iter().zip(state.objects);
+        objects.filter(|((variant, _), _)| *variant == self.wanted.variant).map(|(_, object)| object).collect()
     }
 
     /// Reads the next bytes. Do not call this after the end.
     async fn next(&mut self) -> Result<Bytes, Problem> {
-        let mut bytes = match &self.object {
-            Some(object) => self.read_from_archive(object.clone()).await?,
-            None => match self.read_from_shard().await? {
-                Some(bytes) => bytes,
-                // The file was moved to the archive while it was read, or was deleted.
-                None => {
-                    let state = find_attachment(&self.app, self.wanted.session, self.wanted.id, None)
-                        .await?
-                        .ok_or_else(unknown)?;
-                    let object = self.object_of(state).ok_or_else(unknown)?;
-                    self.object = Some(object.clone());
-                    self.read_from_archive(object).await?
-                }
-            },
+        let local = if self.objects.is_empty() { self.read_from_shard().await? } else { None };
+        if local.is_none() && self.objects.is_empty() {
+            // The file was moved to the archive while it was read, or was deleted.
+            let state = find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await?;
+            self.objects = self.objects_of(state.ok_or_else(unknown)?);
+        }
+        let mut bytes = match local {
+            Some(bytes) => bytes,
+            None => self.read_from_archive().await?,
         };
         bytes.truncate(usize::try_from(self.end - self.at).unwrap_or(usize::MAX));
         if bytes.is_empty() {
@@ -282,8 +278,9 @@ impl Reader {
     }
 
     /// Reads the rest of the part that contains the next byte.
-    async fn read_from_archive(&self, object: FileObject) -> Result<Bytes, Problem> {
-        let at = usize::try_from(self.at).unwrap_or(usize::MAX);
+    async fn read_from_archive(&self) -> Result<Bytes, Problem> {
+        let object = self.objects.get((self.at / FILE_OBJECT_BYTES) as usize).ok_or_else(unknown)?.clone();
+        let at = (self.at % FILE_OBJECT_BYTES) as usize;
         let (archive, name) = (self.app.archive.clone(), object.name.clone());
         let fetched =
             self.app.on_cluster_runtime(async move { archive.fetch_part(&object, at / FILE_PART_BYTES).await }).await;
@@ -298,13 +295,11 @@ impl Reader {
     /// The error for a missing archive object: either the file was deleted in the meantime, or the object is lost.
     async fn missing(&self, object: &str) -> Problem {
         match find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await {
-            Ok(state) => match state.and_then(|state| self.object_of(state)) {
-                Some(now) if now.name == object => {
-                    self.app.archive.report_lost(object);
-                    Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)
-                }
-                _ => unknown(),
-            },
+            Ok(Some(state)) if state.objects.iter().any(|now| now.name == object) => {
+                self.app.archive.report_lost(object);
+                Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)
+            }
+            Ok(_) => unknown(),
             Err(problem) => problem,
         }
     }
@@ -323,7 +318,7 @@ impl Reader {
                     return Ok(Some(Bytes::from(bytes).slice(start..)));
                 }
                 ShardReply::Refused(_) => return Ok(None),
-                _ => tokio::time::sleep(super::upload::PAUSE).await,
+                _ => tokio::time::sleep(super::store::PAUSE).await,
             }
         }
         Err(Problem::unavailable("the session's shard currently has no leader: try again"))

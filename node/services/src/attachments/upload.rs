@@ -1,14 +1,14 @@
-//! Handles an upload: reads it up to the size limit, re-encodes it if it is an image, and stores it in the session's
-//! shard in chunks.
-//! Invariant: an acknowledged upload is complete and on the disks of a quorum. Retries with the same idempotency key
-//! store it once.
+//! Handles an upload: checks its sender and its limits, and then streams or buffers its file.
+//! Invariant: a request that can be refused by its headers is refused before its body is read.
 
-use super::admission::{Sender, UploadPermit};
+use super::admission::Sender;
+use super::body::{Body, check_size, file_bytes_max};
+use super::store::{PAUSE, STORE_TIMEOUT, Upload, random_id, source_hash};
 use super::{bearer, find_attachment, form, unauthorized};
 use crate::app::App;
 use crate::auth::access::Caller;
 use crate::auth::visitor_login;
-use crate::http::extractors::{Answer, content_length, read_body};
+use crate::http::extractors::{Answer, content_length};
 use crate::http::{body_budget, idempotency};
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -16,38 +16,22 @@ use actix_web::web::{self, Data, Json, Path, Query, ReqData};
 use node_base::http::problem::Problem;
 use node_base::rate_limit_rules::Limit;
 use node_base::shedding::{self, Work};
-use node_base::telemetry::cpu_time;
-use node_base::util::{background, client_address};
+use node_base::util::client_address;
 use node_media::name;
-use node_media::picture::{self, Prepared};
 use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, of, own};
-use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
-use node_sockets::site::storage_quota;
+use node_sockets::site::{disk_guard, storage_quota};
 use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::{Command, Party, SecretBytes, Target, TokenHash};
-use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, UrlSecret, Variant};
-use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::log::command::{Party, TokenHash};
+use proto::model::attachment::{AttachmentState, LARGE_FILES_SINCE};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
-use tokio::sync::SemaphorePermit;
+use std::time::Instant;
 use utoipa::{IntoParams, ToSchema};
-
-/// Time limit for receiving the bytes of an upload.
-const BODY_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a chunk is retried while its shard has no leader.
-const STORE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time between two attempts.
-pub(super) const PAUSE: Duration = Duration::from_millis(200);
-/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the
-/// log and the disk with it.
-const CHUNK_PAUSE_FACTOR: u32 = 3;
-const CHUNK_PAUSE_MAX: Duration = Duration::from_millis(10);
 
 /// Parameters of an upload. The body is the file itself, or a form with the file.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -106,18 +90,6 @@ impl From<client::Attachment<'_>> for Uploaded {
     }
 }
 
-/// An upload, with its session and its sender.
-struct Upload<'a> {
-    app: &'a Data<App>,
-    site: SiteId,
-    session: SessionId,
-    by: Party,
-    sender: Sender,
-    id: AttachmentId,
-    /// `None`: the body may name the file.
-    name: Option<String>,
-}
-
 /// `POST /v1/attachments`: uploads a visitor's file.
 pub async fn from_visitor(
     app: Data<App>,
@@ -132,23 +104,30 @@ pub async fn from_visitor(
     let name = query.into_inner().name();
     let address = client_address::of(&request, &app.trusted_proxies);
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
+    let body = Body::new(&request, body, file_bytes_max(&app, site, Party::Visitor))?;
     if known.is_none() {
-        shedding::admit(Work::Uploads)?;
-        storage_quota::check_room(&app.hub, &app.cluster, site)?;
-        count_upload(&app, &request, session, address)?;
+        admit(&app, site, session)?;
+        count_upload(&app, &body, session, address)?;
     }
     body_budget::set_sender(&request, body_budget::Sender::Visitor, Some(site));
     let sender = Sender::Visitor { session, address };
     let upload = Upload { app: &app, site, session, by: Party::Visitor, sender, id, name };
-    upload.receive(&request, known, body).await
+    receive(upload, known, body).await
+}
+
+/// Checks that the node and the disks have room for a new upload.
+fn admit(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {
+    shedding::admit(Work::Uploads)?;
+    disk_guard::check(&app.hub, &app.cluster, session)?;
+    storage_quota::check_quota(&app.hub, &app.cluster, site)
 }
 
 /// Applies the rate limits to a visitor's upload, before its body is read.
-fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: Option<IpAddr>) -> Result<(), Problem> {
+fn count_upload(app: &App, body: &Body<'_>, session: SessionId, address: Option<IpAddr>) -> Result<(), Problem> {
     let limits = &app.hub.rate_limits;
     limits.take(Limit::VisitorUploads, session.into(), 1)?;
     if let Some(network) = address.and_then(client_address::public_network) {
-        let bytes = content_length(request).unwrap_or(u64::MAX).min(ATTACHMENT_BYTES_MAX as u64);
+        let bytes = content_length(body.request).unwrap_or(u64::MAX).min(body.file_bytes_max);
         limits.take(Limit::AddressUploads, network.into(), 1)?;
         limits.take(Limit::AddressUploadBytes, network.into(), bytes.div_ceil(1 << 20) as u32)?;
     }
@@ -213,14 +192,14 @@ pub async fn from_agent(
     let session = own(&app, caller.site, &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
     let known = find_attachment(&app, session, id, None).await?;
+    let body = Body::new(&request, body, file_bytes_max(&app, caller.site, caller.party()))?;
     if known.is_none() {
-        shedding::admit(Work::Uploads)?;
-        storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
+        admit(&app, caller.site, session)?;
     }
     let name = query.into_inner().name();
     let sender = Sender::Agent { credential: caller.hash };
     let upload = Upload { app: &app, site: caller.site, session, by: caller.party(), sender, id, name };
-    upload.receive(&request, known, body).await
+    receive(upload, known, body).await
 }
 
 /// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
@@ -234,7 +213,7 @@ pub async fn from_channel(
     name: &str,
     bytes: Vec<u8>,
 ) -> Result<AttachmentId, Problem> {
-    check_size(&bytes)?;
+    check_size(&bytes, ATTACHMENT_BYTES_MAX as u64)?;
     // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
     if find_attachment(app, session, id, None).await?.is_some() {
@@ -242,7 +221,7 @@ pub async fn from_channel(
     }
     // Unlike a visitor who uploads, the sender cannot try again, so the platform or mail server must keep the file.
     let later = |full: Problem| Problem::unavailable(full.detail).of_kind("storage-full");
-    storage_quota::check_disk(&app.hub).map_err(later)?;
+    disk_guard::check(&app.hub, &app.cluster, session).map_err(later)?;
     storage_quota::check_quota(&app.hub, &app.cluster, site)?;
     let sender = Sender::Visitor { session, address: None };
     let mut permit = app.uploads.begin(site, sender)?;
@@ -276,156 +255,35 @@ fn hashed(hasher: Sha256) -> AttachmentId {
     AttachmentId(hash.first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes)))
 }
 
-fn random_id() -> Result<[u8; 16], Problem> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|_| Problem::fault("failed to generate random bytes"))?;
-    Ok(bytes)
-}
-
-impl Upload<'_> {
-    async fn receive(
-        mut self,
-        request: &HttpRequest,
-        known: Option<AttachmentState>,
-        body: web::Payload,
-    ) -> Answer<Uploaded> {
-        let mut permit = self.app.uploads.begin(self.site, self.sender)?;
-        let (named, bytes) = form::extract_file(request, read(request, body, &mut permit).await?).await?;
-        check_size(&bytes)?;
-        if self.name.is_none()
+/// Reads the body and stores its file. If the attachment is `known`, the body is only compared with it.
+async fn receive(mut upload: Upload<'_>, known: Option<AttachmentState>, mut body: Body<'_>) -> Answer<Uploaded> {
+    let app = upload.app;
+    let mut permit = app.uploads.begin(upload.site, upload.sender)?;
+    let head = body.chunk(&mut permit).await?;
+    // Before that version, an erasure does not stop an upload that the shard has begun to store.
+    let (source, state) = if body.classify(&head)? && app.cluster.version() >= LARGE_FILES_SINCE {
+        Box::pin(upload.stream(&mut permit, known, head, &mut body)).await?
+    } else {
+        let bytes = body.whole(head, &mut permit).await?;
+        let (named, bytes) = form::extract_file(body.request, bytes).await?;
+        check_size(&bytes, body.file_bytes_max)?;
+        if upload.name.is_none()
             && let Some(named) = named
         {
             let name = name::clean(&named);
-            if let Sender::Visitor { session, address } = self.sender {
-                check_visitor(self.app, address, session, &name).await?;
+            if let Sender::Visitor { session, address } = upload.sender {
+                check_visitor(app, address, session, &name).await?;
             }
-            self.name = Some(name);
+            upload.name = Some(name);
         }
         let (source, bytes) = source_hash(&permit, bytes).await?;
-        let state = match known {
-            Some(state) => state,
-            None => self.process_and_store(&mut permit, bytes, source).await?,
-        };
-        if state.source != source || state.by != self.by {
-            return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
+        match known {
+            Some(state) => (source, state),
+            None => (source, Box::pin(upload.process_and_store(&mut permit, bytes, source)).await?),
         }
-        Ok(Json(attachment_urls::for_client(self.session, &state.attachment, cluster::shard::now_ms()).into()))
+    };
+    if state.source != source || state.by != upload.by {
+        return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
     }
-
-    /// Processes the file and stores it in the shard. Returns its state there.
-    async fn process_and_store(
-        &self,
-        permit: &mut UploadPermit<'_>,
-        bytes: Vec<u8>,
-        source: TokenHash,
-    ) -> Result<AttachmentState, Problem> {
-        let started = Instant::now();
-        let (prepared, _turn) = self.prepare(permit, bytes).await?;
-        let Prepared { name, media, bytes, width, height, thumbnail } = prepared;
-        let (sha256, bytes) = with_hash(bytes).await?;
-        self.put(Variant::Whole, &bytes).await?;
-        self.put(Variant::Thumbnail, &thumbnail).await?;
-        let attachment = Attachment {
-            id: self.id,
-            name,
-            media,
-            bytes: bytes.len() as u64,
-            width,
-            height,
-            thumbnail: thumbnail.len() as u32,
-            secret: UrlSecret(random_id()?),
-        };
-        let (session, by) = (self.session, self.by);
-        self.propose(Command::AttachmentDone { session, by, attachment, source, sha256 }).await?;
-        metrics::counter!("chat_attachments_kept_total").increment(1);
-        metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
-        // If the upload was retried in the meantime, this returns the attachment that finished first.
-        find_attachment(self.app, session, self.id, None)
-            .await?
-            .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
-    }
-
-    /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the
-    /// encoder.
-    async fn prepare<'r>(
-        &self,
-        permit: &mut UploadPermit<'r>,
-        bytes: Vec<u8>,
-    ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
-        let name = self.name.clone().unwrap_or_else(|| name::clean(""));
-        if picture::is_picture(&bytes) {
-            let owner = (self.site, if let Party::Agent(agent) = self.by { Some(agent) } else { None });
-            let reencode = move || cpu_time::measure(owner, || picture::reencode(name, bytes));
-            let image = permit.encode(self.site, reencode).await?;
-            return Ok((image, permit.turn().await?));
-        }
-        let turn = permit.turn().await?;
-        Ok((in_background(move || picture::as_file(name, bytes)).await?, turn))
-    }
-
-    /// Stores the file in chunks, so that it never delays the shard's messages for long.
-    async fn put(&self, variant: Variant, bytes: &[u8]) -> Result<(), Problem> {
-        for (number, chunk) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
-            let (session, attachment, by) = (self.session, self.id, self.by);
-            let bytes = SecretBytes(chunk.to_vec());
-            let started = Instant::now();
-            self.propose(Command::AttachmentChunk { session, attachment, by, variant, number, bytes }).await?;
-            tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
-        }
-        Ok(())
-    }
-
-    /// Retries the command until the shard accepts or refuses it. Every command here is idempotent.
-    async fn propose(&self, command: Command) -> Result<(), Problem> {
-        let shard = self.app.cluster.router.shard_of(Target::Session(self.session));
-        let until = Instant::now() + STORE_TIMEOUT;
-        loop {
-            match call_shard(self.app, shard, ShardCall::Propose(command.clone())).await {
-                ShardReply::Refused(Refused::AttachmentInvalid) => {
-                    return Err(Problem::conflict("another file is being uploaded with this idempotency key")
-                        .of_kind("key-reused"));
-                }
-                ShardReply::Done => return Ok(()),
-                other @ ShardReply::Refused(_) => return done(other).map(drop),
-                other if Instant::now() > until => return done(other).map(drop),
-                _ => tokio::time::sleep(PAUSE).await,
-            }
-        }
-    }
-}
-
-fn too_large() -> Problem {
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a file must have at most {ATTACHMENT_BYTES_MAX} bytes"))
-}
-
-fn check_size(file: &[u8]) -> Result<(), Problem> {
-    match file.len() {
-        0 => Err(Problem::bad_request("the file is empty: send its bytes as the body, or a form with the file")),
-        len if len > ATTACHMENT_BYTES_MAX => Err(too_large()),
-        _ => Ok(()),
-    }
-}
-
-/// Reads the whole body, up to the size limit of a file and its form.
-async fn read(request: &HttpRequest, body: web::Payload, permit: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
-    let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
-    let reading = read_body(request, body, bytes_max, |bytes| permit.reserve_bytes(bytes as u32));
-    let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_TIMEOUT.as_secs()));
-    tokio::time::timeout(BODY_TIMEOUT, reading).await.map_err(late)??.ok_or_else(too_large)
-}
-
-/// Hashes a file as it was uploaded. The permit limits the number of threads.
-async fn source_hash(permit: &UploadPermit<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
-    let _turn = permit.turn().await?;
-    with_hash(bytes).await
-}
-
-/// Returns the file with its SHA-256 hash.
-async fn with_hash(bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
-    in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
-}
-
-/// Processing a large file takes milliseconds, which must not block the sockets of an HTTP thread.
-async fn in_background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
-    background::run(work).await.ok_or_else(|| Problem::unavailable("the file could not be processed: try again"))
+    Ok(Json(attachment_urls::for_client(upload.session, &state.attachment, cluster::shard::now_ms()).into()))
 }

@@ -14,6 +14,7 @@ use channels::inbound::Outcome;
 use channels::outbound::{Piece, Step, next_step};
 use channels::{Body, Failure, LeftOut, Media, OutboundFile, Part, held, inbound};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
+use chat::limits::ATTACHMENT_BYTES_MAX;
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::{Shard, now_ms};
 use node_base::isolation;
@@ -191,6 +192,11 @@ impl Worker {
         let (client, part) = (account.client(&host), |body| new_part(self.session, &queued_send, body));
         let mut id = match piece {
             Piece::Text { text, choices } => client.send(to, &part(Body::Text { text, choices })).await?,
+            // A file is in memory while it is sent to the platform.
+            Piece::File(file) if file.bytes > ATTACHMENT_BYTES_MAX => {
+                let detail = format!("a file for a channel must not exceed {} MiB", ATTACHMENT_BYTES_MAX >> 20);
+                return Err(Failure::Refused(FailureReason::Unsupported, detail));
+            }
             Piece::File(file) => {
                 let bytes =
                     read_file(&self.app, self.session, &file).await.map_err(|problem| match problem.status {

@@ -44,6 +44,8 @@ pub async fn watch(weak: Weak<ClusterNode>) {
             let DiskSpace { free_bytes, bytes } = space;
             node.set_disk(Disk { bytes, free_bytes, reserved_bytes: bytes / 100 * percent });
         }
+        metrics::gauge!("chat_disk_free_bytes").set(space.free_bytes as f64);
+        metrics::gauge!("chat_disk_size_bytes").set(space.bytes as f64);
         let full = is_below(space, percent).then_some(Warning::DiskSpace { free_bytes: space.free_bytes });
         warnings::update(
             full,

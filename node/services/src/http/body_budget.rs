@@ -29,6 +29,11 @@ use std::time::{Duration, Instant};
 
 /// The maximum pause within a body.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// The maximum pause within an upload, and the time limit for all of it.
+const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(30);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// An upload that holds more gets only the time of other bodies while more than half of the node's budget is used.
+const SLOW_UPLOAD_BYTES_MAX: usize = 1 << 20;
 /// Bodies up to this size pass even when the budget is used up, so that a flood does not stop logins and chat messages.
 const SMALL_BYTES_MAX: usize = 8 << 10;
 
@@ -89,6 +94,22 @@ impl BodyBudget {
         of_address <= address_max && fits_share(of_site, total, node_max)
     }
 
+    fn is_over_half(&self, sender: Sender) -> bool {
+        self.0.lock().get(&(sender, Holder::Node)).is_some_and(|used| *used > sender.bytes_max().0 / 2)
+    }
+
+    /// The time limit of a whole body, its longest pause, and the error for a late one. `upload_bytes` is what the body
+    /// holds if it is an upload.
+    fn deadlines(&self, sender: Sender, upload_bytes: Option<usize>) -> (Duration, Duration, ErrorCode) {
+        match upload_bytes {
+            None => (sender.body_timeout(), PAUSE_MAX, sender.timeout_code()),
+            Some(bytes) if bytes > SLOW_UPLOAD_BYTES_MAX && self.is_over_half(sender) => {
+                (sender.body_timeout(), UPLOAD_PAUSE_MAX, ErrorCode::Overloaded)
+            }
+            Some(_) => (UPLOAD_TIMEOUT, UPLOAD_PAUSE_MAX, sender.timeout_code()),
+        }
+    }
+
     fn release(&self, sender: Sender, (network, site): Source, bytes: usize) {
         let mut used = self.0.lock();
         let holders = [Some(Holder::Node), network.map(Holder::Network), site.map(Holder::Site)];
@@ -131,6 +152,8 @@ pub async fn limit_body<B: MessageBody + 'static>(
         sender: Cell::new(Sender::Anonymous),
         site: Cell::new(None),
         bytes: Cell::new(0),
+        held: Cell::new(0),
+        is_upload: Cell::new(false),
         refusal: Cell::new(None),
     });
     let payload = Box::pin(metered(request.take_payload(), charge.clone()));
@@ -176,6 +199,20 @@ pub fn set_sender(request: &HttpRequest, sender: Sender, site: Option<SiteId>) {
     }
 }
 
+/// Gives the body the time of an upload, which may be slow as long as it makes progress.
+pub(crate) fn begin_upload(request: &HttpRequest) {
+    if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>() {
+        charge.is_upload.set(true);
+    }
+}
+
+/// Returns bytes of the body to the budget, because they are no longer in memory.
+pub(crate) fn release(request: &HttpRequest, bytes: usize) {
+    if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>() {
+        charge.release(bytes);
+    }
+}
+
 /// Keeps a request charged, and so its connection open, until a long response has ended.
 struct ChargedBody {
     body: BoxBody,
@@ -201,19 +238,31 @@ struct BudgetReservation {
     network: Option<IpAddr>,
     sender: Cell<Sender>,
     site: Cell<Option<SiteId>>,
+    /// The bytes that have arrived, and those of them that are still in memory.
     bytes: Cell<usize>,
+    held: Cell<usize>,
+    is_upload: Cell<bool>,
     refusal: Cell<Option<ErrorInfo<'static>>>,
 }
 
 impl BudgetReservation {
     fn add(&self, part: Bytes) -> Result<Bytes, PayloadError> {
         self.bytes.set(self.bytes.get() + part.len());
+        self.held.set(self.held.get() + part.len());
         if self.app.bodies.add(self.sender.get(), (self.network, self.site.get()), part.len())
             || self.bytes.get() <= SMALL_BYTES_MAX
         {
             return Ok(part);
         }
         Err(self.refuse(ErrorCode::Overloaded, "too many request bodies are being uploaded: try again in a moment"))
+    }
+
+    fn release(&self, bytes: usize) {
+        let bytes = bytes.min(self.held.get());
+        if bytes > 0 {
+            self.held.set(self.held.get() - bytes);
+            self.app.bodies.release(self.sender.get(), (self.network, self.site.get()), bytes);
+        }
     }
 
     fn refuse(&self, code: ErrorCode, message: &'static str) -> PayloadError {
@@ -225,9 +274,7 @@ impl BudgetReservation {
 
 impl Drop for BudgetReservation {
     fn drop(&mut self) {
-        if self.bytes.get() > 0 {
-            self.app.bodies.release(self.sender.get(), (self.network, self.site.get()), self.bytes.get());
-        }
+        self.release(self.held.get());
     }
 }
 
@@ -239,13 +286,13 @@ fn metered(payload: Payload, charge: Rc<BudgetReservation>) -> impl Stream<Item 
             // them.
             tokio::task::yield_now().await;
         }
-        let sender = charge.sender.get();
-        let (timeout, code) = match charge.open.is_short_of_time() {
-            true => (SHORT_TIMEOUT, ErrorCode::Overloaded),
-            false => (sender.body_timeout(), sender.timeout_code()),
+        let upload_bytes = charge.is_upload.get().then_some(charge.held.get());
+        let (timeout, pause_max, code) = match charge.open.is_short_of_time() {
+            true => (SHORT_TIMEOUT, PAUSE_MAX, ErrorCode::Overloaded),
+            false => charge.app.bodies.deadlines(charge.sender.get(), upload_bytes),
         };
         let left = timeout.saturating_sub(started.elapsed());
-        let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
+        let part = match tokio::time::timeout(left.min(pause_max), payload.next()).await {
             Ok(part) => part?.and_then(|part| charge.add(part)),
             Err(_) => Err(charge.refuse(code, "timed out waiting for the request body: send the request again")),
         };
@@ -276,6 +323,19 @@ mod tests {
             budget.release(sender, (network, None), bytes);
         }
         assert!(budget.0.lock().is_empty());
+    }
+
+    #[test]
+    fn slow_upload_has_an_hour_unless_it_holds_scarce_memory() {
+        let budget = BodyBudget::default();
+        let seconds = |upload_bytes| {
+            let (timeout, pause_max, _) = budget.deadlines(Sender::Visitor, upload_bytes);
+            (timeout.as_secs(), pause_max.as_secs())
+        };
+        let bodies = [None, Some(256 << 10), Some(9 << 20)];
+        assert_eq!(bodies.map(seconds), [(120, 10), (3_600, 30), (3_600, 30)]);
+        assert!(budget.add(Sender::Visitor, (None, None), 97 << 20));
+        assert_eq!(bodies.map(seconds), [(120, 10), (3_600, 30), (120, 30)]);
     }
 
     #[test]

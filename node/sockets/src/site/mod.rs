@@ -3,6 +3,7 @@
 pub mod blocklist;
 pub mod business_hours;
 pub mod desk;
+pub mod disk_guard;
 pub mod hours;
 pub mod label_names;
 pub mod routing;

@@ -13,7 +13,7 @@ use node_base::peer_request::PeerRequest;
 use node_base::settings::FREE_PERCENT_MIN;
 use node_base::telemetry::warnings::is_disk_almost_full;
 use parking_lot::Mutex;
-use proto::ids::{ShardId, SiteId};
+use proto::ids::{NodeId, ShardId, SiteId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -35,6 +35,8 @@ pub struct StorageQuotas {
     measured: Mutex<Usage>,
     /// The last result for every shard, from whichever node led it.
     shards: Mutex<BTreeMap<ShardId, BTreeMap<SiteId, u64>>>,
+    /// The other nodes whose disks are almost full.
+    pub(super) full_peers: Mutex<Vec<NodeId>>,
 }
 
 impl StorageQuotas {
@@ -48,7 +50,7 @@ impl StorageQuotas {
     }
 }
 
-/// Checks that there is room for a new visitor or an upload.
+/// Checks that there is room for a new visitor.
 /// # Errors
 /// 507 with the reason.
 pub fn check_room(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Problem> {
@@ -58,10 +60,10 @@ pub fn check_room(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Pro
 
 /// # Errors
 /// 507: this node's disk is almost full.
-pub fn check_disk(hub: &Hub) -> Result<(), Problem> {
+pub(super) fn check_disk(hub: &Hub) -> Result<(), Problem> {
     if is_disk_almost_full() {
         let counted = hub.rate_limits.exceeded(FREE_PERCENT_MIN, RETRY_AFTER);
-        counted.map_err(|_| full("the server's disk is almost full: try again later"))?;
+        counted.map_err(|_| disk_full())?;
     }
     Ok(())
 }
@@ -75,6 +77,10 @@ pub fn check_quota(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Pr
         ));
     }
     Ok(())
+}
+
+pub(super) fn disk_full() -> Problem {
+    full("the server's disk is almost full: try again later")
 }
 
 fn full(detail: &str) -> Problem {
@@ -163,4 +169,21 @@ pub struct UsageRequest;
 impl PeerRequest for UsageRequest {
     const NAME: &str = "storage_usage";
     type Response = Usage;
+}
+
+/// Requests the size of a site's files in each shard that a node leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FileBytesRequest {
+    pub site: SiteId,
+}
+
+impl PeerRequest for FileBytesRequest {
+    const NAME: &str = "file_bytes";
+    type Response = Vec<(ShardId, u64)>;
+}
+
+/// Answers a [`FileBytesRequest`]. A shard that cannot be read is left out.
+pub fn local_file_bytes(node: &ClusterNode, site: SiteId) -> Vec<(ShardId, u64)> {
+    let read = |shard: Arc<Shard>| Some((shard.id, shard.peek(|state, rows| state.file_bytes(rows, site)).ok()?));
+    node.router.led().filter_map(read).collect()
 }
