@@ -52,6 +52,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
     'retention.expire_empty_sessions',
     'retention.archive_after',
     'retention.archive_files_after',
+    'retention.file_size',
     'retention.idle_timeout',
     'retention.session_lifetime',
   ],

@@ -103,6 +103,7 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     hasBot: settings.bot,
     isEncrypted: settings.end_to_end,
     hasTriggers: settings.triggers,
+    fileBytesMax: settings.file_bytes_max,
     hasGreetingExperiments: settings.greeting_experiments,
     canChooseTeam: settings.choose_team,
     emailsReplies: settings.email_replies,

@@ -18,7 +18,7 @@ import type { Store } from './store.ts'
 import { withStoredText } from './stored-text.ts'
 import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
 import type { Connect } from './transport.ts'
-import { Uploads } from './uploads.ts'
+import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
 import { withLock } from './with-lock.ts'
 
@@ -122,7 +122,14 @@ export class Online {
       onStatus: status => this.#setStatus(status),
     })
     this.profile = new Profile(store, site, this.request)
-    this.uploads = new Uploads(() => this.#uploadTarget(), events.onChange)
+    this.uploads = new Uploads(
+      () => this.#uploadTarget(),
+      events.onChange,
+      () => {
+        const { isLoaded, fileBytesMax = FILE_BYTES_MAX } = options.siteInfo()
+        return isLoaded ? fileBytesMax : LARGE_FILE_BYTES_MAX
+      },
+    )
   }
 
   #uploadTarget() {

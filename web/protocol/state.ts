@@ -57,6 +57,8 @@ export interface ChatState {
 }
 
 export interface SiteInfo {
+  /** The size of the largest file that a visitor can upload. Older nodes do not report it. */
+  fileBytesMax?: number
   /** False until the settings have loaded. Until then, views should show the panel's header and not "closed". */
   isLoaded: boolean
   isOpen: boolean
@@ -231,10 +233,12 @@ export interface Upload {
   /** It is `waiting` because of a rate limit. */
   isLimited?: boolean
   /**
-   * `too_large`: above 10 MiB or a proxy's limit. `quota`: too many files today. `storage_full`: the site's quota or
+   * `too_large`: above the site's or a proxy's limit. `quota`: too many files today. `storage_full`: the site's quota or
    * the disk is full. `empty`: the file has no bytes.
    */
   failure: 'too_large' | 'quota' | 'storage_full' | 'empty' | 'refused' | null
+  /** The limit that a `too_large` file exceeds, if it is known. */
+  bytesMax?: number
   /** Set once the upload is `done`. */
   file: FileInfo | null
 }

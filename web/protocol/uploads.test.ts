@@ -88,6 +88,31 @@ it('other files are sent unchanged or rejected immediately', () => {
   expect(shrinkPhoto).not.toHaveBeenCalled()
 })
 
+const sized = (type: string, mib: number) =>
+  Object.defineProperty(file('a', type, 1), 'size', { value: mib * 2 ** 20 + 1 })
+
+it.each([
+  ['video/mp4', 24, 25, false, undefined],
+  ['video/mp4', 25, 25, false, 25],
+  ['image/gif', 32, 100, false, 32],
+  ['video/mp4', 10, 100, true, 10],
+  ['image/heic', 20, 25, false, undefined],
+  ['image/heic', 1, 1, false, 1],
+])(
+  '%s above %i MiB with a limit of %i MiB (encrypted: %s) exceeds %s',
+  async (type, mib, max, isEncrypted, exceeded) => {
+    vi.mocked(shrinkPhoto).mockResolvedValue(null)
+    const uploads = new Uploads(
+      () => ({ base: 'https://chat.example/', token: 't', isEncrypted }),
+      vi.fn(),
+      () => max << 20,
+    )
+    uploads.add('a', sized(type, mib))
+    const outcome = () => [sent.length, uploads.list[0]?.bytesMax]
+    await vi.waitFor(() => expect(outcome()).toEqual(exceeded ? [0, exceeded << 20] : [1, undefined]))
+  },
+)
+
 it.each([
   [413, 1, { state: 'failed', failure: 'too_large' }],
   [403, 5, { state: 'failed', failure: 'refused' }],

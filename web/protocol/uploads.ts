@@ -5,8 +5,12 @@ import type { WireFile } from './frames.ts'
 import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
 
+/** The limit of encrypted files and of older nodes. Larger photos are shrunk. */
 export const FILE_BYTES_MAX = 10 << 20
-/** The photo types that are shrunk when they exceed the limit, if the browser can decode them. */
+/** The limit of agents, and the highest that a site can set for visitors. */
+export const LARGE_FILE_BYTES_MAX = 100 << 20
+const IMAGE_BYTES_MAX = 32 << 20
+/** The photo types that are shrunk when they are large, if the browser can decode them. */
 const PHOTO = /^image\/(jpe?g|png|webp|hei[cf]|avif)$/
 const RETRY_MS = 3000
 /** Limits retries when a proxy rejects the file, or when shrink-photo.ts fails to load, as after an upgrade. */
@@ -24,6 +28,7 @@ interface ActiveUpload {
   request: XMLHttpRequest | null
   retry: ReturnType<typeof setTimeout> | undefined
   failedTries: number
+  cannotShrink?: boolean
 }
 
 /** The node and the credentials to upload with. */
@@ -39,8 +44,10 @@ export class Uploads {
   #running = new Map<string, ActiveUpload>()
   #target: () => UploadTarget | null
   #onChange: () => void
+  #bytesMax: () => number
 
-  constructor(target: () => UploadTarget | null, onChange: () => void) {
+  constructor(target: () => UploadTarget | null, onChange: () => void, bytesMax = () => FILE_BYTES_MAX) {
+    this.#bytesMax = bytesMax
     this.#target = target
     this.#onChange = onChange
   }
@@ -50,8 +57,7 @@ export class Uploads {
   }
 
   add(key: string, file: File): void {
-    const isTooLarge = file.size > FILE_BYTES_MAX && !PHOTO.test(file.type)
-    const failure = isTooLarge ? 'too_large' : file.size === 0 ? 'empty' : null
+    const failure = file.size === 0 ? 'empty' : null
     const state = failure ? 'failed' : 'uploading'
     const view: MutableUpload = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
     this.#running.set(key, { source: file, view, sent: null, request: null, retry: undefined, failedTries: 0 })
@@ -84,8 +90,17 @@ export class Uploads {
     if (!upload) return
     clearTimeout(upload.retry)
     const { view, source } = upload
-    if (source.size > FILE_BYTES_MAX) return void this.#shrink(upload)
     const target = this.#target()
+    const ofKind = target?.isEncrypted ? FILE_BYTES_MAX : source.type.startsWith('image/') ? IMAGE_BYTES_MAX : Infinity
+    const bytesMax = Math.min(this.#bytesMax(), ofKind)
+    const photoBytesMax = Math.min(bytesMax, FILE_BYTES_MAX)
+    if (source.size > photoBytesMax && PHOTO.test(source.type) && !upload.cannotShrink) {
+      return void this.#shrink(upload, photoBytesMax)
+    }
+    if (source.size > bytesMax) {
+      Object.assign(view, { state: 'failed', failure: 'too_large', bytesMax })
+      return this.#onChange()
+    }
     view.state = target ? 'uploading' : 'waiting'
     if (!target) return
     if (target.isEncrypted && !upload.encrypted) return void this.#encrypt(upload)
@@ -119,19 +134,22 @@ export class Uploads {
   }
 
   /** Replaces the selected photo with a smaller one and continues the upload. */
-  async #shrink(upload: ActiveUpload) {
+  async #shrink(upload: ActiveUpload, bytesMax: number) {
     const { view, source } = upload
     const isWanted = () => this.#running.get(view.key) === upload
     view.state = 'uploading'
     const shrinker = await import('./shrink-photo.ts').catch(() => null)
-    const photo = await shrinker?.shrinkPhoto(source, FILE_BYTES_MAX, isWanted)
+    const photo = await shrinker?.shrinkPhoto(source, bytesMax, isWanted)
     if (!isWanted()) return
     if (photo) {
       upload.source = photo
       Object.assign(view, { name: photo.name, bytes: photo.size })
       this.#start(view.key)
     } else if (!shrinker && (!navigator.onLine || ++upload.failedTries < FAILED_TRIES_MAX)) this.#retryLater(upload)
-    else Object.assign(view, { state: 'failed', failure: 'too_large' })
+    else {
+      upload.cannotShrink = true
+      this.#start(view.key)
+    }
     this.#onChange()
   }
 

@@ -9,7 +9,7 @@ import { type AdminKey, useWords } from '../words.ts'
 import { activeSwitches, availableSwitches, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
 import { StorageUse } from './storage-use.tsx'
 
-type Settings = Expiry & SiteResponse<'SettingsView', Days | 'archive_files_after_hours'>
+type Settings = Expiry & SiteResponse<'SettingsView', Days | 'archive_files_after_hours' | 'file_mib_max'>
 
 type Days = 'archive_after_days' | 'login_idle_days' | 'login_max_days'
 const DAYS_MAX = 36_500
@@ -59,6 +59,7 @@ function Form({ settings }: { settings: Settings }) {
       ...Object.fromEntries(switches.map(name => [name, value[name]])),
       archive_after_days,
       archive_files_after_hours,
+      file_mib_max: value.file_mib_max,
       login_idle_days,
       login_max_days,
     })
@@ -113,6 +114,18 @@ function Form({ settings }: { settings: Settings }) {
         value={value.archive_files_after_hours === null ? '' : String(value.archive_files_after_hours)}
         onText={hours => change({ archive_files_after_hours: hours === '' ? null : Number(hours) })}
       />
+      {value.file_mib_max !== undefined && (
+        <TextField
+          label={t('retention.file_size')}
+          hint={t('retention.file_size_hint')}
+          type="number"
+          required
+          min={1}
+          max={100}
+          value={String(value.file_mib_max)}
+          onText={mib => change({ file_mib_max: Number(mib) })}
+        />
+      )}
     </SaveForm>
   )
 }

@@ -6,15 +6,22 @@ type Storage = SiteResponse<'StorageView'>
 
 const MIB = 1 << 20
 
-/** Shows how much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
+const inMib = (bytes: number) => Math.round((10 * bytes) / MIB) / 10
+
+/** Shows the size of the site's files, and how much of its storage quota it uses if it has one. */
 export function StorageUse() {
   const t = useWords()
-  const { used_bytes: used = null, quota_bytes: quota } = useResource<Storage>('storage').value ?? {}
-  if (!quota || used === null) return null
-  const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
+  const storage = useResource<Storage>('storage').value
+  const { used_bytes: used = null, file_bytes: files = null, quota_bytes: quota } = storage ?? {}
   return (
-    <p class="description">
-      {t('retention.storage', sizes)} {used >= quota && <b class="hint error">{t('retention.storage_full')}</b>}
-    </p>
+    <>
+      {files !== null && <p class="description">{t('retention.files', { used: inMib(files) })}</p>}
+      {!!quota && used !== null && (
+        <p class="description">
+          {t('retention.storage', { used: inMib(used), quota: Math.round(quota / MIB) })}{' '}
+          {used >= quota && <b class="hint error">{t('retention.storage_full')}</b>}
+        </p>
+      )}
+    </>
   )
 }

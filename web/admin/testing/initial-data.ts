@@ -252,7 +252,7 @@ export const initialData = () => ({
       entry(4, 'told', 'POST', '/v1/agents/login', { who: 'agent:a2', status: 200 }),
     ],
   },
-  storage: { used_bytes: 107_000_000, quota_bytes: 100 << 20 },
+  storage: { used_bytes: 107_000_000, file_bytes: 81_000_000, quota_bytes: 100 << 20 },
   settings: {
     retention_days: 365,
     expire_conversation_attributes: false,
@@ -261,6 +261,7 @@ export const initialData = () => ({
     expire_inactive_customers: false,
     archive_after_days: 0,
     archive_files_after_hours: null,
+    file_mib_max: 25,
     login_idle_days: 30,
     login_max_days: 365,
     keep_logins_of_removed_keys: false,

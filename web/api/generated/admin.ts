@@ -710,6 +710,7 @@ export interface components {
         };
         StorageCipher: "aes" | "sm4";
         StorageView: {
+            file_bytes?: number | null;
             quota_bytes?: number | null;
             used_bytes?: number | null;
         };

@@ -1499,6 +1499,7 @@ export interface components {
             readonly expire_empty_sessions?: boolean | null;
             readonly expire_form_answers?: boolean | null;
             readonly expire_inactive_customers?: boolean | null;
+            readonly file_mib_max?: number | null;
             readonly identity?: components["schemas"]["Identity"] | null;
             readonly keep_logins_of_removed_keys?: boolean | null;
             readonly login_idle_days?: number | null;
@@ -1512,6 +1513,7 @@ export interface components {
             readonly expire_empty_sessions?: boolean | null;
             readonly expire_form_answers?: boolean | null;
             readonly expire_inactive_customers?: boolean | null;
+            readonly file_mib_max?: number | null;
             readonly identity: components["schemas"]["Identity"];
             readonly identity_keys: readonly string[];
             readonly keep_logins_of_removed_keys: boolean;
@@ -1627,6 +1629,7 @@ export interface components {
         };
         readonly Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook" | "plugin";
         readonly StorageView: {
+            readonly file_bytes?: number | null;
             readonly quota_bytes?: number | null;
             readonly used_bytes?: number | null;
         };
@@ -1872,6 +1875,7 @@ export interface components {
             readonly email_replies: boolean;
             readonly email_transcripts: boolean;
             readonly end_to_end?: boolean;
+            readonly file_bytes_max: number;
             readonly greeting_experiments: boolean;
             readonly open: boolean;
             readonly opens?: number | null;

@@ -1,6 +1,5 @@
 import { isOffline } from '../../protocol/network.ts'
 import type { Upload } from '../../protocol/state.ts'
-import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
 import { file, image } from '../../ui/action-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -10,7 +9,7 @@ import { sanitizeName } from '../../ui/text.ts'
 import type { Conversation } from '../desk/conversation.ts'
 
 const FAILURE_TEXTS: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
-  too_large: 'file.big',
+  too_large: 'file.big_proxy',
   quota: 'file.quota',
   storage_full: 'file.storage_full',
   empty: 'file.empty',
@@ -32,7 +31,6 @@ export function Uploads(props: {
       {props.uploads.map(upload => {
         const name = sanitizeName(upload.name)
         const preview = props.previews.get(upload.key)
-        const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
         return (
           <li key={upload.key} class={upload.failure ? 'has-error' : ''}>
             {preview ? <img src={preview} alt="" /> : <Icon path={IMAGE.test(name) ? image : file} size={16} />}
@@ -46,7 +44,9 @@ export function Uploads(props: {
               )}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, t.locale)}</small>}
               {upload.failure && (
-                <small role="alert">{t(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure])}</small>
+                <small role="alert">
+                  {upload.bytesMax ? t('file.big', { size: upload.bytesMax >> 20 }) : t(FAILURE_TEXTS[upload.failure])}
+                </small>
               )}
             </span>
             <button

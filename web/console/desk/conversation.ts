@@ -18,7 +18,7 @@ import type { SendRequest } from '../../protocol/session.ts'
 import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { withStoredText } from '../../protocol/stored-text.ts'
-import { Uploads } from '../../protocol/uploads.ts'
+import { LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
@@ -127,7 +127,8 @@ export class Conversation extends Observable<ConversationState> {
             token: options.api.token,
             path: `conversations/${session}/attachments`,
           }
-    const createUploads = () => new Uploads(target, () => this.#changed())
+    const bytesMax = () => LARGE_FILE_BYTES_MAX
+    const createUploads = () => new Uploads(target, () => this.#changed(), bytesMax)
     this.#uploads = { reply: createUploads(), note: createUploads() }
     // Messages that an earlier page left unsent are older, so they are loaded before anything is sent.
     const identity = { visitor: options.me, session, token: '' }

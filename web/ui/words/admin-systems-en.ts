@@ -118,6 +118,9 @@ export const adminSystemsEn = {
   'retention.idle_timeout': 'Sign out inactive teammates after (days)',
   'retention.session_lifetime': 'Require teammates to sign in again after (days)',
   'retention.no_limit_hint': 'Enter 0 for no limit.',
+  'retention.file_size': 'Maximum file size for visitors (MiB)',
+  'retention.file_size_hint': 'From 1 to 100. Agents can always send files of up to 100 MiB.',
+  'retention.files': 'The files of this site use {used} MiB.',
   'retention.storage': 'This site uses {used} MiB of its {quota} MiB storage quota.',
   'retention.storage_full':
     'Storage is full, so new visitors and uploads are blocked. Shorten the retention period, or ask your operator for a larger quota.',

@@ -101,7 +101,7 @@ export const ar: Words = {
   'file.waiting': 'سيُستأنف عند عودة الاتصال',
   'file.cancel': 'إلغاء {name}',
   'file.remove': 'إزالة {name}',
-  'file.big': 'حجم الملف أكبر من 10 ميغابايت',
+  'file.big': 'حجم الملف أكبر من {size} ميغابايت',
   'file.big_proxy': 'الملف كبير جدًا',
   'file.quota': 'بلغت حد الرفع اليومي. حاول غدًا',
   'file.limited': 'عمليات رفع كثيرة. سنعيد المحاولة قريبًا',

@@ -89,7 +89,7 @@ export const de: Words = {
   'file.waiting': 'Wird fortgesetzt, sobald Sie wieder online sind',
   'file.cancel': '{name} abbrechen',
   'file.remove': '{name} entfernen',
-  'file.big': 'Die Datei ist größer als 10 MB',
+  'file.big': 'Die Datei ist größer als {size} MB',
   'file.big_proxy': 'Die Datei ist zu groß',
   'file.quota': 'Tageslimit für Uploads erreicht. Versuchen Sie es morgen erneut',
   'file.limited': 'Zu viele Uploads. Neuer Versuch in Kürze',

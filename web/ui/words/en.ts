@@ -89,7 +89,7 @@ export const en = {
   'file.waiting': "Will resume when you're back online",
   'file.cancel': 'Cancel {name}',
   'file.remove': 'Remove {name}',
-  'file.big': 'File is larger than 10 MB',
+  'file.big': 'File is larger than {size} MB',
   'file.big_proxy': 'File is too large',
   'file.quota': 'Daily upload limit reached. Try again tomorrow',
   'file.limited': 'Too many uploads. Retrying shortly',

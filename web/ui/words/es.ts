@@ -89,7 +89,7 @@ export const es: Words = {
   'file.waiting': 'Continuará cuando vuelvas a tener conexión',
   'file.cancel': 'Cancelar {name}',
   'file.remove': 'Quitar {name}',
-  'file.big': 'El archivo supera los 10 MB',
+  'file.big': 'El archivo supera los {size} MB',
   'file.big_proxy': 'El archivo es demasiado grande',
   'file.quota': 'Alcanzaste el límite diario de archivos. Inténtalo mañana',
   'file.limited': 'Demasiados archivos. Se reintentará en breve',

@@ -89,7 +89,7 @@ export const fr: Words = {
   'file.waiting': 'Reprendra au retour de la connexion',
   'file.cancel': 'Annuler {name}',
   'file.remove': 'Retirer {name}',
-  'file.big': 'Le fichier dépasse 10\u00a0Mo',
+  'file.big': 'Le fichier dépasse {size}\u00a0Mo',
   'file.big_proxy': 'Le fichier est trop volumineux',
   'file.quota': 'Limite d’envoi quotidienne atteinte. Réessayez demain',
   'file.limited': 'Trop d’envois. Nouvel essai dans un instant',

@@ -89,7 +89,7 @@ export const ja: Words = {
   'file.waiting': '接続が戻り次第再開します',
   'file.cancel': '{name}をキャンセル',
   'file.remove': '{name}を削除',
-  'file.big': 'ファイルが10 MBを超えています',
+  'file.big': 'ファイルが{size} MBを超えています',
   'file.big_proxy': 'ファイルが大きすぎます',
   'file.quota': '本日のアップロード上限に達しました。明日お試しください',
   'file.limited': 'アップロードが集中しています。まもなく再試行します',

@@ -89,7 +89,7 @@ export const ko: Words = {
   'file.waiting': '연결되면 이어서 업로드합니다',
   'file.cancel': '{name} 취소',
   'file.remove': '{name} 삭제',
-  'file.big': '파일이 10MB를 초과합니다',
+  'file.big': '파일이 {size}MB를 초과합니다',
   'file.big_proxy': '파일이 너무 큽니다',
   'file.quota': '오늘의 업로드 한도에 도달했습니다. 내일 다시 시도해 주세요',
   'file.limited': '업로드가 너무 많습니다. 잠시 후 다시 시도합니다',

@@ -92,7 +92,7 @@ export const pt: Words = {
   'file.waiting': 'Continuará quando a conexão voltar',
   'file.cancel': 'Cancelar {name}',
   'file.remove': 'Remover {name}',
-  'file.big': 'O arquivo tem mais de 10 MB',
+  'file.big': 'O arquivo tem mais de {size} MB',
   'file.big_proxy': 'O arquivo é muito grande',
   'file.quota': 'Limite diário de envios atingido. Tente amanhã',
   'file.limited': 'Muitos envios. Nova tentativa em instantes',

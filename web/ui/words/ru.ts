@@ -99,7 +99,7 @@ export const ru: Words = {
   'file.waiting': 'Продолжим, когда появится связь',
   'file.cancel': 'Отменить {name}',
   'file.remove': 'Убрать {name}',
-  'file.big': 'Файл больше 10 МБ',
+  'file.big': 'Файл больше {size} МБ',
   'file.big_proxy': 'Файл слишком большой',
   'file.quota': 'Дневной лимит загрузок исчерпан. Попробуйте завтра',
   'file.limited': 'Слишком много загрузок. Скоро повторим',

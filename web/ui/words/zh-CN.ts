@@ -88,7 +88,7 @@ export const zhCN: Words = {
   'file.waiting': '网络恢复后继续上传',
   'file.cancel': '取消上传 {name}',
   'file.remove': '移除 {name}',
-  'file.big': '文件超过 10 MB',
+  'file.big': '文件超过 {size} MB',
   'file.big_proxy': '文件过大',
   'file.quota': '今日上传已达上限，请明天再试',
   'file.limited': '上传过于频繁，稍后自动重试',

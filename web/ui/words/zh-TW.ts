@@ -89,7 +89,7 @@ export const zhTW: Words = {
   'file.waiting': '恢復連線後會繼續上傳',
   'file.cancel': '取消上傳 {name}',
   'file.remove': '移除 {name}',
-  'file.big': '檔案超過 10 MB',
+  'file.big': '檔案超過 {size} MB',
   'file.big_proxy': '檔案過大',
   'file.quota': '已達今日上傳上限，請明天再試',
   'file.limited': '上傳過於頻繁，稍後會自動重試',

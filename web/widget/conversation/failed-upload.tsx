@@ -1,6 +1,5 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { Upload } from '../../protocol/state.ts'
-import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
 import { FileLabel } from '../../ui/file-view.tsx'
 import { fileSize } from '../../ui/sizes.ts'
 import { sanitizeName } from '../../ui/text.ts'
@@ -8,7 +7,7 @@ import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
 
 const FAILURE_TEXTS: Record<NonNullable<Upload['failure']>, Key> = {
-  too_large: 'file.big',
+  too_large: 'file.big_proxy',
   quota: 'file.quota',
   storage_full: 'file.storage_full',
   empty: 'file.empty',
@@ -20,7 +19,6 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
   const t = useTranslator()
   const discard = () => chat.cancelUpload(upload.key)
   const name = sanitizeName(upload.name)
-  const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
   return (
     <li class="message me is-first is-last">
       <div class="message-row">
@@ -31,7 +29,9 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
         </div>
       </div>
       <p class="message-status has-error" role="alert">
-        {t(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure ?? 'refused'])}
+        {upload.bytesMax
+          ? t('file.big', { size: upload.bytesMax >> 20 })
+          : t(FAILURE_TEXTS[upload.failure ?? 'refused'])}
         <button
           type="button"
           onClick={() => {

@@ -497,7 +497,16 @@ export const states: Record<string, (locale: string) => PreviewState> = {
           { agent: who },
         ),
       ],
-      { uploads: [upload('tent unboxing 4K.mov', { bytes: 214_000_000, state: 'failed', failure: 'too_large' })] },
+      {
+        uploads: [
+          upload('tent unboxing 4K.mov', {
+            bytes: 214_000_000,
+            bytesMax: 25 << 20,
+            state: 'failed',
+            failure: 'too_large',
+          }),
+        ],
+      },
       { agent: who },
     )
   },
