@@ -226,6 +226,10 @@ api-test: build ## ask one node whatever its OpenAPI document allows and does no
 s3: build-tests ## back up to an S3-compatible store and restore from it, and move old conversations there; the store is moto, from PyPI
 	@$(ROCKSDB_ENV) EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/s3.sh cargo nextest run $(TEST_FLAGS) -E 'test(s3_compatible_store)' --no-capture $(ARGS)
 
+.PHONY: files-test
+files-test: build-tests ## upload eight files of 100 MiB while the leader is killed, and archive and back up to SeaweedFS (needs micromamba)
+	@scripts/seaweedfs.sh env $(NEXTEST) --run-ignored all --test-threads 1 -E 'test(/^rest_api::large_files::|s3_compatible_store/)' $(ARGS)
+
 # The encoder does not link RocksDB, so its targets can build it alone.
 ENCODER_FLAGS := --release --locked -p encoder
 ENCODER_CACHE := $(EVERDESK_CACHE)/encoder

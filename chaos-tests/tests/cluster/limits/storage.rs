@@ -45,3 +45,17 @@ async fn almost_full_disk_rejects_new_visitors_and_files() -> anyhow::Result<()>
     set(&cluster, "disk_free_percent_min", "0").await?;
     new_visitor_gets(&cluster, 200).await.map(drop)
 }
+
+#[tokio::test]
+async fn almost_full_disk_rejects_files_without_rate_limits() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    set(&cluster, "rate_limits", "off").await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    set(&cluster, "disk_free_percent_min", "100").await?;
+    let refused = wait::until("uploads are refused", DEFAULT_TIMEOUT, async || {
+        upload(&cluster, &new.token, 10).await.ok().filter(|response| response.status == 507)
+    });
+    ensure!(refused.await?.text().contains("disk"));
+    visitor.client.send(new.session, "still here").await?;
+    Ok(())
+}

@@ -319,8 +319,6 @@ async fn files_are_private_to_their_session_and_site() -> anyhow::Result<()> {
     ensure!(status(&addr, &chat.ann_token, &path(AttachmentId(5))).await? == 404);
     let wrong = chat.visitor.client.send_files(session, "", vec![not_sent]).await;
     ensure!(wrong.is_err(), "a visitor cannot send what ann uploaded");
-    let large = upload(&addr, &chat.visitor_token, "/v1/attachments", "", &vec![0; (10 << 20) + 1]).await?;
-    ensure!(large.status == 413, "{}", large.text());
     ensure!(upload(&addr, &chat.visitor_token, "/v1/attachments", "", b"").await?.status == 400);
     // Send the file through the API, with a text.
     let events = format!("/v1/conversations/{session}/events");

@@ -65,6 +65,8 @@ mod widget;
 
 /// Files that are attached to messages.
 mod attachments;
+/// Files that are streamed, and archived in several objects.
+mod large_files;
 mod macros;
 mod mail;
 mod mail_tls;

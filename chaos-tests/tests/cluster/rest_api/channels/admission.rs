@@ -285,7 +285,7 @@ async fn set(inbox: &Inbox, name: &str, value: &str) -> anyhow::Result<()> {
     admin_call(&inbox.shop.cluster, "PUT", &path, &json!({ "value": value })).await.map(drop)
 }
 
-/// Makes the disk count as almost full, until `rate_limits` is turned off.
+/// Makes the disk count as almost full.
 async fn fill_disk(inbox: &Inbox) -> anyhow::Result<()> {
     let visitor = inbox.shop.visitor().await?;
     set(inbox, "disk_free_percent_min", "100").await?;
@@ -295,6 +295,17 @@ async fn fill_disk(inbox: &Inbox) -> anyhow::Result<()> {
         (status == 507).then_some(())
     };
     wait::until("uploads are refused", DEFAULT_TIMEOUT, is_full).await
+}
+
+async fn free_disk(inbox: &Inbox) -> anyhow::Result<()> {
+    set(inbox, "rate_limits", "off").await?;
+    set(inbox, "disk_free_percent_min", "0").await?;
+    let visitor = inbox.shop.visitor().await?;
+    let has_room = async || {
+        let status = upload_status(&inbox.shop.cluster, &visitor.created.token, "a.txt").await.ok()?;
+        (status == 200).then_some(())
+    };
+    wait::until("uploads are accepted", DEFAULT_TIMEOUT, has_room).await
 }
 
 async fn set_send_limits(inbox: &Inbox, value: &str) -> anyhow::Result<()> {
@@ -324,7 +335,8 @@ async fn turn_on(inbox: &Inbox, rule: Rule) -> anyhow::Result<()> {
 async fn turn_off(inbox: &Inbox, rule: Rule) -> anyhow::Result<()> {
     match rule {
         Rule::Filter | Rule::FailingFilter => inbox.shop.delete("/v1/plugins/card-filter").await,
-        Rule::Rate | Rule::LowDisk => {
+        Rule::LowDisk => Box::pin(free_disk(inbox)).await,
+        Rule::Rate => {
             set(inbox, "rate_limits", "off").await?;
             set_send_limits(inbox, "1000").await
         }
@@ -385,7 +397,7 @@ async fn files_wait_for_disk_space_and_stay_erased_when_redelivered() -> anyhow:
     inbox.wait_for_account(Kind::Api, |account| account["error"]["detail"].to_string().contains("disk")).await?;
     user.has_written(&[""; 0]).await?;
 
-    set(&inbox, "rate_limits", "off").await?;
+    Box::pin(free_disk(&inbox)).await?;
     user.has_written(&["image/png"]).await?;
     let sender = session_of(&post_email(&inbox, &with_file).await?)?;
     let away = format!("Auto-Submitted: auto-replied\r\n{}", email(1, 2, "Away", "Back on Monday"));

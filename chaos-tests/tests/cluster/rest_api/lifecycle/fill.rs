@@ -50,6 +50,8 @@ impl Filled {
         let cluster = Cluster::start_with(1, &[&NODE_ARGS[..], &mail, &tuning, flags].concat()).await?;
         admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
         let (shop, platform) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
+        // The tests decide when files leave the nodes.
+        shop.put("/v1/settings", json!({ "archive_files_after_hours": null })).await?;
         let (visitors, reads, retry, undelivered) = Default::default();
         let mut filled = Filled { shop, visitors, reads, retry, undelivered, receiver, platform, smtp };
         Box::pin(filled.settings()).await?;
