@@ -172,9 +172,9 @@ def test_uploads_and_the_addresses_of_visitors_pass_the_ingress():
     objects = render(ingress={"enabled": True})
     (ingress,) = of_kind(objects, "Ingress")
     limit = ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/proxy-body-size"]
-    limits = (CHART.parents[2] / "node/services/src/email/inbound_slots.rs").read_text()
-    (upload,) = re.findall(r"INBOUND_BYTES_MAX: usize = (\d+) << 20", limits)
-    assert limit == f"{int(upload) + 1}m", f"{limit} for e-mails of {upload} MiB"
+    limits = (CHART.parents[2] / "proto/src/model/attachment.rs").read_text()
+    (upload,) = re.findall(r"LARGE_FILE_BYTES_MAX: u64 = (\d+) << 20", limits)
+    assert limit == f"{int(upload) + 1}m", f"{limit} for files of {upload} MiB"
     assert "10.0.0.0/8" in env(objects)["EVERDESK_TRUSTED_PROXY"].split(",")
     assert "EVERDESK_TRUSTED_PROXY" not in env(render()), "without a proxy a client could say where it is"
     assert env(render(trustedProxies=["10.42.0.0/16", "fd00::/8"]))["EVERDESK_TRUSTED_PROXY"] == "10.42.0.0/16,fd00::/8"

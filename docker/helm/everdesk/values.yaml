@@ -45,11 +45,11 @@ ingress:
   className: ""
   host: chat.example.com
   tlsSecret: ""
-  # These ingress-nginx annotations allow long-lived WebSockets and inbound emails of 36 MiB. For other proxies, see docs/operate/proxies.md.
+  # These ingress-nginx annotations allow long-lived WebSockets and files of 100 MiB. For other proxies, see docs/operate/proxies.md.
   annotations:
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
-    nginx.ingress.kubernetes.io/proxy-body-size: 37m
+    nginx.ingress.kubernetes.io/proxy-body-size: 101m
 
 # An HTTPRoute for an existing Gateway, as an alternative to the Ingress.
 httpRoute:
