@@ -31,6 +31,7 @@ pub mod text;
 pub use apply::Shard;
 pub use archive::orphans::OrphanObject;
 pub use archive::read::WithObjects;
+pub use archive::references::{ObjectContent, ObjectReference, ObjectScan, objects_of_row};
 pub use archive::{ArchivablePage, ArchivableRange, Archived, archived_range, is_worth_archiving};
 pub use attachments::archived::LocalFile;
 pub use delivery::email::EmailProgress;

@@ -4,6 +4,7 @@
 
 pub(crate) mod orphans;
 pub(crate) mod read;
+pub(crate) mod references;
 
 use crate::apply::Shard;
 use crate::archive::orphans::journal_object;

@@ -3,11 +3,13 @@
 use super::attachments::{send, upload_small};
 use super::world::*;
 use crate::limits::{ARCHIVE_EVENTS_MAX, WINDOW_EVENTS};
-use crate::{ApplyError, Archived, HistoryRange, Rejection, Reply, WithObjects, archived_range, is_worth_archiving};
+use crate::{
+    ApplyError, Archived, HistoryRange, ObjectScan, Rejection, Reply, WithObjects, archived_range, is_worth_archiving,
+};
 use proto::ids::{AgentId, AttachmentId};
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
+use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange, FileObject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -412,4 +414,37 @@ fn file_of_a_note_stays_hidden_from_the_visitor_when_archived() {
     assert_eq!(archive(&mut world, &mut Objects::new(), 64), Reply::Done);
     world.checkpoint_and_evict();
     assert_eq!(hidden(&world), [true, false]);
+}
+
+#[test]
+fn restore_repeats_deletions_from_while_the_backup_ran() {
+    let mut world = with_conversation(100);
+    upload_small(&mut world, 1, 8, Party::System);
+    world.apply(send(1, Party::System, "m", "", &[8]));
+    let (file, mut objects) = (AttachmentId(8), Objects::new());
+    let bytes = world.shard.attachment(&world.rows, session(1), file).unwrap().unwrap().attachment.bytes as u32;
+    world.apply(change(ArchiveChange::BeginFile { file, objects: vec!["file".into()] }));
+    let object = FileObject { name: "file".into(), bytes, parts: vec![[1; 32]] };
+    assert_eq!(world.reply(change(ArchiveChange::FileMoved { file, objects: vec![object] })), Reply::Done);
+    let before = all(&world, &objects);
+    assert_eq!(archive(&mut world, &mut objects, 40), Reply::Done);
+    world.apply(say(1, Party::Visitor, 101, "the conversation is open in the backup"));
+    let referenced = |world: &mut World| {
+        world.checkpoint_and_evict();
+        let (mut scan, mut names) = (ObjectScan::default(), Vec::new());
+        while let Some(page) = scan.next_page(&world.rows).unwrap() {
+            names.extend(page.into_iter().map(|object| object.name));
+        }
+        names
+    };
+    assert_eq!(referenced(&mut world), ["file", "o1", "o41", "o81"]);
+    for (name, successor, left) in [
+        ("file", None, vec!["o1", "o41", "o81"]),
+        ("o41", Some(range_in_object("rest", &before[50..80])), vec!["rest", "o81"]),
+        ("o1", None, vec!["rest", "o81"]),
+        ("o81", None, vec![]),
+    ] {
+        world.shard.repeat_object_deletion(&world.rows, world.now_ms, session(1), name, successor).unwrap();
+        assert_eq!(referenced(&mut world), left, "after {name}");
+    }
 }

@@ -5,6 +5,7 @@
 //! Restoring a backup and recovering without a quorum use the same steps: the rows are read from their source, a
 //! [`ClusterBuilder`] builds a single-node cluster from them, and the cluster grows again through ordinary joins.
 
+mod archive_objects;
 mod best_replicas;
 mod new_cluster;
 mod revocations;

@@ -8,7 +8,8 @@ use anyhow::{Context, bail};
 use at_rest::MasterKeys;
 use cluster::meta::{NewClusterParams, RevokedCredentials};
 use cluster::shard::now_ms;
-use node_backup::backup::{self, BackupLocation, Manifest, Restored};
+use node_backup::archive::Archive;
+use node_backup::backup::{self, ArchiveTarget, BackupLocation, Manifest, Restored, RestoredObjects};
 use node_backup::encryption::{EncryptionSettings, KeySource};
 use node_base::util::secrets::{self, Secret};
 use serde_json::{Value, json};
@@ -30,6 +31,9 @@ pub enum BackupCommand {
         /// Store all data again, including data that is already at the location.
         #[arg(long)]
         full: bool,
+        /// Leave out archived conversations and files.
+        #[arg(long)]
+        without_archive: bool,
         /// Read at most this many MiB per second.
         #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
         rate: Option<u32>,
@@ -40,7 +44,7 @@ pub enum BackupCommand {
     List {
         place: String,
     },
-    /// Read every chunk of one backup, or of all backups, and report any damage.
+    /// Read every chunk and archive object of one backup, or of all backups, and report any damage.
     Verify {
         place: String,
         id: Option<String>,
@@ -67,6 +71,9 @@ pub enum BackupCommand {
         /// Create a copy that contacts no other system until `everdesk backup promote`. Without this flag, the cluster is live when it starts.
         #[arg(long)]
         copy: bool,
+        /// Put the archived conversations and files that this archive lacks back into it. While the original cluster runs, do not specify its archive.
+        #[arg(long, value_name = "PLACE")]
+        archive: Option<String>,
         /// Refuse a backup that is not encrypted. Only an encrypted backup proves that it was made with your master key.
         #[arg(long)]
         require_encrypted: bool,
@@ -74,6 +81,12 @@ pub enum BackupCommand {
         encryption: EncryptionSettings,
     },
     Promote(super::promote::PromoteArgs),
+}
+
+struct RestoreOptions {
+    keeps_credentials: bool,
+    is_copy: bool,
+    archive: Option<String>,
 }
 
 pub fn main(command: BackupCommand) -> anyhow::Result<()> {
@@ -85,23 +98,45 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     runtime.block_on(async {
         match command {
-            BackupCommand::Create { place, full, rate, target } => create(&target, &place, full, rate).await,
+            BackupCommand::Create { place, full, without_archive, rate, target } => {
+                create(&target, &place, full, without_archive, rate).await
+            }
             BackupCommand::List { place } => list(&place).await,
             BackupCommand::Verify { place, id, .. } => verify(&place, id.as_deref(), &masters).await,
             BackupCommand::Prune { place, keep } => prune(&place, keep as usize).await,
-            BackupCommand::Restore { place, id, data_dir, keep_credentials, copy, require_encrypted, encryption } => {
+            BackupCommand::Restore {
+                place,
+                id,
+                data_dir,
+                keep_credentials,
+                copy,
+                archive,
+                require_encrypted,
+                encryption,
+            } => {
                 let place = BackupLocation::open(&place, false)?;
                 let manifest = backup::find(&place, id.as_deref()).await?;
                 check_encrypted(&manifest, &masters, require_encrypted)?;
-                restore(place, manifest, data_dir, keep_credentials, copy, &encryption, &masters).await
+                let options = RestoreOptions { keeps_credentials: keep_credentials, is_copy: copy, archive };
+                Box::pin(restore(place, manifest, data_dir, &options, &encryption, &masters)).await
             }
             BackupCommand::Promote(args) => super::promote::main(&args),
         }
     })
 }
 
-async fn create(target: &Target, place: &str, full: bool, rate: Option<u32>) -> anyhow::Result<()> {
-    let body = json!({ "to": place, "full": full, "rate_mib_s": rate });
+async fn create(
+    target: &Target,
+    place: &str,
+    full: bool,
+    without_archive: bool,
+    rate: Option<u32>,
+) -> anyhow::Result<()> {
+    let mut body = json!({ "to": place, "full": full, "rate_mib_s": rate });
+    // Older nodes refuse this field.
+    if without_archive {
+        body["without_archive"] = true.into();
+    }
     let started = call(target, "POST", "/admin/v1/backups", Some(body))?;
     let id =
         started["id"].as_str().context("the response has no id: check that the node runs the same version")?.to_owned();
@@ -129,8 +164,15 @@ fn summary(id: &str, job: &Value) -> String {
     let number = |field: &str| job[field].as_u64().unwrap_or(0);
     let (bytes, stored) = (number("bytes") as f64 / MIB, number("bytes_stored") as f64 / MIB);
     let seconds = number("took_ms") as f64 / 1e3;
+    let archive = match (number("objects"), number("objects_omitted")) {
+        (0, 0) => String::new(),
+        (0, omitted) => format!(
+            "\n{omitted} archive objects are not included. Backups include them after `everdesk admin upgrade finalize`, unless you pass --without-archive."
+        ),
+        (objects, _) => format!("\n{objects} archive objects, {} copied", number("objects_new")),
+    };
     format!(
-        "{id}: {} rows, {bytes:.1} MiB in {} chunks, {} of them new ({stored:.1} MiB stored), in {seconds:.1} s",
+        "{id}: {} rows, {bytes:.1} MiB in {} chunks, {} of them new ({stored:.1} MiB stored), in {seconds:.1} s{archive}",
         number("rows"),
         number("chunks"),
         number("chunks_new"),
@@ -186,6 +228,15 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
         bail!("found {} damaged parts in {backups} backups ({chunks} chunks): {advice}", verified.damage.len());
     }
     println!("{backups} backups, {chunks} chunks, {:.1} MiB of rows: no damage", verified.bytes as f64 / MIB);
+    if verified.objects > 0 {
+        println!("{} archive objects: no damage", verified.objects);
+    }
+    if verified.objects_omitted > 0 {
+        println!(
+            "WARNING: the newest backup needs {} archive objects that it does not include.",
+            verified.objects_omitted
+        );
+    }
     Ok(())
 }
 
@@ -200,6 +251,9 @@ async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
         pruned.kept.len(),
         pruned.chunks_kept
     );
+    if pruned.objects_deleted + pruned.objects_kept > 0 {
+        println!("deleted {} archive objects; {} remain", pruned.objects_deleted, pruned.objects_kept);
+    }
     Ok(())
 }
 
@@ -220,20 +274,24 @@ async fn restore(
     place: BackupLocation,
     manifest: Manifest,
     dir: PathBuf,
-    keeps_credentials: bool,
-    is_copy: bool,
+    options: &RestoreOptions,
     encryption: &EncryptionSettings,
     masters: &MasterKeys,
 ) -> anyhow::Result<()> {
+    let archive = Archive::open(options.archive.as_deref())?;
+    if archive.is_configured() {
+        archive.prepare_restore().await?;
+    }
     let new = NewDirectory::make(&dir)?;
     let filled = async {
-        encryption.open(&dir, masters)?;
-        restore_into(&place, manifest, masters, &dir, keeps_credentials, is_copy).await
+        let keyring = encryption.open(&dir, masters)?;
+        let target = archive.is_configured().then(|| ArchiveTarget { archive: archive.clone(), keyring });
+        Box::pin(restore_into(&place, manifest, masters, &dir, options, target.as_ref())).await
     };
     let (restored, password) = new.finish(filled.await)?;
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
     super::print_new_cluster(&restored.restore_summary, &dir);
-    if is_copy {
+    if options.is_copy {
         println!("This is a copy, which sends and polls nothing. To go live, run `everdesk backup promote`.");
     } else {
         println!("The cluster is live when it starts. To take over the archive, run `everdesk backup promote`.");
@@ -251,6 +309,23 @@ async fn restore(
         None => println!(
             "All other credentials in the backup are valid, including any whose revocation the erasure list lacks."
         ),
+    }
+    report_objects(&restored.objects, archive.is_configured())
+}
+
+/// Fails if the archive lacks objects that could not be put back.
+fn report_objects(objects: &RestoredObjects, has_archive: bool) -> anyhow::Result<()> {
+    let RestoredObjects { needed, put_back, unavailable, unavailable_names } = objects;
+    if has_archive {
+        println!("The cluster needs {needed} archive objects; {put_back} were put back.");
+    } else if *needed > 0 {
+        println!("The cluster needs {needed} archive objects. If the archive has lost any, restore with --archive.");
+    }
+    if *unavailable > 0 {
+        bail!(
+            "the cluster was restored and can be started, but {unavailable} objects are neither in the archive nor intact in the backup, such as {}",
+            unavailable_names.join(", ")
+        );
     }
     Ok(())
 }
@@ -284,9 +359,10 @@ async fn restore_into(
     manifest: Manifest,
     masters: &MasterKeys,
     dir: &Path,
-    keeps_credentials: bool,
-    is_copy: bool,
+    options: &RestoreOptions,
+    archive: Option<&ArchiveTarget>,
 ) -> anyhow::Result<(Restored, Option<Secret>)> {
+    let RestoreOptions { keeps_credentials, is_copy, .. } = *options;
     let token = secrets::mint_plain_token("admin")?;
     let password = if keeps_credentials { None } else { Some(secrets::mint_password()?) };
     let fresh = NewClusterParams {
@@ -298,7 +374,7 @@ async fn restore_into(
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         revokes_credentials: !keeps_credentials,
     };
-    let restored = backup::restore(place, manifest, masters, dir, &fresh).await?;
+    let restored = Box::pin(backup::restore(place, manifest, masters, dir, &fresh, archive)).await?;
     crate::startup::save_credential(dir, "", &token)?;
     Ok((restored, password))
 }

@@ -65,6 +65,9 @@ export interface components {
             chunks_new: number;
             error?: string | null;
             id: string;
+            objects: number;
+            objects_new: number;
+            objects_omitted: number;
             rows: number;
             state: components["schemas"]["BackupState"];
             to: string;
@@ -389,6 +392,7 @@ export interface components {
             full?: boolean;
             rate_mib_s?: number | null;
             to: string;
+            without_archive?: boolean;
         };
         NewCredential: {
             secret?: string;

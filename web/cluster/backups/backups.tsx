@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { AdminSchema, Override } from '../../api/schemas.ts'
 import { ErrorMessage } from '../components/error-message.tsx'
-import { TextField } from '../components/fields.tsx'
+import { SelectField, TextField } from '../components/fields.tsx'
 import { AsyncContent, Section } from '../components/section.tsx'
 import { useAction, useResource } from '../components/use-resource.ts'
 import { formatBytes, formatNumber, formatSpan } from '../format.ts'
@@ -21,10 +21,15 @@ export function Backups() {
   const { act, problem, isBusy } = useAction()
   const [to, setTo] = useState('')
   const [rate, setRate] = useState('')
+  const [archive, setArchive] = useState<'include' | 'omit'>('include')
   const isAdmin = useHasRole('admin')
   const isRunning = resource.value?.backup?.state === 'running'
   const start = async () => {
-    const body = { to: to.trim(), ...(rate ? { rate_mib_s: Number(rate) } : {}) }
+    const body = {
+      to: to.trim(),
+      ...(rate ? { rate_mib_s: Number(rate) } : {}),
+      ...(archive === 'omit' ? { without_archive: true } : {}),
+    }
     await act(() => client.request('backups', { method: 'POST', body }))
     await resource.load()
   }
@@ -58,6 +63,15 @@ export function Backups() {
             min={1}
             max={RATE_MAX}
           />
+          <SelectField
+            label={t('backup.archive')}
+            value={archive}
+            options={[
+              ['include', t('backup.archive_include')],
+              ['omit', t('backup.archive_omit')],
+            ]}
+            onPick={setArchive}
+          />
           <ErrorMessage problem={problem} />
           <button type="submit" class="btn primary align-start" aria-disabled={isBusy || isRunning}>
             {t('backup.submit')}
@@ -79,6 +93,9 @@ function Backup({ backup }: { backup: BackupView }) {
       </p>
       <p class="numeric">
         {t('backup.size', { rows: formatNumber(t, rows), size: formatBytes(t, backup.bytes) })}
+        {backup.objects > 0 && ` · ${t('backup.objects', { objects: formatNumber(t, backup.objects) })}`}
+        {backup.objects_omitted > 0 &&
+          ` · ${t('backup.objects_omitted', { objects: formatNumber(t, backup.objects_omitted) })}`}
         {took_ms !== undefined && ` · ${formatSpan(t, took_ms)}`}
       </p>
       {error && (

@@ -229,7 +229,7 @@ export const clusterEn = {
 
   'backup.title': 'Backups',
   'backup.description':
-    "Backups run without interrupting conversations. They're incremental, so you can back up often.",
+    'Backups run without interrupting conversations. Each one reads all data, but stores only what has changed.',
   'backup.empty': 'No backups have run on this node since it started.',
   'backup.running': 'Running',
   'backup.done': 'Completed',
@@ -239,6 +239,11 @@ export const clusterEn = {
   'backup.destination_hint': 'A directory on the node that serves this page, or s3://BUCKET/PREFIX.',
   'backup.rate': 'Rate limit (MiB/s)',
   'backup.rate_hint': 'A lower limit reduces the impact on conversations. Leave blank for no limit.',
+  'backup.archive': 'Archived conversations and files',
+  'backup.archive_include': 'Include',
+  'backup.archive_omit': 'Leave out',
+  'backup.objects': 'Archive objects: {objects}',
+  'backup.objects_omitted': 'Archive objects not included: {objects}',
   'backup.submit': 'Back up now',
 
   'load.title': 'Load',

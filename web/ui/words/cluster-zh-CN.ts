@@ -191,7 +191,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'upgrade.supported_versions': '支持的版本',
 
   'backup.title': '备份',
-  'backup.description': '备份不会中断对话。备份为增量方式，可以经常执行',
+  'backup.description': '备份不会中断对话。每次备份都会读取全部数据，但只存储有变化的部分',
   'backup.empty': '此节点启动以来暂无备份记录',
   'backup.running': '进行中',
   'backup.done': '已完成',
@@ -201,6 +201,11 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'backup.destination_hint': '当前所连节点上的目录，或 s3://BUCKET/PREFIX',
   'backup.rate': '限速（MiB/s）',
   'backup.rate_hint': '数值越小，对对话的影响越小。留空则不限制',
+  'backup.archive': '已归档的对话和文件',
+  'backup.archive_include': '包含',
+  'backup.archive_omit': '不包含',
+  'backup.objects': '归档对象：{objects}',
+  'backup.objects_omitted': '未包含的归档对象：{objects}',
   'backup.submit': '立即备份',
 
   'load.title': '负载',

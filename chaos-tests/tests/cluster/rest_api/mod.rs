@@ -9,6 +9,7 @@ mod account_limits;
 mod accounts;
 /// Archived conversations.
 mod archive;
+mod archive_backups;
 mod archived_files;
 
 /// How a site and its agents appear to visitors.

@@ -27,6 +27,9 @@ pub struct NewBackup {
     to: String,
     #[serde(default)]
     full: bool,
+    /// Leave out archived conversations and files.
+    #[serde(default)]
+    without_archive: bool,
     /// Maximum read rate, in MiB per second.
     #[serde(default)]
     #[schema(minimum = 1)]
@@ -41,7 +44,7 @@ pub struct StartedBackup {
 
 /// Starts a backup and responds without waiting for it.
 pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, Problem> {
-    let NewBackup { to, full, rate_mib_s } = body.into_inner();
+    let NewBackup { to, full, without_archive, rate_mib_s } = body.into_inner();
     if rate_mib_s == Some(0) {
         return Err(Problem::refused("rate_mib_s must be at least 1"));
     }
@@ -51,10 +54,11 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
     let Some(job) = app.backups.begin(id, to) else {
         return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
     };
-    let options = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
-    let (node, running) = (app.cluster.clone(), job.clone());
+    let options =
+        BackupOptions { full, without_archive, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
+    let (node, archive, running) = (app.cluster.clone(), app.archive.clone(), job.clone());
     app.cluster.spawn(async move {
-        let result = backup::create(node, place, options, running.clone()).await;
+        let result = Box::pin(backup::create(node, archive, place, options, running.clone())).await;
         *running.state.lock() = match result {
             Ok(manifest) => {
                 tracing::info!(id = running.id, bytes = manifest.bytes(), "backup created");
@@ -135,6 +139,12 @@ pub struct BackupView {
     pub chunks: u64,
     pub chunks_new: u64,
     pub bytes_stored: u64,
+    /// The archive objects that belong to the backup.
+    pub objects: u64,
+    /// The archive objects that were not at the location yet, and were copied.
+    pub objects_new: u64,
+    /// The archive objects that the backup refers to but leaves out.
+    pub objects_omitted: u64,
     /// Why the backup failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
@@ -172,6 +182,9 @@ fn job_view(job: &backup::Job) -> BackupView {
         chunks: count(&progress.chunks),
         chunks_new: count(&progress.chunks_new),
         bytes_stored: count(&progress.bytes_stored),
+        objects: count(&progress.objects),
+        objects_new: count(&progress.objects_new),
+        objects_omitted: count(&progress.objects_omitted),
         error,
         took_ms,
     }

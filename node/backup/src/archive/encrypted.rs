@@ -6,8 +6,9 @@
 
 use super::mover::CHECK_INTERVAL;
 use super::{Archive, ArchiveError, cleanup};
+use crate::backup::Listing;
 use crate::encryption::Encryption;
-use at_rest::{DataKey, HEADER_BYTES, Header, KeyId};
+use at_rest::{DataKey, HEADER_BYTES, Header, KeyId, Keyring};
 use cluster::node::ClusterNode;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, ShardId};
@@ -19,7 +20,7 @@ use std::ops::Range;
 
 const KEY_BYTES_MAX: u64 = 4 << 10;
 /// This limit exceeds the largest attachment.
-const OBJECT_BYTES_MAX: u64 = 256 << 20;
+pub(super) const OBJECT_BYTES_MAX: u64 = 256 << 20;
 
 /// The data keys that are known to be in the archive. Each node adds about one a week.
 #[derive(Default)]
@@ -46,12 +47,21 @@ impl Archive {
     }
 
     async fn encrypt(&self, name: &str, plain: Vec<u8>) -> Result<Vec<u8>, ArchiveError> {
-        let Some(encryption) = Encryption::get() else { return Ok(plain) };
-        let key = encryption.keyring.current();
+        self.encrypt_with(Encryption::get().map(|on| &*on.keyring), name, plain).await
+    }
+
+    pub(super) async fn encrypt_with(
+        &self,
+        keyring: Option<&Keyring>,
+        name: &str,
+        plain: Vec<u8>,
+    ) -> Result<Vec<u8>, ArchiveError> {
+        let Some(keyring) = keyring else { return Ok(plain) };
+        let key = keyring.current();
         let (key_name, name) = (key_name(name, key.key.id()), name.to_owned());
         let mut stored = self.keys.stored.lock().await;
         if !stored.contains(&key_name) {
-            self.put_key(encryption, &key_name, &key).await?;
+            self.put_key(keyring, &key_name, &key).await?;
             stored.insert(key_name);
         }
         drop(stored);
@@ -61,6 +71,10 @@ impl Archive {
     /// The plaintext of an object. The caller verifies its checksum, because a plain object is not authenticated.
     pub(super) async fn get(&self, name: &str, bytes_max: u64) -> Result<Vec<u8>, ArchiveError> {
         let stored = self.place()?.get(name, bytes_max).await?.ok_or(ArchiveError::Missing)?;
+        self.decrypt(name, stored).await
+    }
+
+    pub(super) async fn decrypt(&self, name: &str, stored: Vec<u8>) -> Result<Vec<u8>, ArchiveError> {
         let Some(header) = Header::parse(&stored, name) else { return Ok(stored) };
         let key = header.decryptor(&self.key(name, header.key).await?.key);
         cluster::blocking(move || key.whole(stored)).await.map_err(damaged)?.map_err(damaged)
@@ -110,8 +124,8 @@ impl Archive {
         serde_json::from_slice(&plain).map(Some).map_err(|_| ArchiveError::Key(path))
     }
 
-    async fn put_key(&self, encryption: &Encryption, name: &str, key: &DataKey) -> Result<(), ArchiveError> {
-        let master = encryption.keyring.master();
+    async fn put_key(&self, keyring: &Keyring, name: &str, key: &DataKey) -> Result<(), ArchiveError> {
+        let master = keyring.master();
         let path = format!("keys/{}/{name}", master.id());
         let plain = serde_json::to_vec(key).expect("a key has only plain fields");
         Ok(self.place()?.put(&path, at_rest::encrypt(&master, key.cipher, &path, &plain)).await?)
@@ -133,7 +147,7 @@ impl Archive {
         let folders = cleanup::folders(node);
         for name in self.place()?.list(&format!("keys/{old}/")).await? {
             let Some(key) = self.get_key(encryption, old, &name).await? else { continue };
-            self.put_key(encryption, &name, &key).await?;
+            self.put_key(&encryption.keyring, &name, &key).await?;
             // A restored copy must not lock the original cluster out of its objects.
             let is_own = folders.iter().any(|folder| key_name(folder, key.key.id()) == name);
             if is_own && encryption.keyring.master().id() != old {
@@ -143,21 +157,24 @@ impl Archive {
         Ok(())
     }
 
-    /// The objects that this cluster wrote, in order.
+    /// The folders with the objects that this cluster wrote, ordered by shard.
     /// # Errors
     /// The archive is unavailable.
-    pub async fn own_objects(&self, node: &ClusterNode) -> Result<Vec<(ShardId, String)>, ArchiveError> {
-        let mut objects = Vec::new();
+    pub async fn own_folders(&self, node: &ClusterNode) -> Result<Vec<(ShardId, String)>, ArchiveError> {
+        let mut own = Vec::new();
         if self.is_in_use(node).await? {
-            for folder in cleanup::folders(node) {
-                for shard in (1..=node.shards).map(ShardId) {
-                    let names = self.place()?.list_paths(&format!("{folder}{}/", shard.0)).await?;
-                    objects.extend(names.into_iter().map(|name| (shard, name)));
-                }
+            let folders = cleanup::folders(node);
+            for shard in (1..=node.shards).map(ShardId) {
+                own.extend(folders.iter().map(|folder| (shard, format!("{folder}{}/", shard.0))));
             }
         }
-        objects.sort_unstable();
-        Ok(objects)
+        Ok(own)
+    }
+
+    /// # Errors
+    /// The archive is unavailable.
+    pub async fn listing(&self, folder: &str) -> Result<Listing<'_>, ArchiveError> {
+        Ok(self.place()?.listing(folder).await?)
     }
 
     /// Checks the marker, so that an unmounted disk does not count as an archive with nothing left to do.

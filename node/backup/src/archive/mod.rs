@@ -1,6 +1,7 @@
 //! Stores old events and files in the archive: a directory or an S3-compatible store.
 //! Invariant: no reader waits for it longer than `FETCH_TIMEOUT`, and an object is used only if its checksum matches.
 
+mod backups;
 mod cleanup;
 mod encrypted;
 mod files;
@@ -9,6 +10,7 @@ mod marker;
 mod mover;
 mod pack;
 pub mod retention;
+mod round;
 #[cfg(test)]
 mod tests;
 
@@ -25,8 +27,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
+pub(crate) use backups::Lookup;
 pub use files::watch as watch_files;
 pub use mover::watch;
+pub(crate) use pack::range_in;
 
 /// Time limit for fetching an object.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,6 +5,7 @@
 
 use super::inherited::InheritedObjects;
 use super::pack::{self, Packed};
+use super::round::{ROUNDS_PER_DAY, Round, SLICE, TIME_PER_TURN};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
@@ -23,16 +24,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The interval between two slices (batches of sessions) of a shard.
+/// The interval between two turns of a shard.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archive's marker is checked when there is nothing to move.
 const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// The number of sessions per slice.
-const SLICE: usize = 200;
 /// The maximum number of sessions that are moved concurrently.
 const MOVES_MAX: usize = 8;
-/// How many times a day each shard is scanned, at most.
-const ROUNDS_PER_DAY: u32 = 96;
+/// A session with this many archived ranges is reported. Archiving stops at half of `ARCHIVE_RANGES_MAX`.
+const RANGES_WARNING: usize = chat::limits::ARCHIVE_RANGES_MAX * 3 / 8;
 /// The maximum number of events of one session that are moved at a time. A session with more stays in the shard,
 /// compressed by RocksDB.
 const EVENTS_MAX: usize = 16_000;
@@ -57,9 +56,8 @@ impl Rules {
 
 /// The progress of checking the sessions of a shard.
 #[derive(Default)]
-struct Round {
-    after: Option<SessionId>,
-    paused_until: Option<Instant>,
+struct ShardProgress {
+    sessions: Round,
     deletions: cleanup::Deletions,
 }
 
@@ -69,7 +67,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
     if archive.place.is_none() {
         return;
     }
-    let mut rounds: HashMap<ShardId, Round> = HashMap::new();
+    let mut rounds: HashMap<ShardId, ShardProgress> = HashMap::new();
     let mut inherited = InheritedObjects::default();
     let mut marker_checked_at = Instant::now();
     loop {
@@ -84,16 +82,10 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         for shard in &led {
             let round = rounds.entry(shard.id).or_default();
             pass.clear(shard, &mut round.deletions).await;
-            let is_paused = round.paused_until.is_some_and(|until| Instant::now() < until);
-            if is_paused || !rules.values().any(Rules::applies_to_events) {
-                continue;
-            }
-            match pass.process_slice(shard, &rules, round.after).await {
-                Ok(next) => {
-                    let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
-                    (round.after, round.paused_until) = (next, resume_at);
-                }
-                Err(error) => tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
+            if !rules.values().any(Rules::applies_to_events) {
+                round.sessions = Round::default();
+            } else if let Err(error) = Box::pin(pass.take_turn(shard, &rules, &mut round.sessions, day)).await {
+                tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving");
             }
         }
         // This reports an unavailable archive early, before anything has to be moved.
@@ -150,6 +142,26 @@ impl<'a> ArchivePass<'a> {
 }
 
 impl ArchivePass<'_> {
+    /// Handles slices of a shard until its time is used up.
+    async fn take_turn(
+        &self,
+        shard: &Arc<Shard>,
+        rules: &BTreeMap<SiteId, Rules>,
+        round: &mut Round,
+        day: Duration,
+    ) -> Result<(), ApplyError> {
+        let started = Instant::now();
+        round.warn_if_slow("archive", shard.id, started);
+        while !round.is_paused(started) {
+            let next = self.process_slice(shard, rules, round.after).await?;
+            if !round.advance(next, Instant::now(), day) || started.elapsed() >= TIME_PER_TURN {
+                break;
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
     /// Handles one slice of a shard. Returns where the next one begins.
     async fn process_slice(
         &self,
@@ -199,6 +211,7 @@ impl ArchivePass<'_> {
                 && let Some(events) = events_of(shard, id, of).await?
             {
                 self.write(shard, folder, id, &events, |ranges| ArchiveChange::Moved { ranges }).await?;
+                warn_near_limit(id, shard.peek(|state, rows| state.archived(rows, id))?.len());
             }
         }
         Ok(())
@@ -270,6 +283,17 @@ impl ArchivePass<'_> {
     }
 }
 
+/// Returns whether the session has so many archived ranges that it was reported.
+fn warn_near_limit(session: SessionId, ranges: usize) -> bool {
+    let is_near = ranges >= RANGES_WARNING;
+    if is_near {
+        let limit = chat::limits::ARCHIVE_RANGES_MAX / 2;
+        metrics::counter!("chat_archive_near_limit_total").increment(1);
+        tracing::warn!(%session, ranges, limit, "a session is near its limit of archived ranges: raise archive_after_days");
+    }
+    is_near
+}
+
 /// Reads the events to move in steps, so that the shard is not locked for long.
 /// Returns `None` if there are too few or too many, or if the session has changed.
 async fn events_of(
@@ -327,6 +351,11 @@ pub(super) async fn log(shard: &Arc<Shard>, session: SessionId, change: ArchiveC
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn session_is_reported_well_before_archiving_stops() {
+        assert_eq!([47, 48, 64].map(|ranges| warn_near_limit(SessionId(1), ranges)), [false, true, true]);
+    }
 
     #[test]
     fn archive_applies_a_shorter_retention_only_after_a_day() {

@@ -91,6 +91,21 @@ pub fn unpack(object: &ArchivedObject, bytes: &[u8]) -> Result<Vec<Arc<Event>>, 
     Ok(archived.events.into_iter().map(Arc::new).collect())
 }
 
+/// The reference to an object of which only the name and the bytes are known.
+/// # Errors
+/// The bytes are corrupt. The message describes how.
+pub fn range_in(name: &str, bytes: &[u8]) -> Result<ArchivedRange, String> {
+    let plain_bytes = zstd_safe::get_frame_content_size(bytes).ok().flatten().unwrap_or(0);
+    let object = ArchivedObject {
+        name: name.to_owned(),
+        sha256: Sha256::digest(bytes).into(),
+        bytes: u32::try_from(bytes.len()).unwrap_or(u32::MAX),
+        plain_bytes: u32::try_from(plain_bytes).unwrap_or(u32::MAX),
+    };
+    let range = archived_range(&unpack(&object, bytes)?).ok_or("the object has no events")?;
+    Ok(ArchivedRange { object: Some(object), ..range })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,6 +2,7 @@
 //! the shards that this node leads.
 //! Invariant: a shard is scanned in slices of limited size, and a shard without a quorum delays no other.
 
+use super::round::{Round, SLICE, TIME_PER_TURN};
 use crate::archive::Archive;
 use chat::ExpiryCheck;
 use cluster::meta::MetaState;
@@ -15,12 +16,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The interval between two slices (batches of sessions) of a shard.
+/// The interval between two turns of a shard.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of sessions per slice.
-const SLICE: usize = 200;
-/// How many times a day each shard is scanned.
-const ROUNDS_PER_DAY: u64 = 96;
+/// A turn ends after the slice that reaches this many proposed commands, which leaves the log to messages.
+const COMMANDS_PER_TURN: usize = 100;
 
 /// The length of a real day.
 pub const DAY: Duration = Duration::from_secs(86_400);
@@ -39,14 +38,6 @@ impl RetentionConfig {
     pub fn new(day: Duration, archive: Option<&str>) -> Result<RetentionConfig, crate::backup::BackupError> {
         Ok(RetentionConfig { day, archive: Archive::open(archive)? })
     }
-}
-
-/// The progress of scanning a shard.
-#[derive(Default)]
-struct Round {
-    after: Option<SessionId>,
-    /// The start of the next scan. It is set once the whole shard has been scanned.
-    paused_until: Option<Instant>,
 }
 
 /// The times before which a site's data has expired, in milliseconds since 1970.
@@ -70,17 +61,20 @@ pub async fn watch(handle: Weak<NodeHandle>, day: Duration, is_connected: impl F
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         for shard in led {
             let round = rounds.entry(shard.id).or_default();
-            if round.paused_until.is_some_and(|until| Instant::now() < until) {
-                continue;
-            }
-            match scan_slice(&shard, &sites, round.after, day_ms, &is_connected) {
-                Ok(next) => {
-                    let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
-                    *round = Round { after: next, paused_until: resume_at };
+            let (started, mut proposed) = (Instant::now(), 0);
+            round.warn_if_slow("retention", shard.id, started);
+            while !round.is_paused(started) && proposed < COMMANDS_PER_TURN {
+                let next = match scan_slice(&shard, &sites, round.after, day_ms, &is_connected, &mut proposed) {
+                    Ok(next) => next,
+                    Err(error) => {
+                        tracing::error!(shard = %shard.id, %error, "failed to read the shard for the retention check");
+                        break;
+                    }
+                };
+                if !round.advance(next, Instant::now(), day) || started.elapsed() >= TIME_PER_TURN {
+                    break;
                 }
-                Err(error) => {
-                    tracing::error!(shard = %shard.id, %error, "failed to read the shard for the retention check")
-                }
+                tokio::task::yield_now().await;
             }
         }
     }
@@ -99,13 +93,14 @@ fn cutoffs(state: &MetaState, now_ms: u64, day_ms: u64) -> BTreeMap<SiteId, Cuto
     state.sites.keys().copied().filter_map(of_site).collect()
 }
 
-/// Scans one slice. Returns where the next one begins.
+/// Scans one slice, and adds its commands to `proposed`. Returns where the next one begins.
 fn scan_slice(
     shard: &Arc<Shard>,
     sites: &BTreeMap<SiteId, Cutoffs>,
     after: Option<SessionId>,
     day_ms: u64,
     is_connected: &dyn Fn(SessionId) -> bool,
+    proposed: &mut usize,
 ) -> Result<Option<SessionId>, chat::ApplyError> {
     let wanted = |summary: &chat::SessionSummary| !summary.is_open() && sites.contains_key(&summary.site);
     let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
@@ -118,6 +113,7 @@ fn scan_slice(
         {
             metrics::counter!("chat_retention_erased_total").increment(1);
             shard.propose(&Command::Erase { session, upto, forget: false }, ReplyTo::Nobody);
+            *proposed += 1;
         }
         if cutoffs.others.is_empty() {
             continue;
@@ -129,6 +125,7 @@ fn scan_slice(
                 metrics::counter!("chat_retention_erased_total").increment(1);
             }
             shard.propose(&command, ReplyTo::Nobody);
+            *proposed += 1;
         }
     }
     Ok(page.next)

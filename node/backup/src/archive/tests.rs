@@ -3,8 +3,8 @@
 use super::cleanup::Deletions;
 use super::files::FileMoves;
 use super::mover::{ArchivePass, Rules};
-use super::{Archive, MARKER};
-use chat::{Archived, HistoryRange};
+use super::{Archive, ArchiveError, Lookup, MARKER, pack};
+use chat::{Archived, HistoryRange, ObjectContent, ObjectReference};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use futures_util::future::BoxFuture;
@@ -261,4 +261,41 @@ async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
         tokio::time::timeout(DEADLINE, node.archive.delete_if_unused(&node.cluster, ONE, &name)).await.unwrap();
         assert_eq!(node.archive.get(&name, 99).await.is_ok(), is_kept, "after {command:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_tells_a_lost_object_from_a_truncated_or_erased_one() {
+    let node = Node::start().await;
+    let activated = async {
+        while node.cluster.version() < proto::model::archive::CONFIRM_USED_SINCE {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(DEADLINE, activated).await.unwrap();
+    node.send_message("hello", Vec::new()).await;
+    node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
+    let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));
+    let events = page.unwrap().unwrap().events;
+    let folder = ArchivePass::new(&node.archive, &node.cluster, DAY).folder(&node.shard()).unwrap();
+    let [whole, rest] = [0, 1].map(|skipped| pack::pack(&folder, SESSION, 7, &events[skipped..]).remove(0));
+    let change = |change| Command::Archive { session: SESSION, change: Box::new(change) };
+    for packed in [&whole, &rest] {
+        node.propose(change(ArchiveChange::Begin { objects: vec![packed.object.name.clone()] })).await;
+        node.archive.put(&packed.object.name, packed.bytes.clone()).await.unwrap();
+    }
+    node.propose(change(ArchiveChange::Moved { ranges: vec![whole.range.clone()] })).await;
+    let content = ObjectContent::Events { first: 1, last: whole.range.last, sha256: whole.object.sha256 };
+    let reference = ObjectReference { session: SESSION, name: whole.object.name.clone(), content };
+    let look_up = || Box::pin(node.archive.look_up(&node.cluster, ONE, &reference));
+    assert!(matches!(look_up().await, Ok(Lookup::Found(bytes)) if bytes == whole.bytes));
+
+    node.archive.delete(&reference.name).await.unwrap();
+    assert!(matches!(look_up().await, Err(ArchiveError::Missing)));
+    node.propose(change(ArchiveChange::Truncated { range: rest.range.clone() })).await;
+    let Ok(Lookup::Truncated { name, bytes }) = look_up().await else { panic!("the successor was not found") };
+    assert_eq!(pack::range_in(&name, &bytes).unwrap(), rest.range);
+    node.propose(Command::Erase { session: SESSION, upto: 9, forget: true }).await;
+    assert!(matches!(look_up().await, Ok(Lookup::Deleted)));
+    node.archive.delete(MARKER).await.unwrap();
+    assert!(matches!(look_up().await, Err(ArchiveError::WrongLocation)), "an unmounted disk proves no deletion");
 }

@@ -1,5 +1,5 @@
-//! Adds the audit entries that are written during a backup to its meta group, as queued entries. Groups are read one
-//! after another, so a backup would otherwise contain changes without their entries.
+//! Adds the audit entries that are written during a backup to its meta group, as queued entries. Groups are read at
+//! different times, so a backup would otherwise contain changes without their entries.
 
 use cluster::meta::prepend_queued_audit;
 use cluster::node::{BackupSnapshotError, ClusterNode};

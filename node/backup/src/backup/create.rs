@@ -1,18 +1,20 @@
-//! Makes a backup: takes a snapshot of every group, packs its rows into chunks, stores the new ones, and writes a
-//! manifest.
+//! Makes a backup: takes a snapshot of every group, packs its rows into chunks, stores the new ones, copies the
+//! archive, and writes a manifest.
 //! Invariant: the manifest is written last.
 
 use super::audit_tail::AuditTail;
 use super::chunk::{self, Chunk};
-use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
-use super::work::{Job, JobKind, Progress, mark, remove_marker};
+use super::copy_archive::Copied;
+use super::manifest::{self, ChunkRef, FORMAT, FORMAT_ARCHIVE, FORMAT_ARCHIVE_SINCE, Group, Manifest};
+use super::work::{Job, JobKind, Progress, keep_marked, mark, remove_marker};
 use super::{BackupError, BackupLocation};
+use crate::archive::Archive;
 use crate::encryption::Encryption;
 use at_rest::{Cipher, Key};
 use cluster::meta::{MetaState, is_backed_up};
 use cluster::node::{BackupSnapshot, BackupSnapshotError, ClusterNode};
 use cluster::shard::now_ms;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
@@ -20,6 +22,7 @@ use proto::ids::{META_SHARD, ShardId};
 use proto::model::audit::AUDIT_QUEUE_SINCE;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -29,23 +32,27 @@ const UPLOADS_MAX: usize = 4;
 const ATTEMPTS_MAX: u32 = 5;
 /// The delay before each retry.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// Time limit for a backup. Its marker expires after a day, and a prune could then delete its chunks.
-const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
+/// The maximum number of data shards that are read concurrently.
+const SHARDS_MAX: usize = 3;
 
 /// The options of a backup.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct BackupOptions {
     /// Stores every chunk, including those that seem to exist. This repairs a damaged backup location.
     pub full: bool,
-    /// The rate limit for reading rows, in bytes per second.
+    /// Leaves out the archive's objects.
+    pub without_archive: bool,
+    /// The rate limit for reading rows and objects, in bytes per second.
     pub bytes_per_s_max: Option<u64>,
 }
 
 /// Backs up the whole cluster.
 /// # Errors
-/// `Snapshot`: a group has no leader. `Location`. `Busy`: chunks are being deleted there, or the backup took too long.
+/// `Snapshot`: a group has no leader. `Location`. `Busy`: chunks are being deleted there. `Damaged`: the backup was
+/// written, but lacks archive objects.
 pub async fn create(
     node: Arc<ClusterNode>,
+    archive: Arc<Archive>,
     place: BackupLocation,
     options: BackupOptions,
     job: Arc<Job>,
@@ -54,15 +61,18 @@ pub async fn create(
     mark(&place, JobKind::Backup, &job.id, started_ms).await?;
     // The list exists before the backup does, so a restore that finds none knows that it was lost.
     Box::pin(super::recorder::remember(&node, place.text())).await;
-    let work = Box::pin(run(&node, &place, options, &job, started_ms));
-    let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
+    let done = tokio::select! {
+        done = Box::pin(run(&node, &archive, &place, options, &job, started_ms)) => done,
+        error = keep_marked(&place, &job.id, started_ms) => Err(error),
+    };
     let unmarked = remove_marker(&place, JobKind::Backup, &job.id).await;
-    let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
+    let manifest = done?;
     unmarked.map(|()| manifest)
 }
 
 async fn run(
     node: &Arc<ClusterNode>,
+    archive: &Archive,
     place: &BackupLocation,
     options: BackupOptions,
     job: &Arc<Job>,
@@ -81,21 +91,20 @@ async fn run(
         place: place.clone(),
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
-        options,
+        options: BackupOptions {
+            without_archive: options.without_archive || cluster_version < FORMAT_ARCHIVE_SINCE,
+            ..options
+        },
         audit_tail: (cluster_version >= AUDIT_QUEUE_SINCE).then(AuditTail::default),
         started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
-    let mut groups = Vec::new();
-    // The meta group comes last, so that it has every site and account that the shards refer to.
-    for shard in (1..=node.shards).map(ShardId).chain([META_SHARD]) {
-        if let Some(tail) = &mut writer.audit_tail {
-            tail.mark(node, shard).await?;
-        }
-        groups.push(writer.group(shard).await?);
-    }
+    let (groups, with_objects) = Box::pin(writer.groups()).await?;
+    let has_archive = !writer.options.without_archive && !with_objects.is_empty();
+    let copied =
+        if has_archive { Box::pin(writer.copy_archive(archive, with_objects)).await? } else { Copied::default() };
     let mut manifest = Manifest {
-        format: FORMAT,
+        format: if has_archive { FORMAT_ARCHIVE } else { FORMAT },
         id: job.id.clone(),
         started_ms,
         finished_ms: now_ms(),
@@ -105,47 +114,86 @@ async fn run(
         name,
         shards: node.shards,
         groups,
+        archive: has_archive.then_some(copied.archive),
         encryption: None,
     };
     if let Some((master, _)) = &writer.key {
         manifest.sign(master);
     }
     manifest.write(place).await?;
-    Ok(manifest)
+    match copied.first_error {
+        None => Ok(manifest),
+        Some(first) => Err(BackupError::Damaged(format!(
+            "backup {} has all rows, but lacks {} archive objects ({first}): repair the archive and back up again",
+            manifest.id, copied.lacking
+        ))),
+    }
 }
 
-/// The stored chunks that other backups use. Unused chunks are not relied upon, because they may be left over from a
-/// failed backup.
+/// The stored chunks that the newest backup uses. Other chunks are not relied upon, because they may be left over from
+/// a failed backup.
 async fn referenced(place: &BackupLocation) -> Result<HashSet<String>, BackupError> {
     let names = place.list("chunks/").await?;
     let existing: HashSet<&str> = names.iter().filter_map(|name| chunk::name_of(name)).collect();
-    let mut found = HashSet::new();
-    for id in manifest::ids(place).await? {
+    for id in manifest::ids(place).await?.into_iter().rev() {
         // A damaged manifest must not prevent new backups.
         let Ok(manifest) = Manifest::read(place, &id).await else { continue };
         let names = manifest.chunks().map(|(_, chunk)| chunk.name.as_str());
-        found.extend(names.filter(|name| existing.contains(name)).map(str::to_owned));
+        return Ok(names.filter(|name| existing.contains(name)).map(str::to_owned).collect());
     }
-    Ok(found)
+    Ok(HashSet::new())
 }
 
-struct BackupWriter {
-    node: Arc<ClusterNode>,
-    place: BackupLocation,
+pub(super) struct BackupWriter {
+    pub node: Arc<ClusterNode>,
+    pub place: BackupLocation,
     /// The names of chunks that are stored already.
     known: Arc<Mutex<HashSet<String>>>,
-    job: Arc<Job>,
-    options: BackupOptions,
+    pub job: Arc<Job>,
+    pub options: BackupOptions,
     audit_tail: Option<AuditTail>,
     started: Instant,
     /// The master key as of the start of the backup.
-    key: Option<(Key, Cipher)>,
+    pub key: Option<(Key, Cipher)>,
 }
 
 type Upload = BoxFuture<'static, Result<(), BackupError>>;
+/// The name of a chunk, with its shard.
+type ShardChunk = (ShardId, String);
+/// A group, and those of its chunks whose rows refer to archive objects.
+type ReadGroup = (Group, Vec<String>);
 
 impl BackupWriter {
-    async fn group(&self, shard: ShardId) -> Result<Group, BackupError> {
+    pub fn master(&self) -> Option<&Key> {
+        self.key.as_ref().map(|(master, _)| master)
+    }
+
+    /// Stores all groups. Also returns the chunks whose rows refer to archive objects.
+    async fn groups(&mut self) -> Result<(Vec<Group>, Vec<ShardChunk>), BackupError> {
+        let data: Vec<ShardId> = (1..=self.node.shards).map(ShardId).collect();
+        // With a rate limit, concurrent reads would only keep more snapshots open.
+        let at_once = if self.options.bytes_per_s_max.is_some() { 1 } else { SHARDS_MAX };
+        let mut batches: Vec<Vec<ShardId>> = data.chunks(at_once).map(<[ShardId]>::to_vec).collect();
+        // The meta group comes last, so that it has every site and account that the shards refer to.
+        batches.push(vec![META_SHARD]);
+        let (mut groups, mut with_objects) = (Vec::new(), Vec::new());
+        for batch in batches {
+            if let Some(tail) = &mut self.audit_tail {
+                for shard in &batch {
+                    tail.mark(&self.node, *shard).await?;
+                }
+            }
+            let reads: Vec<_> = batch.into_iter().map(|shard| self.group(shard).boxed()).collect();
+            for read in join_all(reads).await {
+                let (group, chunks) = read?;
+                with_objects.extend(chunks.into_iter().map(|name| (group.shard, name)));
+                groups.push(group);
+            }
+        }
+        Ok((groups, with_objects))
+    }
+
+    async fn group(&self, shard: ShardId) -> Result<ReadGroup, BackupError> {
         let mut tries = 0;
         loop {
             let mut snapshot = self.node.open_backup_snapshot(shard).await?;
@@ -162,7 +210,7 @@ impl BackupWriter {
         }
     }
 
-    async fn read(&self, snapshot: &mut BackupSnapshot) -> Result<Group, BackupError> {
+    async fn read(&self, snapshot: &mut BackupSnapshot) -> Result<ReadGroup, BackupError> {
         let shard = snapshot.shard;
         let snapshot_error = |reason: &str| BackupSnapshotError { shard, reason: reason.into() };
         let at = snapshot.applied.applied.ok_or_else(|| snapshot_error("no log entries have been applied yet"))?;
@@ -199,9 +247,15 @@ impl BackupWriter {
             self.pace().await;
         }
         while uploads.next().await.transpose()?.is_some() {}
-        let Packer { chunks, rows, bytes, state_hash, .. } = packer;
+        let Packer { chunks, rows, bytes, state_hash, objects, with_objects, .. } = packer;
+        let progress = &self.job.progress;
+        Progress::add(
+            if self.options.without_archive { &progress.objects_omitted } else { &progress.objects },
+            objects,
+        );
         let hash = chunk::hash_of(chunks.iter().map(|chunk| chunk.name.as_str()));
-        Ok(Group { shard, node: snapshot.node, term: at.term, index: at.index, state_hash, rows, bytes, hash, chunks })
+        let (node, term, index) = (snapshot.node, at.term, at.index);
+        Ok((Group { shard, node, term, index, state_hash, rows, bytes, hash, chunks }, with_objects))
     }
 
     fn upload(&self, name: String, stored: Vec<u8>) -> Upload {
@@ -225,9 +279,10 @@ impl BackupWriter {
     }
 
     /// Waits as long as necessary to stay within the read rate limit.
-    async fn pace(&self) {
+    pub async fn pace(&self) {
         let Some(rate) = self.options.bytes_per_s_max else { return };
-        let read = self.job.progress.bytes.load(std::sync::atomic::Ordering::Relaxed);
+        let progress = &self.job.progress;
+        let read = progress.bytes.load(Ordering::Relaxed) + progress.object_bytes.load(Ordering::Relaxed);
         let due = Duration::from_secs_f64(read as f64 / rate.max(1) as f64);
         tokio::time::sleep_until(self.started + due).await;
     }
@@ -248,6 +303,10 @@ struct Packer {
     rows: u64,
     bytes: u64,
     state_hash: Option<String>,
+    /// The number of archive objects that the rows refer to, and the chunks with those rows.
+    objects: u64,
+    with_objects: Vec<String>,
+    open_has_objects: bool,
     /// The counts since the progress was last updated.
     rows_new: u64,
     bytes_new: u64,
@@ -271,6 +330,13 @@ impl Packer {
                     Ok(header) => self.state_hash = header.map(|(_, hash)| format!("{hash:016x}")),
                     Err(error) => failed = Some(error.to_string()),
                 }
+            }
+            match chat::objects_of_row(key, value) {
+                Ok(objects) => {
+                    self.objects += objects.len() as u64;
+                    self.open_has_objects |= !objects.is_empty();
+                }
+                Err(error) => failed = Some(error.to_string()),
             }
             if chat::is_backed_up(key) && self.open.push(key, value) {
                 self.seal(&mut out);
@@ -311,6 +377,9 @@ impl Packer {
                 None => chunk.pack(),
             };
             out.push((name.clone(), stored));
+        }
+        if std::mem::take(&mut self.open_has_objects) {
+            self.with_objects.push(name.clone());
         }
         self.chunks.push(ChunkRef { name, rows, bytes });
     }

@@ -1,6 +1,8 @@
 //! The manifest of a backup, with its checksum. Invariant: a manifest that was changed is not accepted.
 
 use super::chunk::{hash_of, is_name};
+use super::manifest_file::{self, PART_BYTES, RELEASED_BYTES_MAX};
+use super::objects::ArchiveCopy;
 use super::{BackupError, BackupLocation};
 use at_rest::{Key, KeyId, MasterKeys};
 use proto::ids::{ClusterId, NodeId, ShardId};
@@ -9,10 +11,12 @@ use sha2::{Digest, Sha256};
 
 /// The format of a plain backup.
 pub const FORMAT: u16 = 1;
-/// The format of an encrypted backup, and the newest that this build can read.
+/// The format of an encrypted backup.
 const FORMAT_ENCRYPTED: u16 = 2;
-/// The maximum size of a manifest, in bytes. This is enough for 2 TiB of rows.
-const BYTES_MAX: u64 = 512 << 20;
+/// The format of a backup with archive objects or a manifest in parts, and the newest that this build can read.
+pub const FORMAT_ARCHIVE: u16 = 3;
+/// The first cluster version that writes `FORMAT_ARCHIVE`. Before it, the previous release must read every backup.
+pub const FORMAT_ARCHIVE_SINCE: u16 = 5;
 
 /// One backup of a whole cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,9 +35,11 @@ pub struct Manifest {
     /// The cluster's name for operators. It stays the same when the cluster is restored.
     pub name: ClusterId,
     pub shards: u32,
-    /// The data shards in the order in which they were read, then the meta group, which therefore has everything that
-    /// they refer to.
+    /// The data shards, then the meta group, which is read last and therefore has everything that they refer to.
     pub groups: Vec<Group>,
+    /// `None` if the backup contains no archive objects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<ArchiveCopy>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encrypted>,
 }
@@ -83,6 +89,17 @@ struct Sealed {
     sha256: String,
 }
 
+/// The only field that every format has.
+#[derive(Deserialize)]
+struct AnySealed {
+    manifest: AnyManifest,
+}
+
+#[derive(Deserialize)]
+struct AnyManifest {
+    format: u64,
+}
+
 /// The id of a backup that begins now.
 /// # Errors
 /// `Invalid`: the system provides no random bytes, or the clock is wrong.
@@ -95,10 +112,6 @@ pub fn new_id(now_ms: u64) -> Result<String, BackupError> {
     Ok(format!("{}-{}", now.strftime("%Y%m%dT%H%M%SZ"), hex::encode(random)))
 }
 
-fn path(id: &str) -> String {
-    format!("manifests/{id}.json")
-}
-
 fn seal(manifest: &Manifest) -> String {
     hex::encode(Sha256::digest(serde_json::to_vec(manifest).expect("a manifest is plain data")))
 }
@@ -106,7 +119,7 @@ fn seal(manifest: &Manifest) -> String {
 impl Manifest {
     /// Records that the chunks are encrypted with `master`.
     pub fn sign(&mut self, master: &Key) {
-        (self.format, self.encryption) = (FORMAT_ENCRYPTED, None);
+        (self.format, self.encryption) = (self.format.max(FORMAT_ENCRYPTED), None);
         let hmac = master.mac("everdesk manifest", &serde_json::to_vec(self).expect("a manifest is plain data"));
         self.encryption = Some(Encrypted { master_key: master.id(), hmac });
     }
@@ -128,7 +141,8 @@ impl Manifest {
     /// # Errors
     /// `Location`.
     pub async fn write(&self, place: &BackupLocation) -> Result<(), BackupError> {
-        place.put(&path(&self.id), self.sealed()).await
+        let part_bytes = if self.cluster_version >= FORMAT_ARCHIVE_SINCE { PART_BYTES } else { RELEASED_BYTES_MAX };
+        Box::pin(manifest_file::write(place, &self.id, self.sealed(), part_bytes)).await
     }
 
     /// The stored form, with its checksum.
@@ -140,9 +154,7 @@ impl Manifest {
     /// # Errors
     /// `Damaged`: missing, changed, or written by a newer program. `Location`.
     pub async fn read(place: &BackupLocation, id: &str) -> Result<Manifest, BackupError> {
-        let bytes = place.get(&path(id), BYTES_MAX).await?;
-        let bytes = bytes.ok_or_else(|| BackupError::Damaged(format!("there is no backup {id}")))?;
-        Manifest::parse(id, &bytes)
+        Manifest::parse(id, &Box::pin(manifest_file::read(place, id)).await?)
     }
 
     /// Reads the stored form of the manifest `id`.
@@ -150,11 +162,11 @@ impl Manifest {
     /// `Damaged`: changed, or written by a newer program.
     pub fn parse(id: &str, bytes: &[u8]) -> Result<Manifest, BackupError> {
         let damaged = |reason: String| BackupError::Damaged(format!("the manifest of {id} is damaged: {reason}"));
-        let format = serde_json::from_slice::<serde_json::Value>(bytes).map_err(|error| damaged(error.to_string()))?;
-        let format = format["manifest"]["format"].as_u64().unwrap_or(0);
-        if format > u64::from(FORMAT_ENCRYPTED) {
+        let any = serde_json::from_slice::<AnySealed>(bytes).map_err(|error| damaged(error.to_string()))?;
+        let format = any.manifest.format;
+        if format > u64::from(FORMAT_ARCHIVE) {
             let text = format!(
-                "backup {id} has format {format}, but this build reads up to {FORMAT_ENCRYPTED}: use a newer version of Everdesk"
+                "backup {id} has format {format}, but this build reads up to {FORMAT_ARCHIVE}: use a newer version of Everdesk"
             );
             return Err(BackupError::Damaged(text));
         }
@@ -182,6 +194,9 @@ impl Manifest {
         if self.groups.iter().try_fold((0, 0), sum).is_none() {
             return Err("its group sizes are out of range".into());
         }
+        if self.archive.as_ref().is_some_and(|archive| !archive.has_valid_names()) {
+            return Err("an archive object has an invalid name".into());
+        }
         for group in &self.groups {
             let rows = group.chunks.iter().try_fold(0_u64, |sum, chunk| sum.checked_add(chunk.rows));
             let names = group.chunks.iter().map(|chunk| chunk.name.as_str());
@@ -198,6 +213,11 @@ impl Manifest {
     /// Every chunk with the shard that it belongs to.
     pub fn chunks(&self) -> impl Iterator<Item = (ShardId, &ChunkRef)> {
         self.groups.iter().flat_map(|group| group.chunks.iter().map(move |chunk| (group.shard, chunk)))
+    }
+
+    /// The names of the lists of archive objects.
+    pub fn lists(&self) -> impl Iterator<Item = &String> {
+        self.archive.iter().flat_map(|archive| &archive.lists)
     }
 
     pub fn bytes(&self) -> u64 {
@@ -217,12 +237,6 @@ pub async fn ids(place: &BackupLocation) -> Result<Vec<String>, BackupError> {
     let mut ids: Vec<String> = names.iter().filter_map(|name| name.strip_suffix(".json")).map(str::to_owned).collect();
     ids.sort_unstable();
     Ok(ids)
-}
-
-/// # Errors
-/// `Location`.
-pub async fn delete(place: &BackupLocation, ids: &[String]) -> Result<(), BackupError> {
-    place.delete(ids.iter().map(|id| path(id))).await
 }
 
 #[cfg(test)]
@@ -247,6 +261,7 @@ mod tests {
         let id = "20251121T000000Z-00000000".to_owned();
         let groups = vec![group(1), group(0)];
         Manifest {
+            archive: None,
             encryption: None,
             format: FORMAT,
             id,
@@ -293,7 +308,7 @@ mod tests {
             std::fs::write(&file, text.replacen(from, to, 1)).unwrap();
             assert!(matches!(Manifest::read(&place, &manifest.id).await, Err(BackupError::Damaged(_))), "{from}");
         }
-        std::fs::write(&file, text.replacen("\"format\":1", "\"format\":3", 1)).unwrap();
+        std::fs::write(&file, text.replacen("\"format\":1", "\"format\":4", 1)).unwrap();
         let message = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
         assert!(message.contains("use a newer version"), "{message}");
     }

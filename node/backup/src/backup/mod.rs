@@ -2,31 +2,37 @@
 //! `cluster` reads the shards and writes data directories.
 //! Invariant: a manifest is written after every chunk that it refers to, and a chunk is never changed.
 //!
-//! A backup location holds `chunks/ab/abcd….zst`, `manifests/ID.json`, `erasures/CLUSTER-NODE.json`, and
-//! `running/KIND-ID` while a backup or a deletion is running.
+//! A backup location holds `chunks/ab/abcd….zst`, `objects/ab/abcd…`, `lists/ab/abcd…`, `manifests/ID.json`,
+//! `erasures/CLUSTER-NODE.json`, and `running/KIND-ID` while a backup or a deletion is running.
 
 mod amendments;
 mod audit_tail;
 pub mod chunk;
+mod copy_archive;
 mod create;
 mod directory;
 mod erasures;
 mod grants;
 mod manifest;
+mod manifest_file;
+mod objects;
 mod place;
 mod prune;
 mod reapply;
 mod recorder;
 mod restore;
+mod restore_archive;
 mod verify;
 mod work;
 
 pub use create::{BackupOptions, create};
 pub use manifest::{Group, Manifest, ids, new_id};
-pub use place::BackupLocation;
+pub use objects::{ArchiveCopy, DeletedObject, Successor};
+pub use place::{BackupLocation, Listing};
 pub use prune::{Pruned, prune};
 pub use recorder::{flush, list_failures, list_unrecorded, watch};
 pub use restore::{Restored, find, restore};
+pub use restore_archive::{ArchiveTarget, RestoredObjects};
 pub use verify::{Verified, verify};
 pub use work::{Job, JobState, Jobs};
 

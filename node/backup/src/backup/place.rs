@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use node_base::isolation;
 use node_base::util::egress::same_origin_client;
 use opendal::layers::{RetryLayer, TimeoutLayer};
-use opendal::{ErrorKind, HttpTransporter, Operator, services};
+use opendal::{ErrorKind, HttpTransporter, Lister, Operator, services};
 use opendal_http_transport_reqwest::ReqwestTransport;
 use std::ops::Range;
 use std::path::Path;
@@ -121,7 +121,8 @@ impl BackupLocation {
         }
     }
 
-    async fn size(&self, path: &str) -> Result<Option<u64>, BackupError> {
+    /// The size of an object in bytes; `None` if it does not exist.
+    pub(crate) async fn size(&self, path: &str) -> Result<Option<u64>, BackupError> {
         match self.store.stat(path).await {
             Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
             stat => Ok(Some(stat.map_err(|cause| self.failed("read", path, cause))?.content_length())),
@@ -140,22 +141,22 @@ impl BackupLocation {
     /// # Errors
     /// `Location`.
     pub async fn list_paths(&self, folder: &str) -> Result<Vec<String>, BackupError> {
-        let error = |cause| self.failed("list", folder, cause);
-        let mut found = Vec::new();
-        let mut entries = match self.store.lister_with(folder).recursive(true).await {
-            Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(found),
-            entries => entries.map_err(error)?,
-        };
-        loop {
-            match entries.try_next().await {
-                Ok(Some(entry)) if entry.metadata().is_file() => found.push(entry.path().to_owned()),
-                Ok(Some(_)) => {}
-                Ok(None) => return Ok(found),
-                // A directory that does not exist contains no objects.
-                Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(found),
-                Err(cause) => return Err(error(cause)),
-            }
+        let (mut listing, mut found) = (self.listing(folder).await?, Vec::new());
+        while let Some(path) = listing.next_path().await? {
+            found.push(path);
         }
+        Ok(found)
+    }
+
+    /// Like [`BackupLocation::list_paths`], but without holding all paths in memory.
+    /// # Errors
+    /// `Location`.
+    pub async fn listing(&self, folder: &str) -> Result<Listing<'_>, BackupError> {
+        let entries = match self.store.lister_with(folder).recursive(true).await {
+            Err(cause) if cause.kind() == ErrorKind::NotFound => None,
+            entries => Some(entries.map_err(|cause| self.failed("list", folder, cause))?),
+        };
+        Ok(Listing { place: self, folder: folder.to_owned(), entries })
     }
 
     fn failed(&self, what: &'static str, path: &str, cause: opendal::Error) -> BackupError {
@@ -175,6 +176,32 @@ impl BackupLocation {
             self.store.delete(&path).await.map_err(|cause| self.failed("delete", &path, cause))
         };
         futures_util::stream::iter(paths.map(delete)).buffer_unordered(CONCURRENCY).try_collect().await
+    }
+}
+
+/// The objects below a folder, in no particular order.
+pub struct Listing<'a> {
+    place: &'a BackupLocation,
+    folder: String,
+    entries: Option<Lister>,
+}
+
+impl Listing<'_> {
+    /// The whole path of the next object; `None` after the last one.
+    /// # Errors
+    /// `Location`.
+    pub async fn next_path(&mut self) -> Result<Option<String>, BackupError> {
+        let Some(entries) = &mut self.entries else { return Ok(None) };
+        loop {
+            match entries.try_next().await {
+                Ok(Some(entry)) if entry.metadata().is_file() => return Ok(Some(entry.path().to_owned())),
+                Ok(Some(_)) => {}
+                Ok(None) => return Ok(None),
+                // A directory that does not exist contains no objects.
+                Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(None),
+                Err(cause) => return Err(self.place.failed("list", &self.folder, cause)),
+            }
+        }
     }
 }
 

@@ -1,10 +1,14 @@
 //! Deletes old backups.
-//! Invariant: a chunk is deleted only after every manifest that refers to it, and never while a backup is being made.
+//! Invariant: a chunk or an object is deleted only after every manifest that refers to it, and never while a backup is
+//! being made.
 
 use super::manifest::{self, Manifest};
 use super::work::{JobKind, mark, remove_marker};
-use super::{BackupError, BackupLocation, chunk, new_id};
+use super::{BackupError, BackupLocation, chunk, manifest_file, new_id, objects};
 use std::collections::HashSet;
+
+/// The maximum number of paths that are collected before they are deleted.
+const DELETIONS_MAX: usize = 1_000;
 
 /// The deleted backups and chunks, and those that are left.
 #[derive(Debug, Clone, Default)]
@@ -13,19 +17,22 @@ pub struct Pruned {
     pub kept: Vec<String>,
     pub chunks_deleted: usize,
     pub chunks_kept: usize,
+    /// Copies of archive objects.
+    pub objects_deleted: usize,
+    pub objects_kept: usize,
 }
 
 /// Keeps the newest `keep` backups and their chunks, and deletes all others.
 /// # Errors
-/// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest of a backup to keep
-/// cannot be read, so its chunks are not known. `Location`.
+/// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest or an object list of a
+/// backup to keep cannot be read, so its contents are not known. `Location`.
 pub async fn prune(place: &BackupLocation, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
     if keep == 0 {
         return Err(BackupError::Invalid("at least one backup must be kept".into()));
     }
     let id = new_id(now_ms)?;
     mark(place, JobKind::Prune, &id, now_ms).await?;
-    let done = run(place, keep).await;
+    let done = Box::pin(run(place, keep)).await;
     let unmarked = remove_marker(place, JobKind::Prune, &id).await;
     // If both failed, the caller gets the error of the deletion, not that of removing the marker.
     let pruned = done?;
@@ -35,18 +42,42 @@ pub async fn prune(place: &BackupLocation, keep: usize, now_ms: u64) -> Result<P
 async fn run(place: &BackupLocation, keep: usize) -> Result<Pruned, BackupError> {
     let mut ids = manifest::ids(place).await?;
     let kept = ids.split_off(ids.len().saturating_sub(keep));
-    let mut needed = HashSet::new();
+    let (mut needed, mut lists, mut copies) = (HashSet::new(), HashSet::new(), HashSet::new());
     for id in &kept {
         let manifest = Manifest::read(place, id).await?;
         needed.extend(manifest.chunks().map(|(_, chunk)| chunk.name.clone()));
+        for list in manifest.lists() {
+            if objects::short(list).is_some_and(|short| lists.insert(short)) {
+                copies.extend(objects::read_list(place, list).await?.iter().filter_map(|copy| objects::short(copy)));
+            }
+        }
     }
-    manifest::delete(place, &ids).await?;
+    manifest_file::delete(place, &ids, &kept).await?;
     let stored = place.list("chunks/").await?;
     let stored = stored.iter().filter_map(|object| chunk::name_of(object));
     let unneeded: Vec<String> = stored.filter(|name| !needed.contains(*name)).map(chunk::path).collect();
     let chunks_deleted = unneeded.len();
     place.delete(unneeded.into_iter()).await?;
-    Ok(Pruned { deleted: ids, kept, chunks_deleted, chunks_kept: needed.len() })
+    Box::pin(delete_unneeded(place, objects::LISTS, &lists)).await?;
+    let objects_deleted = Box::pin(delete_unneeded(place, objects::COPIES, &copies)).await?;
+    let (chunks_kept, objects_kept) = (needed.len(), copies.len());
+    Ok(Pruned { deleted: ids, kept, chunks_deleted, chunks_kept, objects_deleted, objects_kept })
+}
+
+/// Deletes the copies or lists below `folder` that are not needed, and returns their number.
+async fn delete_unneeded(place: &BackupLocation, folder: &str, needed: &HashSet<u128>) -> Result<usize, BackupError> {
+    let (mut listing, mut unneeded, mut count) = (place.listing(folder).await?, Vec::new(), 0);
+    while let Some(path) = listing.next_path().await? {
+        if objects::short_of_path(&path).is_some_and(|short| !needed.contains(&short)) {
+            unneeded.push(path);
+            count += 1;
+        }
+        if unneeded.len() >= DELETIONS_MAX {
+            place.delete(std::mem::take(&mut unneeded).into_iter()).await?;
+        }
+    }
+    place.delete(unneeded.into_iter()).await?;
+    Ok(count)
 }
 
 #[cfg(test)]
@@ -74,6 +105,7 @@ mod tests {
         let everdesk = String::new();
         let (started_ms, finished_ms) = (at_ms, at_ms);
         let manifest = Manifest {
+            archive: None,
             encryption: None,
             format: 1,
             id,

@@ -5,6 +5,7 @@ use super::amendments::Amendments;
 use super::erasures::{BackupPoint, erasure_of, lineage_ms, since};
 use super::manifest::{self, Group, Manifest};
 use super::reapply::Revocations;
+use super::restore_archive::{ArchiveRestore, ArchiveTarget, RestoredObjects};
 use super::verify::{READS_MAX, fetch};
 use super::{BackupError, BackupLocation};
 use at_rest::{Key, MasterKeys};
@@ -34,6 +35,7 @@ pub struct Restored {
     pub links_revoked: Vec<String>,
     /// Lines for the operator about the erasure list, and about the other changes from after the backup.
     pub later_changes: Vec<String>,
+    pub objects: RestoredObjects,
 }
 
 /// Reads the manifest of the backup `id`, or of the newest one.
@@ -60,16 +62,13 @@ pub async fn restore(
     masters: &MasterKeys,
     dir: &Path,
     fresh: &NewClusterParams,
+    target: Option<&ArchiveTarget>,
 ) -> Result<Restored, BackupError> {
     let id = manifest.id.clone();
     let master = manifest.key(masters)?;
     let meta_group = manifest.groups.iter().find(|group| group.shard == META_SHARD);
     let meta_group = meta_group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
-    let mut state = MetaState::default();
-    let load = |key: &[u8], value: &[u8]| {
-        state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
-    };
-    rows(place, master.as_ref(), meta_group, load).await?;
+    let mut state = Box::pin(load_meta(place, master.as_ref(), meta_group, &id)).await?;
     let (name, started_ms) = (manifest.name, manifest.started_ms);
     let point = BackupPoint { name, started_ms, lineage_ms: lineage_ms(&state), index: meta_group.index };
     let mut since = since(place, &point).await?;
@@ -97,6 +96,8 @@ pub async fn restore(
     if shards.len() as u32 != manifest.shards {
         return Err(OfflineError::Refused(format!("the shards in {id} do not match its meta group")).into());
     }
+    let archive = ArchiveRestore { place, manifest: &manifest, master: master.as_ref(), target };
+    let mut objects = RestoredObjects::default();
     for shard in shards {
         let group = manifest.groups.iter().find(|group| group.shard == shard);
         let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
@@ -112,6 +113,7 @@ pub async fn restore(
         }
         revocations.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         amendments.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
+        Box::pin(archive.shard(&mut shard_builder, fresh.at_ms, &mut objects)).await?;
         builder.filled(shard_builder, Some(at(group)))?;
     }
     let later_changes = [amendments.finish(&mut builder)?, revocations.report()].concat();
@@ -125,7 +127,22 @@ pub async fn restore(
         agents_demoted,
         links_revoked,
         later_changes,
+        objects,
     })
+}
+
+async fn load_meta(
+    place: &BackupLocation,
+    master: Option<&Key>,
+    group: &Group,
+    id: &str,
+) -> Result<MetaState, BackupError> {
+    let mut state = MetaState::default();
+    let load = |key: &[u8], value: &[u8]| {
+        state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
+    };
+    rows(place, master, group, load).await?;
+    Ok(state)
 }
 
 fn at(group: &Group) -> LogPoint {

@@ -1,12 +1,14 @@
-//! Checks that backups can be restored, by reading, hashing and counting every chunk.
+//! Checks that backups can be restored, by reading, hashing and counting every chunk and archive object.
 //! Invariant: all damage is reported, with the backups that it affects. One damaged object does not hide another.
 
 use super::chunk::{self, Chunk, UNPACKED_BYTES_MAX};
+use super::copy_archive::{COPIES_MAX, objects_in};
 use super::manifest::{self, Manifest};
-use super::{BackupError, BackupLocation};
+use super::{BackupError, BackupLocation, objects};
 use at_rest::{Key, MasterKeys};
 use futures_util::StreamExt;
-use std::collections::BTreeMap;
+use proto::ids::META_SHARD;
+use std::collections::{BTreeMap, HashSet};
 
 /// The maximum number of concurrent chunk reads.
 pub const READS_MAX: usize = 4;
@@ -18,6 +20,10 @@ pub struct Verified {
     pub chunks: usize,
     /// Bytes of rows, before compression.
     pub bytes: u64,
+    /// The number of intact copies of archive objects.
+    pub objects: usize,
+    /// The number of archive objects that the newest of the checked backups refers to, if it contains none.
+    pub objects_omitted: usize,
     /// One line per damaged object.
     pub damage: Vec<String>,
     /// Whether the damage affects the newest of the checked backups.
@@ -28,6 +34,16 @@ pub struct Verified {
 struct ExpectedChunk {
     rows: u64,
     bytes: u64,
+    key: Option<Key>,
+    by: Vec<String>,
+    is_in_newest: bool,
+    /// It belongs to a data shard of the newest backup, which contains no archive objects.
+    omits_objects: bool,
+}
+
+/// The backups that need a list of archive objects.
+#[derive(Default)]
+struct ExpectedList {
     key: Option<Key>,
     by: Vec<String>,
     is_in_newest: bool,
@@ -47,6 +63,7 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
     }
     let mut verified = Verified { backups: ids.len(), ..Verified::default() };
     let mut needed: BTreeMap<String, ExpectedChunk> = BTreeMap::new();
+    let mut lists: BTreeMap<String, ExpectedList> = BTreeMap::new();
     for (at, id) in ids.into_iter().enumerate() {
         let is_newest = at + 1 == verified.backups;
         match Manifest::read(place, &id).await.and_then(|manifest| Ok((manifest.key(masters)?, manifest))) {
@@ -59,8 +76,16 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
                         key: key.clone(),
                         by: Vec::new(),
                         is_in_newest: false,
+                        omits_objects: false,
                     });
                     needed.by.push(format!("{shard} of {id}"));
+                    needed.is_in_newest |= is_newest;
+                    needed.omits_objects |= is_newest && shard != META_SHARD && manifest.archive.is_none();
+                }
+                for list in manifest.lists() {
+                    let needed = lists.entry(list.clone()).or_default();
+                    needed.key.clone_from(&key);
+                    needed.by.push(id.clone());
                     needed.is_in_newest |= is_newest;
                 }
             }
@@ -71,6 +96,18 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
             }
         }
     }
+    Box::pin(check_chunks(place, needed, &mut verified)).await?;
+    Box::pin(check_objects(place, lists, &mut verified)).await?;
+    verified.damage.sort_unstable();
+    verified.damage.dedup();
+    Ok(verified)
+}
+
+async fn check_chunks(
+    place: &BackupLocation,
+    needed: BTreeMap<String, ExpectedChunk>,
+    verified: &mut Verified,
+) -> Result<(), BackupError> {
     verified.chunks = needed.len();
     let reads = needed.into_iter().map(|(name, needed)| async move {
         let found = fetch(place, needed.key.as_ref(), &name).await;
@@ -86,14 +123,52 @@ pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKe
             }
             Ok(chunk) => {
                 verified.bytes += chunk.bytes.len() as u64;
+                if needed.omits_objects {
+                    verified.objects_omitted += objects_in(&chunk).map_or(0, |objects| objects.len());
+                }
                 continue;
             }
         };
         verified.damage.push(format!("{reason}; needed by {}", needed.by.join(", ")));
         verified.is_newest_damaged |= needed.is_in_newest;
     }
-    verified.damage.sort_unstable();
-    Ok(verified)
+    Ok(())
+}
+
+async fn check_objects(
+    place: &BackupLocation,
+    lists: BTreeMap<String, ExpectedList>,
+    verified: &mut Verified,
+) -> Result<(), BackupError> {
+    let mut intact: HashSet<u128> = HashSet::new();
+    for (name, needed) in &lists {
+        let mut errors = Vec::new();
+        let mut copies = objects::read_list(place, name).await.unwrap_or_else(|error| {
+            errors.push(error);
+            Vec::new()
+        });
+        copies.retain(|copy| objects::short(copy).is_none_or(|short| !intact.contains(&short)));
+        let reads = copies.into_iter().map(|copy| async move {
+            Box::pin(objects::read_copy(place, needed.key.as_ref(), &copy)).await.map(|_| objects::short(&copy))
+        });
+        let mut reads = futures_util::stream::iter(reads).buffer_unordered(COPIES_MAX);
+        while let Some(read) = reads.next().await {
+            match read {
+                Ok(short) => intact.extend(short),
+                Err(error @ BackupError::Location { .. }) => return Err(error),
+                Err(error) => errors.push(error),
+            }
+        }
+        for error in errors {
+            if matches!(error, BackupError::Location { .. }) {
+                return Err(error);
+            }
+            verified.damage.push(format!("{error}; needed by {}", needed.by.join(", ")));
+            verified.is_newest_damaged |= needed.is_in_newest;
+        }
+    }
+    verified.objects = intact.len();
+    Ok(())
 }
 
 /// Reads one chunk and checks it against its name.

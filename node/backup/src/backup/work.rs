@@ -10,6 +10,10 @@ use std::time::Duration;
 
 /// An older marker is ignored, because its process has died.
 const MARKER_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+/// How often a running backup writes its marker again.
+const RENEW_INTERVAL: Duration = Duration::from_secs(3600);
+/// A backup stops if it could not renew its marker for this long.
+const UNRENEWED_MAX: Duration = Duration::from_secs(12 * 3600);
 /// The maximum size of a marker, in bytes.
 const MARKER_BYTES_MAX: u64 = 64;
 
@@ -67,6 +71,29 @@ async fn check_for_conflicts(
     Ok(())
 }
 
+/// Renews the marker of a running backup, which was written at `marked_ms`. Returns only when the backup must stop,
+/// because its marker will expire and a prune could then delete its chunks.
+pub async fn keep_marked(place: &BackupLocation, id: &str, mut marked_ms: u64) -> BackupError {
+    loop {
+        tokio::time::sleep(RENEW_INTERVAL).await;
+        if let Err(error) = Box::pin(renew(place, id, &mut marked_ms, cluster::shard::now_ms())).await {
+            return error;
+        }
+    }
+}
+
+async fn renew(place: &BackupLocation, id: &str, marked_ms: &mut u64, now_ms: u64) -> Result<(), BackupError> {
+    if Duration::from_millis(now_ms.saturating_sub(*marked_ms)) >= UNRENEWED_MAX {
+        return Err(BackupError::Busy("the backup could not renew its marker for 12 hours".into()));
+    }
+    let path = format!("running/{}-{id}", JobKind::Backup.name());
+    match place.put(&path, now_ms.to_string().into_bytes()).await {
+        Ok(()) => *marked_ms = now_ms,
+        Err(error) => tracing::warn!(%error, "failed to renew the marker of a backup"),
+    }
+    Ok(())
+}
+
 /// Removes the marker.
 /// # Errors
 /// `Location`: the marker stays, and is ignored after a day.
@@ -81,7 +108,13 @@ pub struct Progress {
     pub bytes: AtomicU64,
     pub chunks: AtomicU64,
     pub chunks_new: AtomicU64,
-    /// Compressed bytes that were stored.
+    /// The archive objects that the rows refer to: those that the backup includes, and those that it leaves out.
+    pub objects: AtomicU64,
+    pub objects_omitted: AtomicU64,
+    /// The objects that were copied, and their size.
+    pub objects_new: AtomicU64,
+    pub object_bytes: AtomicU64,
+    /// The bytes of compressed chunks and of objects that were stored.
     pub bytes_stored: AtomicU64,
 }
 
@@ -135,6 +168,20 @@ impl Jobs {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn renewed_marker_protects_a_backup_for_days() {
+        const HOUR_MS: u64 = 3_600_000;
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let mut marked_ms = 0;
+        mark(&place, JobKind::Backup, "a", marked_ms).await.unwrap();
+        for hour in [10, 20, 30, 40] {
+            renew(&place, "a", &mut marked_ms, hour * HOUR_MS).await.unwrap();
+        }
+        assert!(matches!(mark(&place, JobKind::Prune, "b", 50 * HOUR_MS).await, Err(BackupError::Busy(_))));
+        assert!(matches!(renew(&place, "a", &mut marked_ms, 52 * HOUR_MS).await, Err(BackupError::Busy(_))));
+    }
 
     #[tokio::test]
     async fn backups_run_concurrently_but_prune_is_exclusive() {

@@ -66,20 +66,23 @@ impl Encryption {
         if !cluster::blocking(move || self.rewrite_files(&local, before_ms)).await?? {
             return Ok(());
         }
-        for (shard, name) in archive.own_objects(&node).await? {
-            // Every node checks every object in the same order, so whichever node leads the shard gets to this one.
-            while archive.is_outdated(&name, before_ms).await? {
-                if keyring.progress().rewrite_before_ms != Some(before_ms) {
-                    return Ok(());
+        // Every node checks the shards in the same order, so whichever node leads a shard gets to its objects.
+        for (shard, folder) in archive.own_folders(&node).await? {
+            let mut listing = archive.listing(&folder).await?;
+            while let Some(name) = listing.next_path().await? {
+                while archive.is_outdated(&name, before_ms).await? {
+                    if keyring.progress().rewrite_before_ms != Some(before_ms) {
+                        return Ok(());
+                    }
+                    let unchecked = Some(name.clone());
+                    if keyring.progress().unchecked_object != unchecked {
+                        cluster::blocking(move || keyring.record(|now| now.unchecked_object = unchecked)).await??;
+                    }
+                    let rewritten = archive.rewrite(&node, shard, &name).await?;
+                    tokio::time::sleep(rewritten.map_or(CHECK_INTERVAL, pause_after)).await;
                 }
-                let unchecked = Some(name.clone());
-                if keyring.progress().unchecked_object != unchecked {
-                    cluster::blocking(move || keyring.record(|now| now.unchecked_object = unchecked)).await??;
-                }
-                let rewritten = archive.rewrite(&node, shard, &name).await?;
-                tokio::time::sleep(rewritten.map_or(CHECK_INTERVAL, pause_after)).await;
+                self.work.lock().archive_objects += 1;
             }
-            self.work.lock().archive_objects += 1;
         }
         let finish = move |now: &mut at_rest::Progress| {
             now.allows_plain = false;

@@ -105,6 +105,13 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_archive_fetched_total", Unit::Count, "Objects and file parts fetched from the archive, by result"),
     (Histogram, "chat_archive_fetch_seconds", Unit::Seconds, "Duration of fetches from the archive"),
     (Counter, "chat_archive_lost_total", Unit::Count, "Objects found to be missing from the archive"),
+    (Counter, "chat_archive_slow_scans_total", Unit::Count, "Times a scan of all sessions has run for another 6 hours"),
+    (
+        Counter,
+        "chat_archive_near_limit_total",
+        Unit::Count,
+        "Moves that left a session with 48 or more archived ranges",
+    ),
     (Counter, "chat_archive_deleted_total", Unit::Count, "Objects deleted from the archive"),
     (Counter, "chat_email_sent_total", Unit::Count, "Email delivery attempts, by result"),
     (Histogram, "chat_email_send_seconds", Unit::Seconds, "Duration of email delivery attempts"),
