@@ -30,12 +30,24 @@ channels:
             compress:
               type: string
               description: Accept history pages compressed with zstd, gzip or both, separated by a comma.
+            client:
+              enum: [web, mobile, api]
+              description: Turns on adaptive heartbeats, and sets the idle deadline to 60, 120 or 300 seconds.
         headers:
           type: object
           required: [Sec-WebSocket-Protocol]
           properties:
             Sec-WebSocket-Protocol:
               enum: [everdesk.v1.json, everdesk.v1.protobuf, everdesk.v1]
+            Everdesk-Device:
+              type: string
+              description: The device of a hello with id 0, which the node then builds from the headers.
+            Authorization:
+              type: string
+              description: The token of that hello, after `Bearer`.
+            Everdesk-Resume:
+              type: string
+              description: The resume list of that hello, as JSON.
     messages:
       client_hello:
         $ref: '#/components/messages/client_hello'
@@ -708,7 +720,7 @@ components:
       name: pong
       payload:
         type: object
-        required: [id, pong]
+        required: [pong]
         properties:
           id:
             $ref: '#/components/schemas/id'

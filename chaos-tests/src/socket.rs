@@ -51,10 +51,17 @@ impl Socket {
     /// # Errors
     /// Same as `open`.
     pub async fn open_with(addr: &str, headers: &[(&'static str, &str)]) -> anyhow::Result<Socket> {
+        Socket::open_with_query(addr, "", headers).await
+    }
+
+    /// Like `open_with`, with a query that starts with `?`.
+    /// # Errors
+    /// Same as `open`.
+    pub async fn open_with_query(addr: &str, query: &str, headers: &[(&'static str, &str)]) -> anyhow::Result<Socket> {
         let connecting = async {
             let stream = TcpStream::connect(addr).await?;
             stream.set_nodelay(true)?;
-            let mut request = format!("ws://{addr}/v1/ws").into_client_request()?;
+            let mut request = format!("ws://{addr}/v1/ws{query}").into_client_request()?;
             request.headers_mut().insert("sec-websocket-protocol", HeaderValue::from_static(SUBPROTOCOL));
             for (name, value) in headers {
                 request.headers_mut().insert(*name, HeaderValue::from_str(value)?);

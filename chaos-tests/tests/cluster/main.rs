@@ -35,6 +35,7 @@ mod dashboard_metrics;
 
 mod limits;
 
+mod handshake;
 mod https;
 mod listeners;
 

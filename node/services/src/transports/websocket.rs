@@ -4,6 +4,7 @@
 
 use crate::app::App;
 use crate::health::tcp_watch;
+use crate::transports::heartbeat::{Heartbeat, Step};
 use crate::transports::negotiation;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
 use actix_http::ws::Codec;
@@ -31,6 +32,9 @@ const CREDIT_BYTES: usize = 128 << 10;
 /// A client that has been silent for this long gets a ping. Browsers answer pings automatically, even for a tab whose
 /// timers are suspended.
 const IDLE_BEFORE_PING: Duration = Duration::from_secs(10);
+
+/// The payload of a heartbeat's ping. It tells the answer apart from the answers to other pings.
+const HEARTBEAT_PAYLOAD: &[u8] = b"h";
 
 /// Characters of the `User-Agent` header that are kept. A header that is not ASCII is ignored.
 const USER_AGENT_CHARS_MAX: usize = 256;
@@ -62,8 +66,14 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
         tcp_watch::opened(*ends, &socket);
     }
     let credit = Arc::new(AtomicUsize::new(0));
-    let actor =
-        Connection { socket: socket.clone(), credit: credit.clone(), fragments: None, last_received: Instant::now() };
+    let actor = Connection {
+        socket: socket.clone(),
+        credit: credit.clone(),
+        fragments: None,
+        last_received: Instant::now(),
+        heartbeat: negotiation::heartbeat(&request).map(Box::new),
+        hello: negotiation::hello(request.headers()),
+    };
     let codec = Codec::new().max_size(FRAME_BYTES_MAX);
     let inner = WebsocketContext::with_codec(actor, FrameLimitStream::new(payload, socket.clone()), codec);
     Ok(response.streaming(Counted { inner: Box::pin(inner), socket, credit }))
@@ -102,6 +112,10 @@ struct Connection {
     /// The fragments of a message that have arrived so far.
     fragments: Option<Vec<u8>>,
     last_received: Instant,
+    /// Set if the client has declared its type.
+    heartbeat: Option<Box<Heartbeat>>,
+    /// The hello from the handshake, until the actor starts.
+    hello: Option<String>,
 }
 
 impl Actor for Connection {
@@ -116,16 +130,21 @@ impl Actor for Connection {
                 );
             }
         });
-        ctx.run_interval(PING_INTERVAL, |actor, ctx| {
-            let silence = actor.last_received.elapsed();
-            if silence > PING_INTERVAL * MISSED_PINGS_MAX {
-                // The client is not reading, so it would never receive the queued frames.
-                actor.socket.with(|state| state.frames.clear());
-                actor.socket.close(CloseCode::Policy);
-            } else if silence >= IDLE_BEFORE_PING {
-                actor.ping(ctx);
-            }
-        });
+        if self.heartbeat.is_some() {
+            self.run_heartbeat(ctx);
+        } else {
+            ctx.run_interval(PING_INTERVAL, |actor, ctx| {
+                let silence = actor.last_received.elapsed();
+                if silence > PING_INTERVAL * MISSED_PINGS_MAX {
+                    actor.close_silent();
+                } else if silence >= IDLE_BEFORE_PING {
+                    actor.ping(b"", ctx);
+                }
+            });
+        }
+        if let Some(hello) = self.hello.take() {
+            requests::take_from_handshake(&self.socket, hello.as_bytes());
+        }
         ctx.spawn(Pump);
     }
 
@@ -160,7 +179,7 @@ impl ActorFuture<Connection> for Pump {
             (state.close.filter(|_| emptied && !state.closed), std::mem::take(&mut state.ping))
         });
         if ping {
-            actor.ping(ctx);
+            actor.ping(b"", ctx);
         }
         if let Some(code) = closing {
             actor.socket.with(|state| state.closed = true);
@@ -233,11 +252,35 @@ impl Connection {
 
 impl Connection {
     /// Sends a ping, unless the client is not reading: it would not see the ping, and so would not answer.
-    fn ping(&self, ctx: &mut WebsocketContext<Self>) {
+    fn ping(&self, payload: &[u8], ctx: &mut WebsocketContext<Self>) {
         if self.credit.load(Ordering::Relaxed) < CREDIT_BYTES {
-            self.credit.fetch_add(bytes_of_frame(0), Ordering::Relaxed);
-            ctx.ping(b"");
+            self.credit.fetch_add(bytes_of_frame(payload.len()), Ordering::Relaxed);
+            ctx.ping(payload);
         }
+    }
+
+    /// Sends a heartbeat or closes the socket if that is due, and schedules the next check.
+    fn run_heartbeat(&mut self, ctx: &mut WebsocketContext<Self>) {
+        let (last_received, now) = (self.last_received, Instant::now());
+        while let Some(step) = self.heartbeat.as_mut().map(|heartbeat| heartbeat.step(last_received, now)) {
+            match step {
+                Step::Send => {
+                    self.ping(HEARTBEAT_PAYLOAD, ctx);
+                    requests::push_heads(&self.socket);
+                }
+                Step::Wait(wait) => {
+                    ctx.run_later(wait, Self::run_heartbeat);
+                    return;
+                }
+                Step::Close => return self.close_silent(),
+            }
+        }
+    }
+
+    fn close_silent(&self) {
+        // The client is not reading, so it would never receive the queued frames.
+        self.socket.with(|state| state.frames.clear());
+        self.socket.close(CloseCode::Policy);
     }
 }
 
@@ -248,6 +291,11 @@ impl StreamHandler<Result<Message, ProtocolError>> for Connection {
             Ok(Message::Text(text)) => self.message(Format::Json, text.as_bytes()),
             Ok(Message::Binary(bytes)) => self.message(Format::Protobuf, &bytes),
             Ok(Message::Ping(bytes)) => self.pong(&bytes, ctx),
+            Ok(Message::Pong(bytes)) if bytes == HEARTBEAT_PAYLOAD => {
+                if let Some(heartbeat) = &mut self.heartbeat {
+                    heartbeat.answered(self.last_received);
+                }
+            }
             Ok(Message::Pong(_) | Message::Nop) => {}
             Ok(Message::Continuation(item)) => self.fragment(item),
             Ok(Message::Close(_)) => {

@@ -21,8 +21,8 @@ use node_base::telemetry::cpu_time::FrameSample;
 use node_base::util::secrets;
 use proto::client::limits::{CONSECUTIVE_ERRORS_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
 use proto::client::{
-    ClientFrame, Close, CloseCode, Content, Cursor, CursorState, ErrorCode, ErrorInfo, FrameError, Hello, History,
-    HistoryFrom, HistoryPage, Ping, Pong, Reply, Send, ServerFrame, SessionHead, Verb,
+    ClientFrame, Close, CloseCode, Content, Cursor, CursorState, ErrorCode, ErrorInfo, Format, FrameError, Hello,
+    History, HistoryFrom, HistoryPage, Ping, Pong, Reply, Send, ServerFrame, SessionHead, Verb,
 };
 use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
@@ -51,6 +51,16 @@ pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
             Some(Who::Agent { site, agent }) => sample.end((site, Some(agent))),
             None => {}
         }
+    }
+}
+
+/// Handles the hello of a WebSocket handshake as the socket's first frame. It is JSON, whichever format the socket has.
+pub fn take_from_handshake(socket: &Arc<Socket>, bytes: &[u8]) {
+    // As with any first frame, this has no effect if the subprotocol has chosen the format.
+    socket.choose_format(Format::Json);
+    match Format::Json.parse(bytes) {
+        Ok(frame) => dispatch(socket, frame, bytes, Instant::now()),
+        Err(error) => send_frame_error(socket, error),
     }
 }
 
@@ -105,7 +115,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, bytes: &[u8], now: Ins
             forward_to_shard(socket, who, id, request.session, call, |_| Reply::Ok);
         }
         Verb::Close(request) => close(socket, who, id, request),
-        Verb::Ping(request) => ping(socket, id, &request),
+        Verb::Ping(request) => pong(socket, Some(id), &request),
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
             agent::dispatch(socket, who, id, &frame.verb);
         }
@@ -423,7 +433,14 @@ fn cursor(socket: &Arc<Socket>, who: Who, id: u64, request: Cursor) {
     });
 }
 
-fn ping(socket: &Arc<Socket>, id: u64, request: &Ping) {
+/// Pushes the heads of all subscriptions as a heartbeat, if the client has been welcomed.
+pub fn push_heads(socket: &Socket) {
+    if socket.with(|state| state.welcomed && state.close.is_none()) {
+        pong(socket, None, &Ping { heads: Vec::new() });
+    }
+}
+
+fn pong(socket: &Socket, id: Option<u64>, request: &Ping) {
     let heads = socket.with(|state| {
         let wanted =
             |session: &SessionId| request.heads.is_empty() || request.heads.iter().any(|head| head.session == *session);
@@ -434,5 +451,5 @@ fn ping(socket: &Arc<Socket>, id: u64, request: &Ping) {
             .map(|sub| SessionHead { session: sub.session, head: sub.head })
             .collect()
     });
-    socket.write(&ServerFrame { id: Some(id), body: Reply::Pong(Pong { heads }) });
+    socket.write(&ServerFrame { id, body: Reply::Pong(Pong { heads }) });
 }
