@@ -306,7 +306,7 @@ compare: build ## the same beside NATS JetStream with fsync, and the ratios (bui
 	@bash bench/compare.sh $(ARGS)
 
 .PHONY: bench-guard
-bench-guard: build ## the same beside the build of BASE, a commit; fails when this one is more than a tenth slower
+bench-guard: build ## the same beside the baseline build, or that of the commit BASE; fails when this one is more than 5% slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
 
 .PHONY: bench-scenarios

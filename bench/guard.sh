@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
-# Measures this build and that of another commit in turns, in one run, and fails when this one is more than a tenth slower.
-# The first argument names the commit, the others go to `everdesk-bench guard`: --levels 64,512, --rounds 9, ...
+# Measures this build and that of another commit in turns, in one run, and fails when this one is more than 5% slower.
+# The first argument names the commit (empty for the baseline), the others go to `everdesk-bench guard`: --levels 64,512, --rounds 9, ...
 set -euo pipefail
 
-base=$(git rev-parse --verify --quiet "${1:-}^{commit}") || { echo "guard: name a commit: make bench-guard BASE=HEAD~1" >&2; exit 1; }
+# Move this only to a build that is faster at every level, so that small losses cannot add up.
+baseline=130bfd1d
+
+base=$(git rev-parse --verify --quiet "${1:-$baseline}^{commit}") || { echo "guard: ${1:-$baseline} is not a commit in this clone: fetch it, or set BASE" >&2; exit 1; }
 shift
 
 # To compare flags, both sides run the same build.

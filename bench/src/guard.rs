@@ -14,7 +14,9 @@ use crate::ratios::{Pair, Ratios};
 use crate::target::Target;
 
 /// A level fails if its throughput is below this fraction of the other build's.
-const RATIO_MIN: f64 = 0.9;
+const RATIO_MIN: f64 = 0.95;
+/// A noisy result gets up to this many times the requested rounds.
+const ROUNDS_FACTOR_MAX: usize = 3;
 /// How long one build gets the load before the other does.
 const TURN: Duration = Duration::from_millis(200);
 
@@ -25,7 +27,8 @@ pub struct GuardArgs {
     /// The `everdesk` of the other build.
     #[arg(long, value_name = "PATH")]
     against: PathBuf,
-    /// How often both builds are started and measured. The median ratio counts.
+    /// How often both builds are started and measured. The median ratio counts. A noisy result gets up to three times
+    /// as many rounds.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
     /// Additional argument for `everdesk start` of this build. Can be repeated.
@@ -41,14 +44,18 @@ pub struct GuardArgs {
 
 /// Measures both builds and prints the ratios.
 /// # Errors
-/// This build is more than a tenth slower at a level, or a cluster does not start.
+/// This build is more than 5% slower at a level, or a cluster does not start.
 pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
     args.load.validate()?;
     let levels = args.load.levels();
-    let mut rounds = vec![Vec::new(); levels.len()];
+    let mut rounds: Vec<Vec<Pair>> = vec![Vec::new(); levels.len()];
     let mut node_args = args.node_args.clone();
     let _certificate = args.https.then(|| crate::tls::add_flags(&mut node_args)).transpose()?;
-    for _ in 0..args.rounds.max(1) {
+    let rounds_min = args.rounds.max(1);
+    for done in 0..rounds_min.saturating_mul(ROUNDS_FACTOR_MAX) {
+        if done >= rounds_min && !rounds.iter().any(|rounds| is_level_undecided(rounds)) {
+            break;
+        }
         let (ours, theirs) = (start(binary()?, &node_args), start(args.against.clone(), &args.against_args));
         let (ours, theirs) = tokio::try_join!(Box::pin(ours), Box::pin(theirs))?;
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
@@ -58,12 +65,29 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
     let mut slow = Vec::new();
     for (in_flight, rounds) in levels.iter().zip(&rounds) {
         let ratios = Ratios::of(rounds);
-        println!("{in_flight:>5} in flight: {ratios}");
+        let note = if is_level_undecided(rounds) { ", too noisy to be sure" } else { "" };
+        println!("{in_flight:>5} in flight: {ratios}   ({} rounds{note})", rounds.len());
         if ratios.acked_per_s.median < RATIO_MIN {
             slow.push(in_flight.to_string());
         }
     }
-    if slow.is_empty() { Ok(()) } else { bail!("more than a tenth slower at {} in flight", slow.join(" and ")) }
+    if slow.is_empty() { Ok(()) } else { bail!("more than 5% slower at {} in flight", slow.join(" and ")) }
+}
+
+fn is_level_undecided(rounds: &[Pair]) -> bool {
+    let ratios: Vec<f64> = rounds.iter().map(|(ours, theirs)| ours.acked_per_s / theirs.acked_per_s).collect();
+    is_undecided(Ratios::of(rounds).acked_per_s.median, &ratios)
+}
+
+/// Whether the median of `ratios` is within two standard errors of the limit. A single round shows no noise.
+fn is_undecided(median: f64, ratios: &[f64]) -> bool {
+    if ratios.len() < 2 {
+        return false;
+    }
+    let count = ratios.len() as f64;
+    let variance = ratios.iter().map(|ratio| (ratio - median).powi(2)).sum::<f64>() / (count - 1.0);
+    // The standard error of a median is about 1.25 times that of a mean.
+    (median - RATIO_MIN).abs() < 2.0 * 1.25 * (variance / count).sqrt()
 }
 
 async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Target> {
@@ -93,4 +117,18 @@ pub async fn measure_in_turns(
     take_turns(load.measured(), true).await?;
     let after = (ours.counters().await, theirs.counters().await);
     Ok((loops[0].level(before.0, after.0), loops[1].level(before.1, after.1)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_noise_around_the_limit_asks_for_more_rounds() {
+        assert!(is_undecided(0.97, &[0.91, 0.94, 0.97, 1.02, 1.09]));
+        assert!(is_undecided(0.93, &[0.87, 0.9, 0.93, 0.98, 1.03]));
+        assert!(!is_undecided(1.0, &[0.98, 0.99, 1.0, 1.01, 1.02]));
+        assert!(!is_undecided(0.8, &[0.75, 0.78, 0.8, 0.83, 0.86]));
+        assert!(!is_undecided(0.95, &[0.95]));
+    }
 }
