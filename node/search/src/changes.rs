@@ -1,6 +1,6 @@
 //! Turns events into changes of an index.
 
-use super::index::{IndexError, Writer};
+use super::index::{Change, IndexError};
 use super::schema::IndexedMessage;
 use chat::limits::ERASE_EVENTS_MAX;
 use cluster::shard::Shard;
@@ -9,24 +9,6 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
-
-/// The change that an event makes to the index.
-pub enum Change {
-    Put { message: IndexedMessage<'static>, replaces_existing: bool },
-    Remove { session: SessionId, seq: u64 },
-    RemoveSession { session: SessionId },
-}
-
-impl Change {
-    pub fn write(&self, writer: &Writer) -> Result<(), IndexError> {
-        match self {
-            Change::Put { message, replaces_existing } => return writer.put(message, *replaces_existing),
-            Change::Remove { session, seq } => writer.remove(*session, *seq),
-            Change::RemoveSession { session } => writer.remove_session(*session),
-        }
-        Ok(())
-    }
-}
 
 /// Appends the changes for an event that is newer than all indexed texts of its session.
 pub fn push_changes(

@@ -14,7 +14,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use tantivy::directory::error::OpenReadError;
 use tantivy::index::SegmentId;
-use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, PreparedCommit};
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, PreparedCommit, UserOperation};
 use tantivy::query::{EnableScoring, Query, TermQuery};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{Index as Tantivy, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError};
@@ -23,6 +23,8 @@ use tantivy::{Index as Tantivy, IndexReader, IndexSettings, IndexWriter, ReloadP
 const WRITER_BYTES: usize = 16 << 20;
 /// This many segments of similar size are merged into one.
 const MERGE_SEGMENTS_MIN: usize = 8;
+/// Segments with fewer documents count as similar in size. A higher number would rewrite the same documents more often.
+const MERGE_LAYER_DOCUMENTS_MIN: u32 = 1_000;
 /// Segments with more documents than this are not merged: merging them again and again would be most of the work.
 const MERGE_DOCUMENTS_MAX: usize = 2_000_000;
 
@@ -118,7 +120,7 @@ impl Index {
         std::fs::create_dir_all(dir).map_err(|error| failed(&error))?;
         let files = UnsyncedDirectory::open(dir).map_err(|error| failed(&error))?;
         let fields = Fields::new();
-        let inner = if Tantivy::exists(&files).map_err(|error| failed(&error))? {
+        let mut inner = if Tantivy::exists(&files).map_err(|error| failed(&error))? {
             Tantivy::open(files)?
         } else {
             Tantivy::create(files, fields.schema.clone(), IndexSettings::default())?
@@ -126,6 +128,8 @@ impl Index {
         if inner.schema() != fields.schema {
             return Err(IndexError::Damaged("its schema does not match".to_owned()));
         }
+        // No field is stored, so a thread for compressing each new segment's store would have nothing to do.
+        inner.settings_mut().docstore_compress_dedicated_thread = false;
         inner.tokenizers().register(TOKENIZER, WordList);
         // After a power loss a file may have its full length but not its content.
         let damaged = super::disk::damaged_files(&inner, dir)?;
@@ -163,6 +167,7 @@ impl Index {
         inner.garbage_collect_files().wait()?;
         let mut policy = LogMergePolicy::default();
         policy.set_min_num_segments(MERGE_SEGMENTS_MIN);
+        policy.set_min_layer_size(MERGE_LAYER_DOCUMENTS_MIN);
         policy.set_max_docs_before_merge(MERGE_DOCUMENTS_MAX);
         inner.set_merge_policy(Box::new(policy));
         Ok(Writer { of: self.of.clone(), fields: self.fields.clone(), inner })
@@ -214,6 +219,11 @@ impl Index {
         self.reader.searcher().num_docs()
     }
 
+    /// Whether the segments that searches see contain deleted documents. It reads no file.
+    pub fn has_deletions(&self) -> bool {
+        self.reader.searcher().segment_readers().iter().any(|segment| segment.has_deletes())
+    }
+
     /// Segments that still contain deleted documents.
     /// # Errors
     /// `IndexError`.
@@ -233,6 +243,13 @@ impl Index {
     }
 }
 
+/// The change that an event makes to the index.
+pub enum Change {
+    Put { message: IndexedMessage<'static>, replaces_existing: bool },
+    Remove { session: SessionId, seq: u64 },
+    RemoveSession { session: SessionId },
+}
+
 /// The only writer of an index.
 pub struct Writer {
     of: String,
@@ -241,6 +258,28 @@ pub struct Writer {
 }
 
 impl Writer {
+    /// Applies changes in order. They are passed on as one batch, which wakes tantivy's thread once.
+    pub(super) fn apply(&self, changes: &[Change]) -> Result<(), IndexError> {
+        let remove = |session, seq| UserOperation::Delete(self.fields.place(session, seq));
+        let mut operations: Vec<UserOperation> = Vec::with_capacity(changes.len());
+        for change in changes {
+            match change {
+                Change::Put { message, replaces_existing } => {
+                    if *replaces_existing {
+                        operations.push(remove(message.place.session, message.place.seq));
+                    }
+                    operations.push(UserOperation::Add(self.fields.document(message)));
+                }
+                Change::Remove { session, seq } => operations.push(remove(*session, *seq)),
+                Change::RemoveSession { session } => {
+                    operations.push(UserOperation::Delete(self.fields.session(*session)));
+                }
+            }
+        }
+        self.inner.run(operations)?;
+        Ok(())
+    }
+
     /// Adds a document. If `again` is true, it first removes the document with the same session and seq.
     /// # Errors
     /// `IndexError`.

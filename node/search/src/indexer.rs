@@ -2,8 +2,8 @@
 //! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
 //! The events of a session are indexed in order, so its newest indexed text shows where to continue.
 
-use super::changes::{Change, push_changes, unreadable};
-use super::index::{Index, IndexError, Progress, Writer};
+use super::changes::{push_changes, unreadable};
+use super::index::{Change, Index, IndexError, Progress, Writer};
 use super::searchable::SearchableIndex;
 use crate::background_thread::{BackgroundThread, JobFailed};
 use chat::limits::FEED_ENTRIES_RETAINED;
@@ -23,10 +23,7 @@ const POSITIONS_MAX: usize = 4_096;
 /// The number and approximate size of the events of a session that are read while the state is locked.
 const HISTORY_EVENTS: usize = 64;
 const HISTORY_BYTES: usize = 64 << 10;
-/// The interval between commits while there are changes, and thus the delay until a message is searchable. It is longer
-/// on a loaded node.
-const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
-/// After this many events an index is committed without waiting for `COMMIT_INTERVAL`.
+/// After this many events an index is committed without waiting for the commit interval.
 const COMMIT_EVENTS_MAX: u64 = 20_000;
 /// The number of changes that are passed to the writer at a time.
 const CHANGES_MAX: usize = 512;
@@ -97,8 +94,9 @@ impl ReplicaIndexer {
         self.searchable.clone()
     }
 
-    pub fn is_open(&self) -> bool {
-        self.open.is_some()
+    /// Whether the index is open and no purge is due, so that an overloaded node may skip its turn.
+    pub fn can_wait(&self, now: Instant) -> bool {
+        self.open.as_ref().is_some_and(|open| !open.is_purge_due(now, self.purge_after))
     }
 
     /// Whether [`ReplicaIndexer::turn`] would do nothing. It reads no file, so async tasks may call it.
@@ -275,8 +273,8 @@ impl OpenIndex {
         if !self.is_changed {
             self.found = self.progress;
         }
-        let is_due = now.duration_since(self.committed_at) >= COMMIT_INTERVAL && self.worker.pace.may_commit(now);
-        // People may search as soon as the node is up, so an index that has just caught up skips the commit back-off.
+        let is_due = now.duration_since(self.committed_at) >= self.worker.pace.commit_interval();
+        // People may search as soon as the node is up, so an index that has just caught up is committed at once.
         let just_caught_up = !is_behind && !self.has_caught_up;
         self.has_caught_up |= just_caught_up;
         if self.is_changed && (is_due || just_caught_up) || self.events >= COMMIT_EVENTS_MAX {
@@ -294,20 +292,23 @@ impl OpenIndex {
     }
 
     fn commit(&mut self, now: Instant) -> Result<(), IndexError> {
-        let (progress, began) = (self.progress, Instant::now());
+        let progress = self.progress;
         self.with_writer(move |writer| writer.commit(progress))?;
         self.index.reload()?;
-        self.worker.pace.committed(Instant::now(), began.elapsed());
         (self.found, self.events, self.is_changed, self.committed_at) = (progress, 0, false, now);
-        if self.has_deletions_since.is_none() && !self.index.segments_to_purge()?.is_empty() {
+        if self.has_deletions_since.is_none() && self.index.has_deletions() {
             self.has_deletions_since = Some(now);
         }
         Ok(())
     }
 
+    fn is_purge_due(&self, now: Instant, after: Duration) -> bool {
+        self.has_deletions_since.is_some_and(|since| now.duration_since(since) >= after)
+    }
+
     /// Removes recalled and erased texts from the files, too.
     fn purge(&mut self, now: Instant, after: Duration) -> Result<(), IndexError> {
-        if self.has_deletions_since.is_none_or(|since| now.duration_since(since) < after) {
+        if !self.is_purge_due(now, after) {
             return Ok(());
         }
         let segments = self.index.segments_to_purge()?;
@@ -328,7 +329,7 @@ impl OpenIndex {
             return Ok(());
         }
         let changes = std::mem::take(&mut self.changes);
-        self.with_writer(move |writer| changes.iter().try_for_each(|change| change.write(writer)))
+        self.with_writer(move |writer| writer.apply(&changes))
     }
 
     /// Runs `work` with the writer. If it fails, the writer and everything uncommitted are dropped, and the caller

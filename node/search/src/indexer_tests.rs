@@ -176,10 +176,7 @@ async fn a_small_index_is_ready_as_soon_as_it_was_read() {
     for n in 1..=70 {
         node.send_message(1, n, "a parcel").await;
     }
-    let (worker, now) = (BackgroundThread::start(), Instant::now());
-    // Another index has just finished a slow commit.
-    worker.pace.committed(now, DEADLINE);
-    let mut indexer = ReplicaIndexer::new(node.shard(), node.dir(), "test".into(), worker);
+    let (mut indexer, now) = (node.indexer(), Instant::now());
     while indexer.turn(now) == Turn::Busy {}
     let (index, _) = indexer.searchable().index().unwrap();
     assert_eq!((index.documents(), indexer.searchable().behind()), (70, 0));
@@ -275,6 +272,26 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     for (site, removed) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
         assert_eq!(found(&index, site, removed), [0; 0], "{removed}");
     }
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_due_purge_does_not_wait_for_the_end_of_an_overload() {
+    let node = Node::start().await;
+    node.send_message(1, 1, "a parcel").await;
+    node.send_message(1, 2, "never mind").await;
+    let mut indexer = node.indexer();
+    assert!(!indexer.can_wait(Instant::now()), "the index is not open");
+    let index = catch_up(&mut indexer);
+    node.act(3, Act::Recall { seq: 2 }).await;
+    let recalled = Instant::now() + Duration::from_secs(1_000);
+    indexer.turn(recalled);
+    assert!(indexer.can_wait(recalled) && index.holds(SITE, "never"));
+    let due = recalled + indexer.purge_after;
+    assert!(!indexer.can_wait(due));
+    indexer.turn(due);
+    assert!(indexer.can_wait(due) && !index.holds(SITE, "never"));
+    drop((indexer, index));
     node.cluster.stop().await;
 }
 

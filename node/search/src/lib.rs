@@ -11,6 +11,7 @@ mod index;
 mod indexer;
 #[cfg(test)]
 mod indexer_tests;
+mod load;
 mod query;
 mod schema;
 mod searchable;
@@ -28,6 +29,7 @@ pub use schema::IndexedMessage;
 use background_thread::BackgroundThread;
 use cluster::shard::Shard;
 use indexer::{ReplicaIndexer, Turn};
+use load::{Heads, LoadMeter};
 use node_base::node_handle::NodeHandle;
 use node_base::shedding::{Work, is_shed};
 use parking_lot::RwLock;
@@ -40,7 +42,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Throttle};
+use throttle::{CHECK_INTERVAL, Throttle};
 use tokio::sync::Semaphore;
 
 /// Searches that run on one node at the same time. Each takes a thread.
@@ -135,8 +137,8 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
             indexes.open.write().insert(id, (replica, indexer.searchable()));
             // Blocking threads take jobs in rotation. If idle indexes submitted jobs, the threads from the last peak
             // would never exit.
-            // While indexing is shed, an index is still opened, so that it can be searched.
-            if indexer.is_idle() || indexer.is_open() && is_shed(Work::Indexing) {
+            // While indexing is shed, an index is still opened, so that it can be searched, and purged on time.
+            if indexer.is_idle() || is_shed(Work::Indexing) && indexer.can_wait(Instant::now()) {
                 indexers.insert(id, indexer);
                 continue;
             }

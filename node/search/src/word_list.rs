@@ -3,7 +3,6 @@
 //! Invariant: a word contains no line break.
 
 use super::words::Word;
-use std::fmt::Write;
 use std::str::SplitTerminator;
 use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
 
@@ -12,12 +11,24 @@ pub const TOKENIZER: &str = "raw";
 
 /// Writes each word's position, a space, `prefix` and the word.
 pub fn encode(prefix: &str, words: &[Word]) -> String {
-    let mut lines = String::new();
+    // Most positions have at most three digits.
+    let mut lines = String::with_capacity(words.iter().map(|word| prefix.len() + word.text.len() + 5).sum());
     for word in words {
-        // Writing to a string cannot fail.
-        let _ = writeln!(lines, "{} {prefix}{}", word.at, word.text);
+        push_number(&mut lines, word.at);
+        lines.push(' ');
+        lines.push_str(prefix);
+        lines.push_str(&word.text);
+        lines.push('\n');
     }
     lines
+}
+
+/// Appends a decimal number without the overhead of `write!`.
+fn push_number(out: &mut String, number: usize) {
+    if number >= 10 {
+        push_number(out, number / 10);
+    }
+    out.push(char::from(b'0' + (number % 10) as u8));
 }
 
 /// Reads what [`encode`] wrote.

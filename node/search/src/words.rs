@@ -86,8 +86,7 @@ fn runs(text: &str) -> Vec<Run> {
 /// without their blanks and dashes.
 pub fn words_of_text(text: &str) -> Vec<Word> {
     let mut all = words(text, |run, from, at, out| {
-        let chars: Vec<(usize, char)> = run.char_indices().collect();
-        let single = chars.iter().enumerate().map(|(nth, (byte, c))| Word {
+        let single = run.char_indices().enumerate().map(|(nth, (byte, c))| Word {
             text: c.to_string(),
             at: at + nth,
             from: from + byte,
@@ -103,7 +102,7 @@ pub fn words_of_text(text: &str) -> Vec<Word> {
             });
             out.extend(known);
         }
-        chars.len()
+        run.chars().count()
     });
     let numbers: Vec<&Word> = all.iter().filter(|word| has_digit(word)).collect();
     let mut whole = Vec::new();
@@ -224,7 +223,11 @@ fn words(text: &str, split_unspaced: impl Fn(&str, usize, usize, &mut Vec<Word>)
 }
 
 fn normalize_letters(run: &str) -> String {
-    stem(folded(run).chars().take(WORD_CHARS_MAX).collect())
+    let mut word = folded(run);
+    if word.len() > WORD_CHARS_MAX {
+        word = word.chars().take(WORD_CHARS_MAX).collect();
+    }
+    stem(word)
 }
 
 /// Removes the most common endings from an English word, so that "refunds", "refunded" and "refund" match. The result
