@@ -314,6 +314,13 @@ bench-scenarios: build ## measure thousands of connected visitors who chat with 
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' scenarios $(ARGS)
 
+.PHONY: bench-capacity
+bench-capacity: build ## find the highest load with a mean response under 50 ms, for this build and that of BASE, a commit
+	@$(SYNC_BINARIES)
+	@test -n '$(BASE)' || { echo 'name a commit: make bench-capacity BASE=HEAD~1' >&2; exit 1; }
+	@other=$$(scripts/build-commit.sh "$$(git rev-parse --verify '$(BASE)^{commit}')") && sync --file-system "$$other" && \
+		'$(EVERDESK_BENCH_BIN)' scenarios --against "$$other" $(ARGS)
+
 .PHONY: bench-sustained
 bench-sustained: build ## hold a load for 15 minutes or 40 GB, and check that nothing is lost (ARGS="--rate N --overload-secs 60")
 	@$(SYNC_BINARIES)

@@ -1,6 +1,7 @@
 //! The nodes under measurement and their counters. They are either started for the run or already running.
 //! Invariant: a counter that cannot be read is `None`, never 0.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -31,6 +32,15 @@ impl TargetArgs {
             args.node_args.push("--load-shedding=auto".to_owned());
         }
         args
+    }
+
+    /// Starts the nodes from this binary.
+    /// # Errors
+    /// A node does not start, or `--external` was given.
+    pub async fn start_build(&self, binary: &Path) -> anyhow::Result<Cluster> {
+        anyhow::ensure!(self.external.is_empty(), "this measurement needs processes of its own: leave out --external");
+        let node_args: Vec<&str> = self.node_args.iter().map(String::as_str).collect();
+        Cluster::start_build(binary.to_owned(), self.nodes, &node_args).await
     }
 }
 

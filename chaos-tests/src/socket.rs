@@ -139,6 +139,17 @@ impl Socket {
         }
     }
 
+    /// Returns the next frame without parsing it, or `None` once the socket is closed.
+    pub async fn next_text(&mut self) -> Option<impl std::ops::Deref<Target = str> + use<>> {
+        loop {
+            match self.stream.next().await?.ok()? {
+                Message::Text(text) => return Some(text),
+                Message::Close(_) => return None,
+                _ => {}
+            }
+        }
+    }
+
     /// Sends a request and waits for the response with the same ID. Pushes that arrive first are added to `pushes`.
     /// # Errors
     /// The wait times out, or the socket is closed.

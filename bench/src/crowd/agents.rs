@@ -1,4 +1,4 @@
-//! Agents who answer every visitor's message at once.
+//! Agents for the soak test, who answer every visitor's message at once and survive the loss of their node.
 //! Invariant: a message is answered once, although later agents also receive it.
 
 use std::cell::RefCell;

@@ -2,6 +2,7 @@
 //! Invariant: every question ends as a response time or as an error.
 
 pub mod agents;
+pub mod console;
 pub mod visitor;
 
 use std::cell::{Cell, RefCell};
@@ -20,11 +21,19 @@ const PRINTED_ERRORS_MAX: u64 = 20;
 #[derive(Default)]
 pub struct Outcomes {
     times_us: RefCell<BTreeMap<&'static str, Histogram<u64>>>,
+    /// How long visitors waited for the acknowledgment of a question.
+    acks_us: RefCell<Vec<u64>>,
+    /// Off by default, because a long run would collect too many.
+    keeps_acks: bool,
     pub errors: Cell<u64>,
     pub disconnects: Cell<u64>,
 }
 
 impl Outcomes {
+    pub fn with_acks() -> Outcomes {
+        Outcomes { keeps_acks: true, ..Outcomes::default() }
+    }
+
     pub fn record(&self, kind: &'static str, took: Duration) {
         let mut times_us = self.times_us.borrow_mut();
         for kind in [kind, "all"] {
@@ -37,6 +46,19 @@ impl Outcomes {
         if self.errors.replace(self.errors.get() + 1) < PRINTED_ERRORS_MAX {
             eprintln!("error: {error:#}");
         }
+    }
+
+    pub fn record_ack(&self, took: Duration) {
+        self.acks_us.borrow_mut().push(took.as_micros() as u64);
+    }
+
+    /// Returns the mean response and the median acknowledgment in milliseconds, and forgets all times. Both are `None`
+    /// without samples.
+    pub fn take_times_ms(&self) -> (Option<f64>, Option<f64>) {
+        let mut acks_us = self.acks_us.take();
+        acks_us.sort_unstable();
+        let mean_ms = self.times_us.take().get("all").map(|times| round(times.mean() / 1e3, 1));
+        (mean_ms, acks_us.get(acks_us.len() / 2).map(|us| round(*us as f64 / 1e3, 2)))
     }
 
     pub fn answered(&self) -> u64 {

@@ -102,11 +102,20 @@ impl Visitor {
             Err(_) => {}
         }
         tokio::time::sleep_until(due).await;
-        match timeout_at(due + RESPONSE_TIMEOUT, self.ask()).await.context("a question timed out").flatten() {
+        match timeout_at(due + RESPONSE_TIMEOUT, self.ask(is_measured)).await.context("a question timed out").flatten()
+        {
             Ok(kind) if is_measured => self.outcomes.record(kind, due.elapsed()),
             Ok(_) => {}
             Err(error) => self.outcomes.record_error(&error),
         }
+    }
+
+    /// Sends a message without waiting for its answer.
+    /// # Errors
+    /// The message is not acknowledged in time.
+    pub async fn say(&self, text: &str) -> anyhow::Result<()> {
+        timeout(RESPONSE_TIMEOUT, self.chat.send(self.session, text)).await??;
+        Ok(())
     }
 
     pub async fn close(&self) {
@@ -117,13 +126,17 @@ impl Visitor {
     }
 
     /// Returns the kind of the question.
-    async fn ask(&mut self) -> anyhow::Result<&'static str> {
+    async fn ask(&mut self, is_measured: bool) -> anyhow::Result<&'static str> {
         let (kind, files) = match &self.script.image {
             Some(image) if fastrand::u32(..IMAGE_EVERY) == 0 => ("image", vec![self.upload(image).await?]),
             _ => (self.script.kind, Vec::new()),
         };
         let text = &self.script.questions[fastrand::usize(..QUESTIONS)];
+        let sent = Instant::now();
         let asked = self.chat.send_files(self.session, text, files).await?.seq;
+        if is_measured && self.outcomes.keeps_acks {
+            self.outcomes.record_ack(sent.elapsed());
+        }
         self.read_until(|item| {
             let Item::Event(event) = item else { return false };
             let is_from_agent = matches!(event.kind, EventKind::Message { from: Party::Agent(_), .. });

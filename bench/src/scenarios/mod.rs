@@ -1,6 +1,11 @@
 //! Measures real work: thousands of connected visitors who chat with agents, send images, or ask a bot.
 //! Invariant: all visitors stay connected during the measurement, and errors of the warm-up count too.
 
+mod capacity;
+mod consoles;
+mod site;
+
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -12,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use crate::crowd::visitor::{BOT_ENTRIES, QUESTIONS_PER_CONVERSATION, Script, Visitor, think_time};
-use crate::crowd::{Outcomes, agents};
+use crate::crowd::{Outcomes, console};
 use crate::resources::Resources;
 use crate::results::round;
 use crate::target::{Counters, Target, TargetArgs};
@@ -20,7 +25,7 @@ use crate::{bots, channels};
 
 const REFERENCE_CORES: usize = 4;
 /// Open files that are kept for agents, uploads and downloads.
-const SPARE_FILES: u64 = 1_000;
+const SPARE_FILES: u64 = 2_000;
 const CONNECT_CONCURRENCY: usize = 32;
 
 #[derive(Debug, clap::Args)]
@@ -34,9 +39,16 @@ pub struct ScenariosArgs {
     /// Mean seconds between an answer and the user's next question.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     think_secs: u64,
-    /// Measured seconds per scenario, after a warm-up of one think time.
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
-    secs: u64,
+    /// Measured seconds per scenario. Default: 60, or 30 with `--consoles`, or 10 per load with `--against`.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    secs: Option<u64>,
+    /// Instead of the scenarios, compare the median acknowledgment with 100 and with 1,000 consoles.
+    #[arg(long, conflicts_with_all = ["against", "visitors"])]
+    consoles: bool,
+    /// Instead of the scenarios, find the highest load with a mean response under 50 ms, for this build and for the
+    /// `everdesk` at this path.
+    #[arg(long, value_name = "PATH", conflicts_with = "visitors")]
+    against: Option<PathBuf>,
     #[command(flatten)]
     target: TargetArgs,
 }
@@ -53,16 +65,24 @@ enum Scenario {
 /// # Errors
 /// The cluster does not start, or a scenario had errors.
 pub async fn run(args: &ScenariosArgs) -> anyhow::Result<()> {
+    let duration = |default_secs: u64| Duration::from_secs(args.secs.unwrap_or(default_secs));
+    let target = args.target.with_shedding();
+    if args.consoles {
+        return Box::pin(consoles::run(&target, duration(30))).await;
+    }
+    if let Some(other) = &args.against {
+        return Box::pin(capacity::run(&target, other, duration(10))).await;
+    }
     let mut errors = 0;
     for &scenario in &args.scenarios {
-        errors += measure(args, scenario).await?;
+        errors += measure(args, scenario, duration(60)).await?;
     }
     ensure!(errors == 0, "the scenarios had {errors} errors");
     Ok(())
 }
 
 /// Returns the number of errors.
-async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64> {
+async fn measure(args: &ScenariosArgs, scenario: Scenario, duration: Duration) -> anyhow::Result<u64> {
     let (script, reference_users, reference_ms) = match scenario {
         Scenario::Text => (Script::text(), 50_000, 28),
         Scenario::Images => (Script::images(), 20_000, 142),
@@ -81,15 +101,14 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64
         bots::add_bot(&cluster, BOT_ENTRIES).await?;
         JoinSet::new()
     } else {
-        agents::start(&cluster, &bots::add_site(&cluster, channels::SITE).await?, count, outcomes.clone()).await?
+        let token = bots::add_site(&cluster, channels::SITE).await?;
+        Box::pin(console::start(&cluster, &token, count.div_ceil(console::CAPACITY) + 1, outcomes.clone())).await?
     };
-    let connect = async |nth| Visitor::connect(&cluster.clients_from(nth), script.clone(), outcomes.clone()).await;
-    let connecting = stream::iter(0..count).map(|nth| Box::pin(connect(nth)));
-    let visitors: Vec<Visitor> = connecting.buffer_unordered(CONNECT_CONCURRENCY).try_collect().await?;
+    let visitors = connect_visitors(&cluster, count, &script, &outcomes).await?;
     eprintln!("{count} visitors and {} agents are connected", agents.len());
 
     let (from, mut chats) = (Instant::now() + think, JoinSet::new());
-    let until = from + Duration::from_secs(args.secs);
+    let until = from + duration;
     for visitor in visitors {
         chats.spawn_local(chat(visitor, think, from, until));
     }
@@ -99,12 +118,23 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64
     let (answered, errors) = (outcomes.answered(), outcomes.errors.get());
     let result = json!({
         "scenario": scenario, "visitors": count, "agents": agents.len(), "load_of_users": users,
-        "think_secs": round(think.as_secs_f64(), 1), "answers_per_s": round(answered as f64 / args.secs as f64, 1),
+        "think_secs": round(think.as_secs_f64(), 1), "answers_per_s": round(answered as f64 / duration.as_secs_f64(), 1),
         "response": outcomes.response_times(), "reference_mean_ms": reference_ms,
         "errors": errors, "disconnects": outcomes.disconnects.get(), "cpu_percent": cpu, "nodes": nodes,
     });
     println!("{result}");
     Ok(errors)
+}
+
+async fn connect_visitors(
+    cluster: &Cluster,
+    count: usize,
+    script: &Rc<Script>,
+    outcomes: &Rc<Outcomes>,
+) -> anyhow::Result<Vec<Visitor>> {
+    let connect = async |nth| Visitor::connect(&cluster.clients_from(nth), script.clone(), outcomes.clone()).await;
+    let connecting = stream::iter(0..count).map(|nth| Box::pin(connect(nth)));
+    connecting.buffer_unordered(CONNECT_CONCURRENCY).try_collect().await
 }
 
 /// Returns how many visitors connect, and the number of users whose load they create.

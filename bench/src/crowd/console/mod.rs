@@ -1,0 +1,224 @@
+//! Agents who work as in the console: they poll, follow the live inbox, and read, type and answer every message at once.
+//! Invariant: a message is answered once, although later agents also receive it.
+
+mod api;
+mod polls;
+
+use std::cell::RefCell;
+use std::collections::{HashMap, HashSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, bail};
+use chaos_tests::cluster::Cluster;
+use chaos_tests::socket::Socket;
+use everdesk_client::http;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
+use tokio::sync::{Notify, mpsc};
+use tokio::task::JoinSet;
+
+use self::api::Api;
+use super::Outcomes;
+use crate::bots::request;
+use crate::channels::SITE;
+use crate::desk::PASSWORD;
+
+/// Conversations that an agent can have at once.
+pub const CAPACITY: usize = 100;
+/// One in this many consoles shows the queue. The others show their own conversations.
+const QUEUE_EVERY: usize = 10;
+/// Signing in hashes a password, so more would only wait for a core.
+const SIGN_IN_CONCURRENCY: usize = 2;
+/// Frames that wait for a console's socket.
+const FRAMES_LEN_MAX: usize = 256;
+const PING_INTERVAL: Duration = Duration::from_secs(15);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
+
+struct Team {
+    size: usize,
+    /// The build is from before 0.4.0, whose console loads everything.
+    is_older: bool,
+    /// The seq of the last answered message of each session.
+    answered: RefCell<HashMap<String, u64>>,
+    outcomes: Rc<Outcomes>,
+}
+
+struct Console {
+    team: Rc<Team>,
+    api: Api,
+    agent: String,
+    shows_queue: bool,
+    /// The verb and body of frames to send.
+    frames: mpsc::Sender<(&'static str, Value)>,
+    seat_changed: Notify,
+    own_changed: Notify,
+    last_question: RefCell<String>,
+}
+
+/// Signs in `size` agents with an administrator's token. They work until the result is dropped.
+/// # Errors
+/// A node rejects an agent.
+pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<JoinSet<()>> {
+    let addr = &cluster.node(1).client;
+    let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
+    let is_older = counts["online_visitors"].is_null();
+    let team = Rc::new(Team { size, is_older, answered: RefCell::default(), outcomes });
+    let signing_in = stream::iter(0..size).map(|number| Box::pin(sign_in(addr, token, number)));
+    let logins: Vec<(String, String)> = signing_in.buffered(SIGN_IN_CONCURRENCY).try_collect().await?;
+    let mut consoles = JoinSet::new();
+    for (number, (agent, token)) in logins.into_iter().enumerate() {
+        let (frames, outgoing) = mpsc::channel(FRAMES_LEN_MAX);
+        let console = Rc::new(Console {
+            team: team.clone(),
+            api: Api::new(cluster.clients_from(number).swap_remove(0), token),
+            agent,
+            shows_queue: number.is_multiple_of(QUEUE_EVERY),
+            frames,
+            seat_changed: Notify::new(),
+            own_changed: Notify::new(),
+            last_question: RefCell::default(),
+        });
+        let socket = Box::pin(console.connect()).await?;
+        consoles.spawn_local(async move {
+            tokio::join!(Box::pin(console.poll()), Box::pin(console.stay_connected(socket, outgoing)));
+        });
+    }
+    Ok(consoles)
+}
+
+/// Adds an agent, and returns their ID and token.
+async fn sign_in(addr: &str, token: &str, number: usize) -> anyhow::Result<(String, String)> {
+    let name = format!("agent-{number}");
+    request(addr, token, "POST", "/v1/agents", &json!({ "name": name, "password": PASSWORD })).await?;
+    let login = http::login(addr, SITE, &name, PASSWORD).await?;
+    request(addr, token, "PUT", &format!("/v1/seats/{}", login.agent), &json!({ "capacity": CAPACITY })).await?;
+    Ok((login.agent.to_string(), login.token))
+}
+
+impl Console {
+    async fn connect(&self) -> anyhow::Result<Socket> {
+        let mut socket = Socket::hello(&self.api.addr, &self.api.token, None).await?;
+        let mut lists = vec![json!({ "agent": self.agent })];
+        lists.extend(self.shows_queue.then(|| json!({ "states": ["waiting"] })));
+        // Older builds ignore the lists.
+        socket.send(&json!({ "id": 2, "inbox": { "on": true, "lists": lists } })).await?;
+        socket.send(&json!({ "id": 3, "seat": { "state": "online" } })).await?;
+        Ok(socket)
+    }
+
+    async fn stay_connected(self: &Rc<Self>, first: Socket, mut outgoing: mpsc::Receiver<(&'static str, Value)>) {
+        let mut socket = Ok(first);
+        loop {
+            let ended = match socket {
+                Ok(socket) => self.serve(socket, &mut outgoing).await,
+                Err(error) => Err(error),
+            };
+            if let Err(error) = ended {
+                self.team.outcomes.record_error(&error);
+            }
+            tokio::time::sleep(RECONNECT_DELAY).await;
+            socket = Box::pin(self.connect()).await;
+        }
+    }
+
+    /// Runs until the socket fails.
+    async fn serve(
+        self: &Rc<Self>,
+        mut socket: Socket,
+        outgoing: &mut mpsc::Receiver<(&'static str, Value)>,
+    ) -> anyhow::Result<()> {
+        let (mut tasks, mut loaded) = (JoinSet::new(), HashSet::new());
+        let mut pings = tokio::time::interval(PING_INTERVAL);
+        let mut id: u64 = 3;
+        loop {
+            let (verb, body) = tokio::select! {
+                text = socket.next_text() => {
+                    let Some(text) = text else { bail!("a node closed a console's socket") };
+                    // Parsing the live inbox of an older build would take most of the load generator's core.
+                    if !text.starts_with(r#"{"inbox""#) {
+                        self.handle(serde_json::from_str(&text)?, &mut loaded, &mut tasks);
+                    }
+                    continue;
+                }
+                Some(frame) = outgoing.recv() => frame,
+                _ = pings.tick() => ("ping", json!({})),
+            };
+            id += 1;
+            socket.send(&json!({ "id": id, verb: body })).await?;
+        }
+    }
+
+    /// `loaded` has the sessions whose history the console has loaded.
+    fn handle(self: &Rc<Self>, mut frame: Value, loaded: &mut HashSet<String>, tasks: &mut JoinSet<()>) {
+        while tasks.try_join_next().is_some() {}
+        if !frame["seat"].is_null() {
+            self.seat_changed.notify_one();
+        }
+        // A read mark or a typing indicator can arrive after the visitor has closed the conversation.
+        if frame["error"]["code"].as_str().is_some_and(|code| !["forbidden", "closed"].contains(&code)) {
+            self.team.outcomes.record_error(&anyhow!("a console received {frame}"));
+        }
+        let Some(event) = frame.get_mut("event").map(Value::take) else { return };
+        let session = event["session"].as_str().unwrap_or_default().to_owned();
+        // An assignment can replay the history.
+        if self.team.answered.borrow().get(&session).is_some_and(|answered| Some(*answered) >= event["seq"].as_u64()) {
+            return;
+        }
+        let (is_assigned, is_closed) = (event["kind"] == "assigned", event["kind"] == "closed");
+        if (is_assigned || is_closed) && !self.team.is_older {
+            self.own_changed.notify_one();
+        }
+        if is_closed {
+            loaded.remove(&session);
+            return;
+        }
+        let is_new = loaded.insert(session.clone());
+        let needs_history = is_assigned || (is_new && !is_question(&event));
+        if !needs_history && !is_question(&event) {
+            return;
+        }
+        let console = self.clone();
+        tasks.spawn_local(async move {
+            let done = match needs_history {
+                true => Box::pin(console.open(&session)).await,
+                false => Box::pin(console.answer(&session, &event)).await,
+            };
+            if let Err(error) = done {
+                console.team.outcomes.record_error(&error);
+            }
+        });
+    }
+
+    /// Loads a conversation and its history, and answers its last question.
+    async fn open(&self, session: &str) -> anyhow::Result<()> {
+        let view = self.api.get_json(&format!("/v1/conversations/{session}")).await?;
+        let history = self.api.get_json(&format!("/v1/conversations/{session}/events?limit=50")).await?;
+        let question = history["events"].as_array().into_iter().flatten().rfind(|event| is_question(event));
+        match question {
+            Some(question) if view["agent"] == self.agent => self.answer(session, question).await,
+            _ => Ok(()),
+        }
+    }
+
+    async fn answer(&self, session: &str, question: &Value) -> anyhow::Result<()> {
+        let seq = question["seq"].as_u64().context("an event has no seq")?;
+        if self.team.answered.borrow().get(session).is_some_and(|answered| *answered >= seq) {
+            return Ok(());
+        }
+        self.team.answered.borrow_mut().insert(session.to_owned(), seq);
+        let text = question["text"].as_str().unwrap_or_default();
+        self.last_question.replace(text.to_owned());
+        self.frames.send(("cursor", json!({ "session": session, "received": seq, "read": seq }))).await?;
+        self.frames.send(("typing", json!({ "session": session, "on": true }))).await?;
+        for image in question["attachments"].as_array().into_iter().flatten() {
+            self.api.get(image["url"].as_str().context("an attachment has no URL")?).await?;
+        }
+        let path = format!("/v1/conversations/{session}/events");
+        self.api.post(&path, &format!("{session}-{seq}"), &json!({ "text": text })).await
+    }
+}
+
+fn is_question(event: &Value) -> bool {
+    event["kind"] == "message" && event["from"]["kind"] == "visitor"
+}

@@ -1,0 +1,90 @@
+//! Finds the highest load with a mean response under 50 ms, for two builds in turn.
+//! Invariant: a reported load was measured without errors or load shedding, and in this build with current search.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context;
+use chaos_tests::cluster::binary;
+use serde_json::json;
+
+use super::site::{Measurement, Site};
+use crate::results::round;
+use crate::target::TargetArgs;
+
+const AGENTS: usize = 200;
+const VISITORS: usize = 5_000;
+const RESPONSE_MS_MAX: f64 = 50.0;
+const FIRST_MESSAGES_PER_S: f64 = 500.0;
+/// The number of loads per build. Three after the first failure narrow the result to 9%.
+const LOADS_MAX: usize = 8;
+/// The search ends when the lowest failed load is less than this multiple of the highest passed one.
+const PRECISION: f64 = 1.1;
+
+/// Prints one line of JSON per load, and one with the result.
+/// # Errors
+/// A cluster does not start, or a build passes at no load.
+pub async fn run(target: &TargetArgs, other: &Path, duration: Duration) -> anyhow::Result<()> {
+    let ours = Box::pin(highest_load(target, &binary()?, true, duration)).await?;
+    let theirs = Box::pin(highest_load(target, other, false, duration)).await?;
+    let ratio = ours.as_ref().zip(theirs.as_ref()).map(|(a, b)| round(a.messages_per_s / b.messages_per_s, 2));
+    println!("{}", json!({ "this": ours, "other": theirs, "ratio": ratio }));
+    ratio.map(drop).context("a build passed at no load")
+}
+
+async fn highest_load(
+    target: &TargetArgs,
+    build: &Path,
+    is_this_build: bool,
+    duration: Duration,
+) -> anyhow::Result<Option<Measurement>> {
+    let cluster = Box::pin(target.start_build(build)).await?;
+    let mut site = Box::pin(Site::start(cluster, AGENTS, VISITORS)).await?;
+    let (mut best, mut failed) = (None::<Measurement>, None);
+    for _ in 0..LOADS_MAX {
+        let Some(load) = next_load(best.as_ref().map(|best| best.messages_per_s), failed) else { break };
+        Box::pin(site.recover(is_this_build)).await;
+        let measured = Box::pin(site.measure(load, duration)).await?;
+        let is_fast = measured.mean_response_ms.is_some_and(|ms| ms < RESPONSE_MS_MAX);
+        let is_current = !is_this_build || measured.search_delay_ms.is_some();
+        let has_passed = is_fast && is_current && measured.errors == 0 && !measured.has_shed;
+        let name = if is_this_build { "this" } else { "other" };
+        println!("{}", json!({ "build": name, "passed": has_passed, "measured": measured }));
+        if has_passed {
+            best = Some(measured);
+        } else {
+            failed = Some(load);
+        }
+    }
+    Ok(best)
+}
+
+/// Doubles or halves the load until one has passed and one has failed, and then bisects.
+fn next_load(passed: Option<f64>, failed: Option<f64>) -> Option<f64> {
+    match (passed, failed) {
+        (None, None) => Some(FIRST_MESSAGES_PER_S),
+        (Some(passed), None) => Some(passed * 2.0),
+        (None, Some(failed)) => Some(failed / 2.0),
+        (Some(passed), Some(failed)) => (failed >= passed * PRECISION).then(|| (passed * failed).sqrt().round()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn search_ends_just_below_the_capacity() {
+        for capacity in [130.0, 700.0, 1_600.0, 3_900.0] {
+            let (mut passed, mut failed) = (None, None);
+            for _ in 0..LOADS_MAX {
+                match next_load(passed, failed) {
+                    Some(load) if load <= capacity => passed = Some(load),
+                    Some(load) => failed = Some(load),
+                    None => break,
+                }
+            }
+            assert!(passed.unwrap() * PRECISION > capacity, "{capacity}: {passed:?}");
+        }
+    }
+}

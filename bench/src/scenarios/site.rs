@@ -1,0 +1,178 @@
+//! A site with consoles and visitors, which can be given one load after another.
+//! Invariant: questions are due at fixed times, so a slow cluster does not lower its own load.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Context;
+use chaos_tests::cluster::Cluster;
+use chaos_tests::wait;
+use serde_json::Value;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use super::{connect_visitors, cpu_percent};
+use crate::bots::{add_site, request};
+use crate::channels::SITE;
+use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
+use crate::crowd::{Outcomes, console};
+
+/// The time from a change of load to its measurement.
+const LEAD_IN: Duration = Duration::from_secs(2);
+/// Search is current if it finds a message this soon.
+const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
+/// The pause before each search for a new message. It keeps these searches from adding much load.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
+/// The longest wait for an overloaded cluster to recover.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The rate at which the first conversations open.
+const WARM_UP_MESSAGES_PER_S: f64 = 500.0;
+
+pub struct Site {
+    /// Declared before the cluster, so that they stop first.
+    _consoles: JoinSet<()>,
+    visitors: Vec<Visitor>,
+    /// Sends the messages that are searched for.
+    prober: Visitor,
+    cluster: Cluster,
+    token: String,
+    outcomes: Rc<Outcomes>,
+}
+
+/// The result of one load.
+#[derive(Debug, Clone, serde::Serialize)]
+pub struct Measurement {
+    /// Questions and answers.
+    pub messages_per_s: f64,
+    pub mean_response_ms: Option<f64>,
+    pub median_ack_ms: Option<f64>,
+    /// `None` if search did not find a message within [`SEARCH_DELAY_MAX`].
+    pub search_delay_ms: Option<u64>,
+    /// Includes lost connections.
+    pub errors: u64,
+    pub has_shed: bool,
+    pub cpu_percent: Value,
+}
+
+impl Site {
+    /// Connects everyone, and lets each visitor open a conversation.
+    /// # Errors
+    /// A node rejects an agent or a visitor.
+    pub async fn start(cluster: Cluster, agents: usize, visitors: usize) -> anyhow::Result<Site> {
+        let (script, outcomes) = (Rc::new(Script::text()), Rc::new(Outcomes::with_acks()));
+        let token = add_site(&cluster, SITE).await?;
+        let consoles = Box::pin(console::start(&cluster, &token, agents, outcomes.clone())).await?;
+        let mut visitors = connect_visitors(&cluster, visitors + 1, &script, &outcomes).await?;
+        let prober = visitors.pop().context("no visitor is connected")?;
+        eprintln!("{} visitors and {agents} consoles are connected", visitors.len());
+        let mut site = Site { _consoles: consoles, visitors, prober, cluster, token, outcomes };
+        let (now, period) = (Instant::now(), site.period(WARM_UP_MESSAGES_PER_S));
+        site.visitors = site.spawn_chats(period, now + period, now + period).join_all().await;
+        Ok(site)
+    }
+
+    /// The errors and lost connections since the start.
+    pub fn errors(&self) -> u64 {
+        self.outcomes.errors.get() + self.outcomes.disconnects.get()
+    }
+
+    /// # Errors
+    /// A node does not report its metrics.
+    pub async fn measure(&mut self, messages_per_s: f64, duration: Duration) -> anyhow::Result<Measurement> {
+        let (errors, refused) = (self.errors(), self.metric("chat_load_shedding_refused_total").await?);
+        let from = Instant::now() + LEAD_IN;
+        let until = from + duration;
+        let chats = self.spawn_chats(self.period(messages_per_s), from, until);
+        let (cpu_percent, search_delay_ms, has_shed) = tokio::join!(
+            cpu_percent(&self.cluster, from, until),
+            // A backlog is largest at the end.
+            Box::pin(self.search_delay_ms(until - SEARCH_DELAY_MAX.min(duration))),
+            Box::pin(self.watch_shedding(from, until)),
+        );
+        self.visitors = chats.join_all().await;
+        let (mean_response_ms, median_ack_ms) = self.outcomes.take_times_ms();
+        let has_shed = has_shed? || self.metric("chat_load_shedding_refused_total").await? > refused;
+        let errors = self.errors() - errors;
+        Ok(Measurement {
+            messages_per_s,
+            mean_response_ms,
+            median_ack_ms,
+            search_delay_ms,
+            errors,
+            has_shed,
+            cpu_percent,
+        })
+    }
+
+    /// Waits for the end of load shedding and, if `needs_search`, of the search backlog.
+    pub async fn recover(&self, needs_search: bool) {
+        let recovered = wait::until("the cluster recovers", RECOVERY_TIMEOUT, async || {
+            let is_calm = self.metric("chat_load_shedding_level").await.ok()? < 0.5;
+            (is_calm && (!needs_search || self.metric("chat_search_behind").await.ok()? < 100.0)).then_some(())
+        });
+        if let Err(error) = recovered.await {
+            eprintln!("{error:#}");
+        }
+    }
+
+    /// The time between two questions of one visitor. Each question leads to two messages.
+    fn period(&self, messages_per_s: f64) -> Duration {
+        Duration::from_secs_f64(2.0 * self.visitors.len() as f64 / messages_per_s)
+    }
+
+    /// Each task returns its visitor. Questions that are due before `from` are not measured.
+    fn spawn_chats(&mut self, period: Duration, from: Instant, until: Instant) -> JoinSet<Visitor> {
+        let mut chats = JoinSet::new();
+        for mut visitor in self.visitors.drain(..) {
+            let mut due = Instant::now() + period.mul_f64(fastrand::f64());
+            chats.spawn_local(async move {
+                while due < until {
+                    visitor.ask_at(due, due >= from).await;
+                    if fastrand::usize(..QUESTIONS_PER_CONVERSATION) == 0 {
+                        visitor.close().await;
+                    }
+                    due += period;
+                }
+                visitor
+            });
+        }
+        chats
+    }
+
+    /// Sends a new word at this time, and measures how long it takes from its acknowledgment until search finds it.
+    async fn search_delay_ms(&self, at: Instant) -> Option<u64> {
+        sleep_until(at).await;
+        let word: String = std::iter::repeat_with(fastrand::lowercase).take(16).collect();
+        if let Err(error) = self.prober.say(&word).await {
+            self.outcomes.record_error(&error);
+            return None;
+        }
+        let (sent, path) = (Instant::now(), format!("/v1/search?limit=1&q={word}"));
+        let found = wait::until("search finds the word", SEARCH_DELAY_MAX, async || {
+            tokio::time::sleep(SEARCH_INTERVAL).await;
+            let page = request(&self.cluster.node(1).client, &self.token, "GET", &path, &Value::Null).await.ok()?;
+            page["hits"][0].is_object().then(|| sent.elapsed())
+        });
+        found.await.ok().filter(|took| *took <= SEARCH_DELAY_MAX).map(|took| took.as_millis() as u64)
+    }
+
+    async fn watch_shedding(&self, mut at: Instant, until: Instant) -> anyhow::Result<bool> {
+        while at <= until {
+            sleep_until(at).await;
+            if self.metric("chat_load_shedding_level").await? > 0.0 {
+                return Ok(true);
+            }
+            at += Duration::from_secs(2);
+        }
+        Ok(false)
+    }
+
+    /// The sum over all nodes.
+    async fn metric(&self, name: &str) -> anyhow::Result<f64> {
+        let mut sum = 0.0;
+        for node in self.cluster.nodes() {
+            sum += self.cluster.metric(node.number, name).await?;
+        }
+        Ok(sum)
+    }
+}
