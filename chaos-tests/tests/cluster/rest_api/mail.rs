@@ -471,7 +471,7 @@ async fn only_a_supervisor_can_email_a_transcript_to_another_address() -> anyhow
     ensure!(mail.call(&login.token, "POST", &path, Some(json!({}))).await?.status == 204);
     mail.call_ok("POST", &path, external).await?;
     let audit = mail.call_ok("GET", "/v1/audit", None).await?.to_string();
-    ensure!(audit.contains("to ann@private.example") && audit.contains("to bea@example.com"), "{audit}");
+    ensure!(audit.contains("to a***@private.example") && audit.contains("to b***@example.com"), "{audit}");
     Ok(())
 }
 

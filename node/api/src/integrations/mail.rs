@@ -291,7 +291,12 @@ pub async fn transcript(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Records the transcript's recipient in the site's audit log before it is sent.
+/// Keeps the first character and the domain, because erasing a customer cannot change the audit log.
+fn masked(address: &Address) -> String {
+    format!("{:.1}***@{}", address.user(), address.domain())
+}
+
+/// Records the transcript's masked recipient in the site's audit log before it is sent.
 async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
     let act = AuditAction {
@@ -303,7 +308,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
         node: app.cluster.me.to_string(),
         method: "POST".into(),
         route: "/v1/conversations/{session}/transcript/mail".into(),
-        target: format!("{} to {to}", request.path()),
+        target: format!("{} to {}", request.path(), masked(to)),
         body: None,
     };
     let cluster = app.cluster.clone();
@@ -412,6 +417,13 @@ pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>)
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_masked_address_keeps_its_first_character_and_domain() {
+        for (full, expected) in [("bea.lin@example.com", "b***@example.com"), ("b@example.com", "b***@example.com")] {
+            assert_eq!(masked(&full.parse().unwrap()), expected);
+        }
+    }
 
     #[test]
     fn invalid_settings_are_rejected_with_the_field_name() {

@@ -62,7 +62,7 @@ impl Filled {
         Box::pin(filled.bot()).await?;
         Box::pin(filled.accounts()).await?;
         filled.shop.wait_for("/v1/webhooks/crm", |webhook| webhook["dead"] == 1).await?;
-        for path in ["customers", "inbox?state=closed", "search?q=parcel", "channel-accounts", "audit"] {
+        for path in ["customers", "inbox?state=closed", "search?q=parcel", "channel-accounts", "audit?limit=1000"] {
             filled.show(format!("/v1/{path}"));
         }
         Ok(filled)
@@ -172,6 +172,16 @@ impl Filled {
         ensure!(queued.status == 202, "{}", queued.text());
         self.shop.wait_for("/v1/mail/queue", |queue| queue.to_string().contains("\"dead\"")).await?;
         self.show("/v1/mail/queue".to_owned());
+        // These write audit entries, which must not have the address.
+        let sent =
+            self.shop.request(&self.shop.owner.token, "POST", &visitor.path("/transcript/mail"), json!({})).await?;
+        ensure!(sent.status == 204, "{}", sent.text());
+        let search = "/v1/customers?q=zqrecipientx";
+        let key = create_key(&self.address(), &self.shop.owner.token, "reports", &["reports:read"]).await?;
+        ensure!(call_any(&self.shop.cluster, &key, "GET", search, None).await?.status == 403);
+        let has_both =
+            |log: &Value| ["to z***@example.org", "key:reports"].iter().all(|part| log.to_string().contains(part));
+        self.shop.wait_for("/v1/audit?limit=1000", has_both).await?;
         self.add_visitor(&visitor.session.to_string()).await
     }
 
