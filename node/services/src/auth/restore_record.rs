@@ -2,20 +2,37 @@
 //! Invariant: it succeeds only once the meta group or an erasure list has the change.
 
 use crate::app::App;
+use crate::attachments::find_attachment;
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use node_backup::backup::list_unrecorded;
 use node_base::http::problem::Problem;
 use node_base::unrecorded::{self, VisitorChange};
 use node_sockets::calls::meta::propose;
-use proto::ids::SessionId;
-use proto::log::command::MetaCommand;
+use proto::ids::{AttachmentId, SessionId};
+use proto::log::command::{MetaCommand, TokenHash};
 use std::time::Duration;
 
 /// The maximum wait for the erasure lists.
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Records a change that has already taken effect. `blocked_until_ms` is `None` for a sign-out.
+/// Records a sign-out before its token is revoked, because afterwards no node can tell a retry from a made-up token.
+/// Returns whether the session has the token.
+/// # Errors
+/// The token must not be revoked yet.
+pub async fn record_before_sign_out(app: &App, session: SessionId, token: TokenHash) -> Result<bool, Problem> {
+    // This attachment does not exist, but the session's leader checks the token before it looks for it.
+    match find_attachment(app, session, AttachmentId(0), Some(token)).await {
+        Ok(_) => {}
+        // A restore revokes all tokens of a recorded session, so a made-up token must not be recorded.
+        Err(problem) if problem.status == 401 => return Ok(false),
+        Err(problem) => return Err(problem),
+    }
+    let recorded = record_for_restore(app, session, None).await;
+    recorded.map(|()| true).map_err(|_| Problem::unavailable("you are still signed in: try again in a moment"))
+}
+
+/// Records a change. `blocked_until_ms` is `None` for a sign-out.
 /// # Errors
 /// Neither the meta group nor a backup location is available.
 pub async fn record_for_restore(app: &App, session: SessionId, blocked_until_ms: Option<u64>) -> Result<(), Problem> {
@@ -34,7 +51,7 @@ pub async fn record_for_restore(app: &App, session: SessionId, blocked_until_ms:
 /// Waits until an erasure list has the session's changes that this node could not record in the meta group.
 /// # Errors
 /// No list can be written.
-pub async fn wait_until_recorded(app: &App, session: SessionId) -> Result<(), Problem> {
+async fn wait_until_recorded(app: &App, session: SessionId) -> Result<(), Problem> {
     let node = app.cluster.clone();
     let listing = app.on_cluster_runtime(Box::pin(async move { list_unrecorded(&node, session).await }));
     match tokio::time::timeout(LIST_TIMEOUT, listing).await {
