@@ -391,6 +391,7 @@ impl Shard {
                 is_identified: session.is_identified(),
                 blocked_until_ms: session.blocked_ms,
                 unarchived: session.log.head().saturating_sub(session.log.archived.last()),
+                held: session.link.get().map_or(0, |link| link.downloads.iter().filter(|file| file.is_held()).count()),
             }
         })?;
         Ok(state.unwrap_or_default())

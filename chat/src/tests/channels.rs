@@ -195,7 +195,9 @@ fn erased_and_left_out_messages_are_recognized_after_erasure() {
 fn a_file_or_held_message_that_was_queued_at_erasure_stays_erased() {
     for queued in [download(), Download { cid: Download::held_cid("c"), ..download() }] {
         let mut world = world();
+        let held = usize::from(queued.is_held());
         world.apply(change(1, ChannelChange::QueueDownload(queued)));
+        assert_eq!(world.shard.inbound_state(&world.rows, session(1), "other").unwrap().held, held);
         let (device, cid) = (admission::DEVICE_QUEUED.into(), "c".into());
         world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
         let is_erased = |world: &World| world.shard.inbound_state(&world.rows, session(1), "c").unwrap().is_erased;

@@ -81,25 +81,27 @@ pub(crate) async fn leave_out(
         text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX - '…'.len_utf8()));
         text.push('…');
     }
-    let seq = match unless_final(add_note(host, account.site, session, &key, text).await)? {
+    let device = if content.is_some() { DEVICE } else { DEVICE_LEFT_OUT };
+    let seq = match unless_final(add_note(host, account.site, session, (device, &key), text).await)? {
         Some(ShardReply::Sent { seq, .. }) => Some(seq),
         _ => None,
     };
     Ok(LeftOut { session: Some(session), seq, ..left_out })
 }
 
-/// Adds a private note, once for each `key`. It opens no conversation.
+/// Adds a private note, once for each `key`. It opens no conversation. Filters skip the notes of `DEVICE_LEFT_OUT`, so
+/// those must have nothing that a visitor wrote.
 /// # Errors
 /// The session refuses the note, or its shard has no leader.
 pub(crate) async fn add_note(
     host: &impl Host,
     site: SiteId,
     session: SessionId,
-    key: &str,
+    (device, key): (&str, &str),
     text: String,
 ) -> Result<ShardReply, Error> {
     let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
-    let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
+    let note = Command::Act { session, site: Some(site), from: Party::System, device: device.into(), n: 0, cid, act };
     propose(host, session, note).await
 }
 

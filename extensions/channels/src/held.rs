@@ -1,15 +1,20 @@
 //! Holds a message that must wait for a rate limit or a filter, if its platform will not deliver it again. It waits in
 //! its session's queue of downloads, so it is replicated, encrypted and erased with the session.
-//! Invariant: nobody can read a held message before it has passed the same admission as a new one.
+//! Invariant: nobody can read a held message before it has passed the same admission as a new one. The sender's
+//! later messages wait behind it.
 
-use crate::admission::{remember, unless_final, visitor_of};
+use crate::admission::{add_note, remember, unless_final, visitor_of};
 use crate::inbound::{Outcome, change, derive_cid, open, store_event, store_file};
 use crate::{Account, Client, Content, InboundEvent, LeftOut, Media, Sender};
 use chat::admission::DEVICE_QUEUED;
-use host::{Error, Host};
-use proto::ids::SessionId;
-use proto::model::channel::{ChannelChange, Download};
+use host::{Error, Host, Visitor};
+use proto::ids::{SessionId, SiteId};
+use proto::model::channel::{ChannelChange, DEVICE_LEFT_OUT, Download, InboundState};
 use serde::{Deserialize, Serialize};
+
+/// With this many held messages, one on which a filter keeps failing is left out. It is half of a session's queue, so
+/// that the messages that arrive before the next attempt still fit.
+const CROWDED: usize = 16;
 
 /// This is stored as JSON, so its fields must never change.
 #[derive(Serialize, Deserialize)]
@@ -81,11 +86,8 @@ pub async fn release(
         return Err(Error::new(500, "a held message cannot be read"));
     };
     if visitor_of(client.account, &user).session != session {
-        let why = Err("the channel was connected to another app".to_owned());
-        return match Box::pin(store_file(host, client.account.site, session, entry, why)).await {
-            Err(error) if !error.is_temporary() => Ok(Outcome::LeftOut(LeftOut::refused(&entry.cid, &error))),
-            placeholder => placeholder.map(|_| Outcome::Applied),
-        };
+        let why = "the channel was connected to another app";
+        return Box::pin(give_up(host, client.account.site, session, entry, why)).await.map(|()| Outcome::Applied);
     }
     let content = match content {
         HeldContent::Message { text, files } => {
@@ -96,6 +98,44 @@ pub async fn release(
         HeldContent::Edit { target, text } => Content::Edit { target, text },
     };
     store_event(host, client, InboundEvent { id, from: Sender::new(user), at_ms, content }, true).await
+}
+
+/// Keeps a message on which a filter has failed for an hour while the queue has room, and tells the agents about it.
+/// # Errors
+/// The message must stay in the queue.
+pub(crate) async fn keep_holding(
+    host: &impl Host,
+    from: Visitor,
+    state: &InboundState,
+    LeftOut { cid, reason, .. }: &LeftOut,
+) -> Result<(), Error> {
+    if state.held >= CROWDED {
+        return Ok(());
+    }
+    let (key, text) = (format!("{cid}\nwaiting"), format!("A message is waiting: {reason}."));
+    unless_final(add_note(host, from.site, from.session, (DEVICE_LEFT_OUT, &key), text).await)?;
+    Err(Error::new(503, reason.as_str()))
+}
+
+/// Stores a placeholder for a held message or a file whose account is gone. If the session refuses the placeholder, for
+/// example because a filter fails on it, agents get a note.
+/// # Errors
+/// The entry must stay in the queue.
+pub async fn give_up(
+    host: &impl Host,
+    site: SiteId,
+    session: SessionId,
+    entry: &Download,
+    why: &str,
+) -> Result<(), Error> {
+    let stored = store_file(host, site, session, entry, Err(why.to_owned())).await;
+    // Only erasure removes the link.
+    if stored.as_ref().is_err_and(|error| !error.is_outage()) && host.find_message(session, &entry.cid).await?.is_linked
+    {
+        let (key, text) = (format!("{}\ngiven up", entry.cid), format!("A message could not be stored: {why}."));
+        unless_final(add_note(host, site, session, (DEVICE_LEFT_OUT, &key), text).await)?;
+    }
+    unless_final(stored).map(drop)
 }
 
 #[cfg(test)]

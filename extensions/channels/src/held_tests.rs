@@ -6,6 +6,7 @@ use crate::inbound::store;
 use crate::testing::{Fixture, ready};
 use parking_lot::Mutex;
 use proto::log::command::Command;
+use proto::model::action::Act;
 use proto::peer::ShardCall;
 use std::sync::Arc;
 
@@ -112,4 +113,59 @@ fn a_message_held_for_another_app_becomes_a_placeholder() {
     assert_eq!(ready(release(&fixture.host, &fixture.client(), SessionId(7), &entry)), Ok(Outcome::Applied));
     let events = fixture.host.state().events.clone();
     assert!(matches!(&events[..], [Command::Send { text, .. }] if text.as_str().contains("another app")), "{events:?}");
+}
+
+/// The text of the only event, which must be a note.
+fn only_note(fixture: &Fixture) -> String {
+    let events = fixture.host.state().events.clone();
+    let [Command::Act { device, act: Act::Note { text, .. }, .. }] = &events[..] else { panic!("{events:?}") };
+    assert_eq!(device.to_string(), DEVICE_LEFT_OUT, "a failing filter would refuse the note");
+    text.clone()
+}
+
+#[test]
+fn a_later_message_waits_behind_a_held_one() {
+    for platform in ["wechat", "feishu"] {
+        let (fixture, queue) = limited(platform);
+        fixture.host.state().now_ms = 1;
+        fixture.host.state().moderation_error = None;
+        fixture.host.state().held = 1;
+        assert_eq!(deliver(&fixture, Content::text("hi")), Ok(Outcome::Held), "{platform}");
+        assert!(fixture.host.state().events.is_empty());
+        assert!(matches!(release_first(&fixture, &queue), Ok(Outcome::Stored(_))));
+        assert_eq!(deliver(&fixture, Content::text("hi")), Ok(Outcome::Duplicate));
+    }
+}
+
+#[test]
+fn a_filter_that_keeps_failing_holds_a_message_while_the_queue_has_room() {
+    let (fixture, queue) = limited("wechat");
+    fixture.host.state().moderation_error = None;
+    fixture.host.state().filter =
+        Some(|_| Err(Error { kind: Some("filter-failed".into()), ..Error::new(422, "a filter failed") }));
+    assert_eq!(deliver(&fixture, Content::text("hi")), Ok(Outcome::Held));
+    for held in [1, CROWDED - 1] {
+        fixture.host.state().held = held;
+        assert_eq!(release_first(&fixture, &queue).unwrap_err().status, 503);
+    }
+    assert_eq!(only_note(&fixture), "A message is waiting: a filter failed.");
+    fixture.host.state().held = CROWDED;
+    let outcome = release_first(&fixture, &queue);
+    assert!(matches!(outcome, Ok(Outcome::LeftOut(LeftOut { code: Reason::FilterFailed, .. }))), "{outcome:?}");
+}
+
+#[test]
+fn a_refused_placeholder_leaves_a_note() {
+    let (fixture, queue) = limited("wechat");
+    deliver(&fixture, Content::text("hi")).unwrap();
+    let (session, entry) = (visitor_of(&fixture.account, "u1").session, queue.lock()[0].clone());
+    for (status, expected) in [(503, Err(503)), (422, Ok(()))] {
+        fixture.host.state().responder = Some(Box::new(move |call| {
+            let error = Error { kind: Some("filter-failed".into()), ..Error::new(status, "a filter failed") };
+            matches!(call, ShardCall::Propose(Command::Send { .. })).then_some(Err(error))
+        }));
+        let result = ready(give_up(&fixture.host, fixture.account.site, session, &entry, "the channel was deleted"));
+        assert_eq!(result.map_err(|error| error.status), expected);
+        assert_eq!(only_note(&fixture), "A message could not be stored: the channel was deleted.");
+    }
 }

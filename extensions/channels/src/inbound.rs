@@ -4,7 +4,7 @@
 
 use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
 pub use crate::event::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
-use crate::held::hold;
+use crate::held::{hold, keep_holding};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference};
 use chat::admission::DEVICE_QUEUED;
@@ -138,8 +138,8 @@ async fn store_message(
 ) -> Result<Outcome, Error> {
     let (account, from, cid) = (client.account, event.from.clone(), derive_cid(&event.id));
     let (visitor, age_ms) = (visitor_of(account, &from.user), host.now_ms().saturating_sub(event.at_ms));
-    let is_last_delivery = account.platform.spec().last_delivery_ms.is_some_and(|last_ms| age_ms >= last_ms);
-    let last_delivery = (is_last_delivery && !is_held).then(|| event.clone());
+    let last_delivery_ms = account.platform.spec().last_delivery_ms.filter(|_| !is_held);
+    let to_hold = last_delivery_ms.map(|_| event.clone());
     let may_be_answered = host.takeover(visitor.session).follows(event.at_ms);
     let mut state = host.find_message(visitor.session, &cid).await?;
     // Only erasure removes the link of a held message.
@@ -155,7 +155,12 @@ async fn store_message(
     if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
         state.is_erased |= host.find_message(visitor.session, &derive_cid(target)).await?.is_erased;
     }
+    let is_behind = state.held > 0 && written.is_some() && state.earlier.is_none() && !state.is_erased;
+    let must_hold = last_delivery_ms.is_some_and(|last_ms| is_behind || age_ms >= last_ms);
     let stored = async {
+        if is_behind && must_hold {
+            return Err(Error::new(429, "earlier messages of this sender are still waiting"));
+        }
         let is_admitted = match &written {
             Some(written) => admit(host, visitor, &state, written).await?,
             None => !state.is_erased,
@@ -172,10 +177,12 @@ async fn store_message(
     let stored: Result<Outcome, Error> = stored.await;
     let error = match stored {
         Ok(Outcome::Stored(_)) if may_be_answered => return Ok(Outcome::StoredWithoutReply),
-        Err(error) if !error.is_temporary() || last_delivery.is_some() && !error.is_outage() => error,
+        Err(error) if !error.is_temporary() || must_hold && !error.is_outage() => error,
         result => return result,
     };
-    if let Some(event) = last_delivery.filter(|_| error.is_temporary())
+    let left_out = LeftOut::refused(&cid, &error);
+    let has_filter_failed = left_out.code == Reason::FilterFailed;
+    if let Some(event) = to_hold.filter(|_| error.is_temporary() || has_filter_failed)
         && Box::pin(hold(host, account, event)).await?
     {
         return Ok(Outcome::Held);
@@ -183,7 +190,10 @@ async fn store_message(
     if is_held && host.find_message(visitor.session, &cid).await?.is_erased {
         return Ok(Outcome::Duplicate);
     }
-    leave_out(host, (account, &from), &state, LeftOut::refused(&cid, &error), None).await.map(Outcome::LeftOut)
+    if is_held && has_filter_failed {
+        Box::pin(keep_holding(host, visitor, &state, &left_out)).await?;
+    }
+    leave_out(host, (account, &from), &state, left_out, None).await.map(Outcome::LeftOut)
 }
 
 /// The session of a message's sender must be open. `earlier` is the device of an earlier delivery, because a session
@@ -219,7 +229,9 @@ async fn try_store(
             let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
-        Content::Remark(text) => add_note(host, account.site, session, &id, text).await.map(|_| Outcome::Applied),
+        Content::Remark(text) => {
+            add_note(host, account.site, session, (DEVICE, &id), text).await.map(|_| Outcome::Applied)
+        }
         Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::new(&id, Reason::Group, reason))),
         Content::Edit { target, text } => {
             let edit =

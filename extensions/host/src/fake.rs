@@ -30,6 +30,8 @@ pub struct FakeState {
     /// Whether all events count as erased, and as archived.
     pub is_erased: bool,
     pub is_archived: bool,
+    /// How many held messages each session reports.
+    pub held: usize,
     /// The session and reply address of each `ChannelChange::Open`, in order.
     pub links: Vec<(SessionId, ReplyAddress)>,
     /// The results of the next outbound requests.
@@ -88,6 +90,7 @@ impl Host for FakeHost {
             earlier,
             is_linked: state.links.iter().any(|(linked, _)| *linked == session),
             unarchived: if state.is_archived { 0 } else { u64::MAX },
+            held: state.held,
             ..InboundState::default()
         })
     }

@@ -34,6 +34,9 @@ pub struct InboundState {
     pub blocked_until_ms: Option<u64>,
     /// How many of the newest events can be read without the archive.
     pub unarchived: u64,
+    /// How many of the sender's messages are held.
+    #[serde(default)]
+    pub held: usize,
 }
 
 /// Where the replies to a visitor go.

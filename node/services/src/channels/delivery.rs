@@ -235,10 +235,10 @@ impl Worker {
     async fn download(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
         let (file, host) = (&work.link.downloads[0], NodeHost(self.app.clone()));
         let Some(account) = account else {
-            let why = Err("the channel is turned off or was deleted".to_owned());
-            match Box::pin(inbound::store_file(&host, work.site, self.session, file, why)).await {
-                Err(error) if error.is_temporary() => tokio::time::sleep(IDLE_INTERVAL).await,
-                _ => self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await,
+            let why = "the channel is turned off or was deleted";
+            match Box::pin(held::give_up(&host, work.site, self.session, file, why)).await {
+                Err(_) => tokio::time::sleep(IDLE_INTERVAL).await,
+                Ok(()) => self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await,
             }
             return Ok(());
         };

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use plugins::{Action, Hook, Input, OnFilterError, Session};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
+use proto::model::channel::DEVICE_LEFT_OUT;
 use proto::peer::{Refused, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroUsize;
@@ -65,9 +66,12 @@ impl Filters {
         plugins.filters(node, site)
     }
 
-    /// Whether filters check this command.
+    /// Whether filters check this command. They skip the note that says why a message is missing, which must arrive
+    /// even while they fail.
     pub fn apply_to(command: &Command) -> bool {
-        Message::of(command).is_some_and(|message| !message.text.is_empty())
+        Message::of(command).is_some_and(|message| {
+            !message.text.is_empty() && (message.from, message.device) != (Party::System, DEVICE_LEFT_OUT)
+        })
     }
 
     /// # Errors
@@ -218,6 +222,20 @@ fn stored_text(shard: &Shard, session: SessionId, seq: u64) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn filters_skip_only_the_note_about_a_missing_message() {
+        for (from, device, is_checked) in [
+            (Party::System, DEVICE_LEFT_OUT, false),
+            (Party::System, "other", true),
+            (Party::Visitor, DEVICE_LEFT_OUT, true),
+        ] {
+            let act = proto::model::action::Act::Note { text: "why".into(), mentions: Vec::new() };
+            let (session, device) = (SessionId(1), device.into());
+            let note = Command::Act { session, site: None, from, device, n: 0, cid: "c".into(), act };
+            assert_eq!(Filters::apply_to(&note), is_checked, "{note:?}");
+        }
+    }
 
     #[test]
     fn a_text_on_which_a_filter_keeps_failing_is_refused_for_good() {

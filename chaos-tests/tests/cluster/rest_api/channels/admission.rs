@@ -456,8 +456,11 @@ async fn wechat_messages_wait_for_a_failing_filter_and_a_rate_limit() -> anyhow:
     inbox.wait_for_account(Kind::Wechat, is_shown).await?;
     Box::pin(turn_off(&inbox, Rule::Rate)).await?;
     inbox.shop.put("/v1/channel-accounts/wechat", json!({ "handoff_text": "One moment" })).await?;
-    let is_once = |events: &[Value], text: &str| events.iter().filter(|event| event["text"] == text).count() == 1;
-    fast.wait_for_events(|events| accepted.iter().all(|text| is_once(events, text))).await.map(drop)
+    let is_in_order = |events: &[Value]| {
+        let texts = events.iter().filter_map(|event| event["text"].as_str());
+        texts.filter(|text| text.starts_with("message ")).eq(accepted.iter().map(String::as_str))
+    };
+    fast.wait_for_events(is_in_order).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
