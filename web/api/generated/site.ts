@@ -1030,7 +1030,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;

@@ -35,7 +35,8 @@ export const adminSystemsEn = {
   'api_key.new_title': 'New API key',
   'api_key.scopes': 'Permissions',
   'api_key.scopes_missing': 'Select at least one permission.',
-  'api_key.scopes_hint': 'Grant only the permissions this key needs.',
+  'api_key.scopes_hint':
+    'Grant only the permissions this key needs. With conversations:write, it can change the address that receives missed messages. To only send messages, use messages:write.',
   'api_key.expiration': 'Expiration',
   'api_key.no_expiration': 'No expiration',
   'api_key.expired': 'Expired',

@@ -35,7 +35,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'api_key.new_title': '新建 API 密钥',
   'api_key.scopes': '权限',
   'api_key.scopes_missing': '请至少选择一项权限',
-  'api_key.scopes_hint': '建议只授予必要的权限',
+  'api_key.scopes_hint':
+    '建议只授予必要的权限。conversations:write 可以修改接收未读消息邮件的客户邮箱，如果只需发送消息，请使用 messages:write',
   'api_key.expiration': '有效期',
   'api_key.no_expiration': '永久有效',
   'api_key.expired': '已过期',

@@ -65,6 +65,25 @@ async fn narrow_scopes_grant_no_other_routes_and_no_stored_data() -> anyhow::Res
 }
 
 #[tokio::test]
+async fn a_key_for_messages_cannot_change_an_address() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(&cluster.node(1).client, &owner, "sender", &["messages:write"]).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "Hello").await?;
+    let (conversation, details) = (format!("/v1/conversations/{}", new.session), json!({ "email": "eve@example.com" }));
+    call_ok(&cluster, &key, "POST", &format!("{conversation}/events"), Some(json!({ "text": "Shipped" }))).await?;
+    for (method, path, body) in [
+        ("POST", "/v1/customers".to_owned(), details.clone()),
+        ("PUT", format!("/v1/customers/{}", new.session), details.clone()),
+        ("PUT", format!("{conversation}/attributes"), json!({ "visitor": details })),
+    ] {
+        ensure!(call_any(&cluster, &key, method, &path, Some(body)).await?.status == 403, "{path}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn writing_a_redacted_response_back_removes_nothing() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;

@@ -117,7 +117,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
         .answers::<reads::HistoryView>(200),
         Route::post(
             "/v1/conversations/{session}/events",
-            write,
+            Access::new(Agent, Scope::WriteMessages),
             "conversations send",
             "Send a message, note or other action",
             || web::post().to(writes::send),
@@ -159,7 +159,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
 }
 
 fn file_routes() -> Vec<Route<Access>> {
-    let write = Access::new(Agent, Scope::WriteConversations);
+    let write = Access::new(Agent, Scope::WriteMessages);
     vec![
         Route::post(
             "/v1/conversations/{session}/attachments",

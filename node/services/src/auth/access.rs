@@ -10,7 +10,10 @@ use proto::log::command::{AgentRole, Party, TokenHash};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
     ReadConversations,
+    /// Includes changing a customer's address, which then receives the emails about missed messages.
     WriteConversations,
+    /// Sends messages, notes and files, but cannot change a customer.
+    WriteMessages,
     ReadDesk,
     WriteDesk,
     ReadEvents,
@@ -42,7 +45,7 @@ pub enum Scope {
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 22] = [
+pub const SCOPES: [(Scope, &str); 23] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -65,6 +68,7 @@ pub const SCOPES: [(Scope, &str); 22] = [
     (Scope::WriteChannels, "channels:write"),
     (Scope::ReadLlms, "llms:read"),
     (Scope::WriteLlms, "llms:write"),
+    (Scope::WriteMessages, "messages:write"),
 ];
 
 impl Scope {
@@ -78,6 +82,7 @@ impl Scope {
         match self {
             Scope::ReadWebhooks | Scope::ReadChannels | Scope::ReadLlms => Some(Scope::ReadIntegrations),
             Scope::WriteWebhooks | Scope::WriteChannels | Scope::WriteLlms => Some(Scope::WriteIntegrations),
+            Scope::WriteMessages => Some(Scope::WriteConversations),
             _ => None,
         }
     }
@@ -219,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_broad_webhook_scopes_include_others() {
+    fn only_the_broad_scopes_include_others() {
         for (scope, name) in SCOPES {
             let key = Who::Key { name: "k".into(), scopes: vec![name.to_owned()] };
             let all = SCOPES.iter().map(|(needed, _)| *needed);
@@ -228,6 +233,7 @@ mod tests {
             let expected = match name {
                 "webhooks:read" => vec![scope, Scope::ReadWebhooks, Scope::ReadChannels, Scope::ReadLlms],
                 "webhooks:write" => vec![scope, Scope::WriteWebhooks, Scope::WriteChannels, Scope::WriteLlms],
+                "conversations:write" => vec![scope, Scope::WriteMessages],
                 _ => vec![scope],
             };
             assert_eq!(granted, expected, "{name}");
