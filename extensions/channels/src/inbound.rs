@@ -205,7 +205,7 @@ async fn try_store(
     earlier: Option<&str>,
 ) -> Result<Outcome, Error> {
     let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
-    let session = visitor_of(account, &from.user).session;
+    let (site, session) = (account.site, visitor_of(account, &from.user).session);
     let is_old = host.takeover(session).follows(at_ms) || predates(account, at_ms);
     let device = earlier.unwrap_or(if is_old { DEVICE_WITHOUT_BOTS } else { DEVICE });
     match content {
@@ -229,9 +229,7 @@ async fn try_store(
             let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
-        Content::Remark(text) => {
-            add_note(host, account.site, session, (DEVICE, &id), text).await.map(|_| Outcome::Applied)
-        }
+        Content::Remark(text) => add_note(host, site, session, (DEVICE, &id), text).await.map(|_| Outcome::Applied),
         Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::new(&id, Reason::Group, reason))),
         Content::Edit { target, text } => {
             let edit =
@@ -258,7 +256,7 @@ async fn try_store(
         }
         Content::Note { session, text, notice } => {
             // The session refuses a note from another site.
-            let (site, device, cid) = (account.site, DEVICE.into(), derive_cid(&id));
+            let (device, cid) = (DEVICE.into(), derive_cid(&id));
             host::add_note(host, SystemNote { site, session, device, cid, text, notice })
                 .await
                 .map(|_| Outcome::Applied)
