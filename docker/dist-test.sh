@@ -41,7 +41,8 @@ for file in "$@"; do
     *.deb) cp "$file" "$root/srv/everdesk.deb" ;;
     *.tar.gz) tar -C "$root/srv" --strip-components 1 -xzf "$file" ;;
     *)
-      cp "$file" "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/srv/"
+      cp "$file" "$root/srv/everdesk"
+      cp "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/srv/"
       # The unit hides home directories, and with them the build cache.
       bash "$repository/docker/copy-libraries.sh" "$file" "$work/libraries"
       find "$work/libraries" -type f -exec mv -t "$root/usr/local/lib" {} +
