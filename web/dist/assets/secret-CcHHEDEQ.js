@@ -1,1 +1,0 @@
-import{t as e}from"./code-DwGV-Grj.js";import{t}from"./sheet-DOG4l1QH.js";import{G as n,P as r}from"./admin-ChJ5G-AW.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};
