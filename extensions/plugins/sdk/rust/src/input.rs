@@ -61,7 +61,7 @@ pub struct Message {
     pub text: String,
 }
 
-/// A filter gets no labels, identity or attributes.
+/// A filter gets no labels or attributes.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Session {
@@ -69,17 +69,25 @@ pub struct Session {
     pub site: String,
     pub visitor: String,
     pub labels: Vec<String>,
+    /// All values of the [`Profile`] in one map.
+    pub attributes: BTreeMap<String, String>,
+}
+
+/// The session's values by their source. A plug-in receives it with `export!(run, profile)`. It is empty in a filter.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Profile {
     /// Set if your site has verified the visitor. Use only this to look up private data.
     pub identity: Option<Identity>,
     pub visitor_attributes: BTreeMap<String, String>,
     /// These include what a bot found in the visitor's messages.
     pub conversation_attributes: BTreeMap<String, String>,
-    /// The identity and both kinds of attributes in one map.
-    pub attributes: BTreeMap<String, String>,
 }
 
 /// The values that your site signed.
 #[derive(Debug, Deserialize)]
+#[non_exhaustive]
 pub struct Identity {
     pub user: String,
     pub name: Option<String>,
