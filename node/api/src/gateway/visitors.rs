@@ -14,7 +14,7 @@ use node_base::shedding::{self, Work};
 use node_base::util::client_address;
 use node_base::util::secrets::{self, Bearer, IdentityKey, Secret};
 use node_services::app::App;
-use node_services::auth::restore_record::{record_before_sign_out, record_for_restore};
+use node_services::auth::restore_record::sign_out;
 use node_sockets::calls::meta::find_site;
 use node_sockets::calls::sessions::of;
 use node_sockets::calls::shards::call_shard;
@@ -233,21 +233,9 @@ pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let Some((Bearer::Visitor { session, .. }, hash)) = token else {
         return refuse(ErrorCode::Unauthorized, "a visitor token is required");
     };
-    match record_before_sign_out(&app, session, hash).await {
-        Ok(true) => {}
-        Ok(false) => return HttpResponse::NoContent().finish(),
-        Err(problem) => return refuse_with(ErrorInfo::new(ErrorCode::Unavailable, problem.detail)),
-    }
-    let shard = app.cluster.router.shard_of(Target::Session(session));
-    let recorded = match call_shard(&app, shard, ShardCall::Propose(Command::Logout { session, token: hash })).await {
-        // A backup that began after the first record may still have the token.
-        ShardReply::Done => record_for_restore(&app, session, None).await,
-        ShardReply::Refused(Refused::UnknownSession) => Ok(()),
-        other => return refuse_with(error_of(&other)),
-    };
-    match recorded {
-        Ok(()) => HttpResponse::NoContent().finish(),
-        Err(problem) => refuse_with(ErrorInfo::new(ErrorCode::Unavailable, problem.detail)),
+    match sign_out(&app, session, hash).await {
+        ShardReply::Done | ShardReply::Refused(Refused::UnknownSession) => HttpResponse::NoContent().finish(),
+        other => refuse_with(error_of(&other)),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Records a visitor's sign-out or block, so that a restore repeats it.
-//! Invariant: it succeeds only once the meta group or an erasure list has the change.
+//! Invariant: recording succeeds only once the meta group or an erasure list has the change. Its failure never keeps
+//! a token valid.
 
 use crate::app::App;
 use crate::attachments::find_attachment;
@@ -9,27 +10,47 @@ use node_backup::backup::list_unrecorded;
 use node_base::http::problem::Problem;
 use node_base::unrecorded::{self, VisitorChange};
 use node_sockets::calls::meta::propose;
+use node_sockets::calls::shards::call_shard;
 use proto::ids::{AttachmentId, SessionId};
-use proto::log::command::{MetaCommand, TokenHash};
+use proto::log::command::{Command, MetaCommand, Target, TokenHash};
+use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
 /// The maximum wait for the erasure lists.
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
+/// The maximum time by which recording delays the revocation of a token.
+const EARLY_RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Records a sign-out before its token is revoked, because afterwards no node can tell a retry from a made-up token.
-/// Returns whether the session has the token.
-/// # Errors
-/// The token must not be revoked yet.
-pub async fn record_before_sign_out(app: &App, session: SessionId, token: TokenHash) -> Result<bool, Problem> {
+/// Revokes a visitor's token, and returns the shard's reply.
+pub async fn sign_out(app: &App, session: SessionId, token: TokenHash) -> ShardReply {
     // This attachment does not exist, but the session's leader checks the token before it looks for it.
-    match find_attachment(app, session, AttachmentId(0), Some(token)).await {
-        Ok(_) => {}
+    let checked = find_attachment(app, session, AttachmentId(0), Some(token)).await;
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    let revoke = Box::pin(call_shard(app, shard, ShardCall::Propose(Command::Logout { session, token })));
+    match &checked {
         // A restore revokes all tokens of a recorded session, so a made-up token must not be recorded.
-        Err(problem) if problem.status == 401 => return Ok(false),
-        Err(problem) => return Err(problem),
+        Err(problem) if problem.status == 401 => revoke.await,
+        _ => revoke_and_record(checked.is_ok(), revoke, || Box::pin(record_for_restore(app, session, None))).await,
     }
-    let recorded = record_for_restore(app, session, None).await;
-    recorded.map(|()| true).map_err(|_| Problem::unavailable("you are still signed in: try again in a moment"))
+}
+
+/// The widget deletes its token and does not retry, so the token is revoked even if nothing can be recorded.
+/// `is_confirmed`: the session's leader has confirmed that it has the token.
+async fn revoke_and_record<R: Future<Output = Result<(), Problem>>>(
+    is_confirmed: bool,
+    revoke: impl Future<Output = ShardReply>,
+    record: impl Fn() -> R,
+) -> ShardReply {
+    // If this node stops after revoking the token, no other node can tell a retry from a made-up token.
+    if is_confirmed {
+        let _ = tokio::time::timeout(EARLY_RECORD_TIMEOUT, record()).await;
+    }
+    let reply = revoke.await;
+    // A backup that began after the first record may still have the token.
+    if reply == ShardReply::Done && record().await.is_err() {
+        tracing::error!("failed to record a visitor's sign-out: restoring a backup could undo it");
+    }
+    reply
 }
 
 /// Records a change. `blocked_until_ms` is `None` for a sign-out.
@@ -62,4 +83,29 @@ async fn wait_until_recorded(app: &App, session: SessionId) -> Result<(), Proble
 
 fn not_recorded() -> Problem {
     Problem::unavailable("the change has taken effect, but restoring a backup could undo it: try again in a moment")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::RefCell;
+
+    #[tokio::test]
+    async fn a_token_is_revoked_even_if_recording_hangs_or_fails() {
+        let steps = &RefCell::new(Vec::new());
+        let record = move || async move {
+            steps.borrow_mut().push("record");
+            let is_first = steps.borrow().len() == 1;
+            if is_first {
+                std::future::pending::<()>().await;
+            }
+            Err::<(), Problem>(not_recorded())
+        };
+        let revoke = async move {
+            steps.borrow_mut().push("revoke");
+            ShardReply::Done
+        };
+        assert_eq!(revoke_and_record(true, revoke, record).await, ShardReply::Done);
+        assert_eq!(steps.take(), ["record", "revoke", "record"]);
+    }
 }
