@@ -111,5 +111,7 @@ async fn writing_a_redacted_response_back_removes_nothing() -> anyhow::Result<()
     let removed = call_ok(&cluster, &key, "PUT", &customer, Some(json!({ "phone": null }))).await?;
     let stored = call_ok(&cluster, &owner, "GET", &customer, None).await?;
     ensure!(removed["phone"].is_null() && stored["phone"].is_null(), "null must still remove a value: {stored}");
+    let renamed = call_ok(&cluster, &owner, "PUT", &customer, Some(json!({ "name": "[hidden]" }))).await?;
+    ensure!(renamed["name"] == "[hidden]", "a caller who can read customers means this text: {renamed}");
     Ok(())
 }

@@ -11,7 +11,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
-use node_services::http::redaction::{HIDDEN, conversation_for};
+use node_services::http::redaction::{conversation_for, is_placeholder};
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
 use node_sockets::reads::customers::DETAILS;
@@ -244,7 +244,7 @@ pub async fn set_values(
     let (mut acts, mut details) = (Vec::new(), Vec::new());
     for (whose, name, value) in given {
         let is_detail = whose == Whose::Visitor && DETAILS.contains(&name.as_str());
-        if is_detail && value == HIDDEN {
+        if is_detail && is_placeholder(&caller, &name, &value) {
             continue;
         }
         if is_detail && definitions.find(whose, &name).is_none() {

@@ -14,7 +14,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
-use node_services::http::redaction::{HIDDEN, customer_for};
+use node_services::http::redaction::{customer_for, is_placeholder};
 use node_sockets::calls::sessions::{SessionPath, SessionState, known, of};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::Customer;
@@ -85,6 +85,7 @@ pub struct NewCustomer {
 }
 
 fn checked<const N: usize>(
+    caller: &Caller,
     details: [(&str, Option<Value>); N],
     attributes: BTreeMap<String, Value>,
     definitions: &Definitions,
@@ -92,9 +93,9 @@ fn checked<const N: usize>(
     if attributes.len() > ATTRIBUTES_MAX {
         return Err(Problem::refused("attributes: must have at most 32 entries"));
     }
-    let details = details
-        .into_iter()
-        .filter_map(|(name, value)| Some(checked_detail(name, &value.filter(|value| *value != HIDDEN)?)));
+    let details = details.into_iter().filter_map(|(name, value)| {
+        Some(checked_detail(name, &value.filter(|value| !is_placeholder(caller, name, value))?))
+    });
     let attribute = |(name, value): (String, Value)| {
         let is_blank = value.as_str().is_some_and(|text| text.trim().is_empty());
         definitions.checked(
@@ -170,7 +171,7 @@ pub async fn update(
     let CustomerBody { name, email, phone, attributes } = body.into_inner();
     let session = find(&app, caller.site, known(&path.session)?).await?.session;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let values = checked([("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
+    let values = checked(&caller, [("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
     change_details(&app, &caller, session, values.clone()).await?;
     Ok(Json(customer_for(&caller, find(&app, caller.site, session).await?, values)))
 }
@@ -184,7 +185,8 @@ async fn upsert(
 ) -> Result<(SessionId, Vec<Detail>), Problem> {
     let NewCustomer { session, user, name, email, phone, attributes } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
-    let mut values = checked(details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
+    let mut values =
+        checked(caller, details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
     values.retain(|(_, value)| value.is_some());
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
         // The session ID identifies the customer, so `user` is ignored.

@@ -3,13 +3,19 @@
 
 use crate::auth::access::Caller;
 use node_sockets::calls::sessions::{AttributesView, Conversation, SessionState};
-use node_sockets::reads::customers::Customer;
+use node_sockets::reads::customers::{Customer, DETAILS};
 use node_sockets::site::desk::ChannelName;
+use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Replaces a contact detail that the caller did not send, whether or not one is stored. Writes ignore this value. Null
-/// would remove the detail when a program sends the response back.
-pub const HIDDEN: &str = "[hidden]";
+/// Replaces a contact detail that the caller did not send, whether or not one is stored. Null would remove the detail
+/// when a program sends the response back.
+const HIDDEN: &str = "[hidden]";
+
+/// Whether a write must ignore this value, because the caller got it in place of a contact detail.
+pub fn is_placeholder(caller: &Caller, name: &str, value: &Value) -> bool {
+    *value == HIDDEN && DETAILS.contains(&name) && !caller.can_read_conversations()
+}
 
 /// Without the read scope, the result has only the IDs and the `sent` values.
 pub fn customer_for(caller: &Caller, customer: Customer, sent: Vec<(String, Option<String>)>) -> Customer {
