@@ -19,6 +19,8 @@ const BYTES_MAX: u64 = 64 << 20;
 /// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not
 /// know.
 const FORMAT: u16 = 1;
+/// A sign-out is recorded before its token is revoked. This exceeds the time between the two, in milliseconds.
+const SIGN_OUT_MARGIN_MS: u64 = 5 * 60_000;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Erasures {
@@ -106,6 +108,20 @@ pub struct BackupPoint {
     pub index: u64,
 }
 
+impl BackupPoint {
+    /// Whether the shards may still have the token of a sign-out that was recorded at this time. 0 means never.
+    pub fn may_lack_sign_out(&self, at_ms: u64) -> bool {
+        at_ms > 0 && at_ms >= self.started_ms.saturating_sub(SIGN_OUT_MARGIN_MS)
+    }
+
+    fn may_lack(&self, change: &VisitorChange) -> bool {
+        match (change.amendment, change.blocked_until_ms) {
+            (None, None) => self.may_lack_sign_out(change.at_ms),
+            _ => change.at_ms >= self.started_ms,
+        }
+    }
+}
+
 /// The changes since a backup was made, as recorded at its location.
 #[derive(Debug, Default)]
 pub struct ChangesSinceBackup {
@@ -168,7 +184,7 @@ pub async fn since(place: &BackupLocation, backup: &BackupPoint) -> Result<Chang
     for path in list_paths(place, backup.name).await? {
         let list = read(place, &path).await?;
         since.lists += 1;
-        since.unrecorded.extend(list.unrecorded.iter().filter(|change| change.at_ms >= backup.started_ms));
+        since.unrecorded.extend(list.unrecorded.iter().filter(|change| backup.may_lack(change)));
         for session in list.sessions {
             let at_ms = since.erased.entry(session).or_default();
             *at_ms = list.erased_ms.get(&session).copied().max(*at_ms);
@@ -317,8 +333,11 @@ mod tests {
             let access = Access { visitors: [(SessionId(1), (signed_out_ms, 0))].into(), ..Access::default() };
             let now = CurrentState { access, unrecorded, ..CurrentState::default() };
             write(&place, &list_path(MINE, "n1"), &now, 5, None).await.unwrap();
-            assert_eq!(since(&place, &backup(15, 0, 5)).await.unwrap().unrecorded, listed);
-            assert!(since(&place, &backup(25, 0, 5)).await.unwrap().unrecorded.is_empty(), "the backup has it");
+            for started_ms in [15, 25] {
+                assert_eq!(since(&place, &backup(started_ms, 0, 5)).await.unwrap().unrecorded, listed);
+            }
+            let later = since(&place, &backup(25 + SIGN_OUT_MARGIN_MS, 0, 5)).await.unwrap();
+            assert!(later.unrecorded.is_empty(), "the backup has it");
         }
     }
 

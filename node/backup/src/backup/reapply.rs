@@ -66,10 +66,8 @@ impl Revocations {
     fn find(state: &MetaState, since: &ChangesSinceBackup, backup: &BackupPoint, now_ms: u64) -> Revocations {
         let mut found = Revocations { lines: describe_list(since, backup, now_ms), ..Revocations::default() };
         // The meta group is read last, so it can have changes that the shards lack.
-        let during_backup = |at_ms: u64| at_ms >= backup.started_ms;
-        found
-            .erased_sites
-            .extend(state.erased_sites.iter().filter(|(_, row)| during_backup(row.at_ms)).map(|(id, _)| *id));
+        let during_backup = state.erased_sites.iter().filter(|(_, row)| row.at_ms >= backup.started_ms);
+        found.erased_sites.extend(during_backup.map(|(id, _)| *id));
         let mut visitors: BTreeMap<SessionId, (u64, u64)> =
             state.visitor_access.iter().map(|(id, row)| (*id, (row.signed_out_ms, row.blocked_until_ms))).collect();
         for access in since.snapshots.iter().map(|snapshot| &snapshot.access) {
@@ -93,7 +91,7 @@ impl Revocations {
         }
         for (session, (signed_out_ms, blocked_until_ms)) in visitors {
             let known_ms = state.visitor_access.get(&session).map_or(0, |row| row.signed_out_ms);
-            if signed_out_ms > known_ms || during_backup(signed_out_ms) {
+            if signed_out_ms > known_ms || backup.may_lack_sign_out(signed_out_ms) {
                 found.signed_out.insert(session);
             }
             if blocked_until_ms > now_ms {
@@ -217,25 +215,26 @@ mod tests {
     #[test]
     fn only_sign_outs_that_the_shards_may_lack_are_repeated() {
         let (mut state, mut snapshot) = (MetaState::default(), Snapshot::default());
-        // The clock of the meta group's leader was behind for session 3.
-        for (id, in_backup_ms, listed_ms) in [(1, 50, 50), (2, 110, 110), (3, 50, 60), (4, 0, 200)] {
+        // The clock of the meta group's leader was behind for session 3. Session 2 was recorded just before the
+        // backup began, and its token was revoked only afterwards.
+        for (id, in_backup_ms, listed_ms) in [(1, 50, 50), (2, 399_000, 399_000), (3, 50, 60), (4, 0, 400_100)] {
             let row = VisitorAccessRow { at_ms: in_backup_ms, signed_out_ms: in_backup_ms, blocked_until_ms: 0 };
             state.visitor_access.insert(SessionId(id), row);
-            snapshot.access.visitors.insert(SessionId(id), (listed_ms, listed_ms * 2));
+            snapshot.access.visitors.insert(SessionId(id), (listed_ms, listed_ms + 900));
         }
         let change = |id, blocked_until_ms| VisitorChange {
-            at_ms: 150,
+            at_ms: 400_050,
             session: SessionId(id),
             blocked_until_ms,
             amendment: None,
         };
-        let unrecorded = vec![change(5, None), change(6, Some(500))];
+        let unrecorded = vec![change(5, None), change(6, Some(500_000))];
         let since = ChangesSinceBackup { snapshots: vec![snapshot], unrecorded, ..ChangesSinceBackup::default() };
-        let found = Revocations::find(&state, &since, &BACKUP, 300);
+        let found = Revocations::find(&state, &since, &BackupPoint { started_ms: 400_000, ..BACKUP }, 400_200);
         assert_eq!(found.signed_out, BTreeSet::from([2, 3, 4, 5].map(SessionId)));
         assert_eq!(
             found.blocked,
-            BTreeMap::from([(SessionId(4), 400), (SessionId(6), 500)]),
+            BTreeMap::from([(SessionId(4), 401_000), (SessionId(6), 500_000)]),
             "the other blocks have ended"
         );
     }
