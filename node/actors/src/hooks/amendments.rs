@@ -13,8 +13,12 @@ use proto::model::restore_record::Amendment;
 use std::sync::Weak;
 use std::time::Duration;
 
-/// The number of recent events that a new leader checks.
-const RECENT_EVENTS: u64 = 2_000;
+/// A new leader checks at least this many events.
+const RECENT_EVENTS_MIN: u64 = 2_000;
+/// It also checks the events of this time before the newest one. A record normally takes under a second.
+const RECENT_MS: u64 = 15_000;
+/// The maximum number of events that it checks.
+const RECENT_EVENTS_MAX: u64 = 100_000;
 /// The maximum wait for the meta group. After it, this node's replica is used as it is.
 const META_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -33,19 +37,30 @@ pub(super) async fn catch_up(node: Weak<ClusterNode>, shard: Weak<Shard>, head: 
     if node.with_meta(MetaState::needs_restore_records) != Some(true) {
         return;
     }
-    for after in head.saturating_sub(RECENT_EVENTS)..head {
+    let mut newest_ms = 0;
+    for after in (head.saturating_sub(RECENT_EVENTS_MAX)..head).rev() {
         // Reading one event at a time keeps the shard free for messages.
         tokio::task::yield_now().await;
         let Some(shard) = shard.upgrade() else { return };
         // An event that is already archived cannot be read here, and is too old to matter.
         let Ok(page) = shard.peek(|state, rows| state.feed_for_all_sites(rows, after, 1)) else { continue };
         for entry in page.events {
-            let change = entry.event.and_then(|event| change_of(&node, &shard, entry.session, &event));
+            let Some(event) = entry.event else { continue };
+            newest_ms = event.ts_ms.max(newest_ms);
+            if !is_recent(head - after, newest_ms - event.ts_ms) {
+                return;
+            }
+            let change = change_of(&node, &shard, entry.session, &event);
             if let Some(change) = change.filter(|change| !is_recorded(&node, change)) {
                 push(change);
             }
         }
     }
+}
+
+/// `position` and `age_ms` count from the newest event.
+fn is_recent(position: u64, age_ms: u64) -> bool {
+    position <= RECENT_EVENTS_MIN || age_ms <= RECENT_MS
 }
 
 /// Returns `None` for other events, and if no backup can lack the change.
@@ -73,5 +88,17 @@ fn is_recorded(node: &ClusterNode, change: &VisitorChange) -> bool {
 fn push(change: VisitorChange) {
     if !unrecorded::push(change) {
         tracing::error!(?change, "too many changes wait for the meta group; restoring a backup would undo this one");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_leader_checks_more_events_of_a_busy_shard() {
+        assert!(is_recent(50_000, 10_000), "a busy shard");
+        assert!(is_recent(2_000, 3_600_000), "a quiet shard");
+        assert!(!is_recent(2_001, 15_001));
     }
 }
