@@ -74,6 +74,9 @@ pub enum BackupCommand {
         /// Put the archived conversations and files that this archive lacks back into it. While the original cluster runs, do not specify its archive.
         #[arg(long, value_name = "PLACE")]
         archive: Option<String>,
+        /// Confirm that the original cluster is stopped for good, so that a copy can be restored into its archive.
+        #[arg(long)]
+        original_stopped: bool,
         /// Refuse a backup that is not encrypted. Only an encrypted backup proves that it was made with your master key.
         #[arg(long)]
         require_encrypted: bool,
@@ -86,6 +89,7 @@ pub enum BackupCommand {
 struct RestoreOptions {
     keeps_credentials: bool,
     is_copy: bool,
+    is_original_stopped: bool,
     archive: Option<String>,
 }
 
@@ -111,13 +115,19 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
                 keep_credentials,
                 copy,
                 archive,
+                original_stopped,
                 require_encrypted,
                 encryption,
             } => {
                 let place = BackupLocation::open(&place, false)?;
                 let manifest = backup::find(&place, id.as_deref()).await?;
                 check_encrypted(&manifest, &masters, require_encrypted)?;
-                let options = RestoreOptions { keeps_credentials: keep_credentials, is_copy: copy, archive };
+                let options = RestoreOptions {
+                    keeps_credentials: keep_credentials,
+                    is_copy: copy,
+                    is_original_stopped: original_stopped,
+                    archive,
+                };
                 Box::pin(restore(place, manifest, data_dir, &options, &encryption, &masters)).await
             }
             BackupCommand::Promote(args) => super::promote::main(&args),
@@ -280,6 +290,12 @@ async fn restore(
 ) -> anyhow::Result<()> {
     let archive = Archive::open(options.archive.as_deref())?;
     if archive.is_configured() {
+        // A running original would never delete the expired objects that are put back.
+        if options.is_copy && !options.is_original_stopped && Box::pin(archive.has_objects_of(&manifest)).await? {
+            bail!(
+                "this archive has objects of the original cluster: specify an empty one to test a restore, or pass --original-stopped if the copy replaces that cluster"
+            );
+        }
         archive.prepare_restore().await?;
     }
     let new = NewDirectory::make(&dir)?;

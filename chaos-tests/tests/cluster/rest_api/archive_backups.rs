@@ -41,6 +41,17 @@ fn failure(result: anyhow::Result<String>) -> anyhow::Result<String> {
     Ok(format!("{:#}", result.err().context("the command succeeded")?))
 }
 
+/// `archive` has the original's objects.
+async fn check_copy_needs_confirmation(cluster: &Cluster, backups: &str, archive: &str) -> anyhow::Result<()> {
+    let dir = cluster.dir().join("copy").display().to_string();
+    let restore: [&str; 8] = ["backup", "restore", backups, "--copy", "--data-dir", &dir, "--archive", archive];
+    let refusal = failure(cluster.offline(&restore, "").await)?;
+    ensure!(refusal.contains("has objects of the original cluster"), "{refusal}");
+    let printed = cluster.offline(&[&restore[..], &["--original-stopped"][..]].concat(), "").await?;
+    ensure!(printed.contains("needs 2 archive objects; 0 were put back"), "{printed}");
+    Ok(())
+}
+
 async fn back_up_and_restore(is_encrypted: bool) -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let [old, new, backups, without, lacking, restored, key] =
@@ -80,6 +91,9 @@ async fn back_up_and_restore(is_encrypted: bool) -> anyhow::Result<()> {
     let printed = cluster.offline(&[&restore[..], &keys[..]].concat(), "").await?;
     ensure!(printed.contains("needs 2 archive objects; 2 were put back"), "{printed}");
     ensure!(objects_of(&new_dir, kept.session).len() == 2 && objects_of(&new_dir, erased.session).is_empty());
+    if !is_encrypted {
+        Box::pin(check_copy_needs_confirmation(&cluster, &backups, &new)).await?;
+    }
     let pruned = cluster.offline(&["backup", "prune", &backups, "--keep", "1"], "").await?;
     ensure!(pruned.contains("deleted 2 archive objects; 2 remain"), "{pruned}");
     verify(&cluster, &backups).await?;

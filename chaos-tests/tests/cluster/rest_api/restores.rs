@@ -130,8 +130,8 @@ async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Resul
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
     let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
-    // The third user first signs in after the backup.
-    let (users, mut anonymous) = (["erased", "kept", "late"], Vec::new());
+    // The last two users first sign in after the backup.
+    let (users, mut anonymous) = (["erased", "kept", "late", "late-erased"], Vec::new());
     for _ in users {
         let (new, visitor) = Person::visitor(&cluster, 0).await?;
         visitor.client.send(new.session, "own-text").await?;
@@ -149,7 +149,10 @@ async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Resul
     for (was, user) in anonymous.iter().zip(users) {
         merge(&cluster, (owner.as_str(), key.as_slice()), was, user).await?;
     }
-    call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", erased.visitor), None).await?;
+    let late_erased = write(&cluster, &key, "late-erased", "own-text").await?;
+    for visitor in [erased.visitor, late_erased.visitor] {
+        call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
+    }
     ensure!(!std::fs::read_to_string(wait_for_list(&cluster, &owner).await?)?.contains("-text"));
 
     let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
@@ -168,6 +171,8 @@ async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Resul
         let events = events_of(&new, &owner, visitor).await?;
         ensure!(events.contains("own-text") == is_kept, "{events}");
     }
+    let events = events_of(&new, &owner, &anonymous[3]).await?;
+    ensure!(!events.contains("own-text"), "the erasure of a customer whom the backup lacks was undone: {events}");
     call_ok(&new, &owner, "DELETE", &format!("/v1/visitors/{}", kept.visitor), None).await?;
     ensure!(!events_of(&new, &owner, &anonymous[1]).await?.contains("own-text"), "an erasure missed a merged session");
     Ok(())

@@ -3,7 +3,7 @@
 
 use super::encrypted::OBJECT_BYTES_MAX;
 use super::{Archive, ArchiveError, cleanup};
-use crate::backup::BackupError;
+use crate::backup::{BackupError, Manifest};
 use crate::encryption::Encryption;
 use at_rest::{Header, Keyring};
 use chat::{ObjectContent, ObjectReference};
@@ -95,6 +95,19 @@ impl Archive {
     /// `Unmarked`, `Location`.
     pub async fn prepare_restore(&self) -> Result<(), ArchiveError> {
         if Box::pin(self.has_marker()).await? { Ok(()) } else { Box::pin(self.create_marker()).await }
+    }
+
+    /// Whether the archive has objects of the backup's cluster, or of its first ancestor.
+    /// # Errors
+    /// `Location`.
+    pub async fn has_objects_of(&self, manifest: &Manifest) -> Result<bool, ArchiveError> {
+        for cluster in [manifest.cluster, manifest.name] {
+            let mut listing = self.listing(&format!("{:032x}/", cluster.0)).await?;
+            if listing.next_path().await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     pub(crate) async fn contains(&self, name: &str) -> Result<bool, ArchiveError> {
