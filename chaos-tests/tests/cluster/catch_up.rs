@@ -17,8 +17,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const DOWNTIME: Duration = Duration::from_secs(35);
 /// More entries than a log keeps when no member needs them.
 const ENTRIES_MISSED: u64 = 3_000;
-/// More entries than the idle groups have, and fewer than one purge deletes.
+/// More entries than the idle groups get, and fewer than one purge deletes.
 const PURGED_MIN: f64 = 500.0;
+const PURGED: &str = "chat_log_purged_index";
 
 async fn health(cluster: &Cluster) -> Option<Value> {
     Some(cluster.status(1).await.ok()?.raw["health"].clone())
@@ -58,6 +59,8 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
     upload(&cluster, &new.token).await?;
     let snapshots = |cluster: &Cluster| [1, 2].map(|node| cluster.log_lines_with(node, "sending snapshot"));
     let before = snapshots(&cluster);
+    // The metric is the sum of all groups, which may already have purged for their first copies.
+    let purged_before = [cluster.metric(1, PURGED).await?, cluster.metric(2, PURGED).await?];
 
     cluster.kill(3);
     for number in 0..ENTRIES_MISSED {
@@ -73,8 +76,8 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
     ensure!(snapshots(&cluster) == before, "node 3 got a snapshot:\n{}", cluster.log_tail(3));
 
     // Once the others have purged their logs, a node that loses its database needs a copy.
-    for node in [1, 2] {
-        let is_purged = async || (cluster.metric(node, "chat_log_purged_index").await.ok()? > PURGED_MIN).then_some(());
+    for (node, earlier) in [1, 2].into_iter().zip(purged_before) {
+        let is_purged = async || (cluster.metric(node, PURGED).await.ok()? > earlier + PURGED_MIN).then_some(());
         wait::until("the node has purged its log", WAIT_TIMEOUT, is_purged).await?;
     }
     cluster.kill(3);

@@ -183,16 +183,19 @@ async fn socket_with_lists_gets_only_ids_of_other_conversations() -> anyhow::Res
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let session = json!(new.session.to_string());
     visitor.client.send(new.session, "Hello").await?;
+    let mut has_id = false;
     loop {
         let Incoming::Frame(frame) = socket.next(DEFAULT_TIMEOUT).await? else { anyhow::bail!("no push arrived") };
         let (moved, line) = (&frame["inbox"]["moved"][0], &frame["inbox"]["lines"][0]);
         if !line.is_null() {
             ensure!(line["session"] == session && line["state"] == "closed", "{frame}");
-            return Ok(());
+            if has_id {
+                return Ok(());
+            }
         }
-        if *moved == session {
-            // Closing twice is harmless.
-            visitor.client.close(new.session).await.ok();
+        if *moved == session && !has_id {
+            has_id = true;
+            visitor.client.close(new.session).await?;
         }
     }
 }

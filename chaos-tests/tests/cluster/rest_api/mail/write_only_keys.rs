@@ -19,22 +19,23 @@ async fn a_write_only_key_cannot_choose_who_reads_a_conversation() -> anyhow::Re
     let eve = json!({ "email": "eve@example.org" });
     let added = call_ok(cluster, &key, "POST", "/v1/customers", Some(eve.clone())).await?;
     let merge = format!("/v1/customers/{}/merge", added["session"].as_str().context("no session")?);
-    for (method, path, body, session) in [
-        ("POST", merge, json!({ "into": ada }), ada),
-        ("PUT", format!("/v1/customers/{zoe}"), eve, zoe),
-        ("POST", "/v1/customers".to_owned(), json!({ "session": ada, "email": "eve2@example.org" }), ada),
+    for (method, path, body, session, name) in [
+        ("POST", merge, json!({ "into": ada }), ada, "eve"),
+        ("PUT", format!("/v1/customers/{zoe}"), eve, zoe, "eve"),
+        ("POST", "/v1/customers".to_owned(), json!({ "session": ada, "email": "eve2@example.org" }), ada, "eve2"),
         (
             "PUT",
             format!("/v1/conversations/{ada}/attributes"),
             json!({ "visitor": { "email": "eve3@example.org" } }),
             ada,
+            "eve3",
         ),
     ] {
         call_ok(cluster, &key, method, &path, Some(body)).await?;
         let view = format!("/v1/conversations/{session}");
         wait::until("the address is stored", DEFAULT_TIMEOUT, async || {
             let view = mail.call_ok("GET", &view, None).await.ok()?;
-            view["attributes"]["visitor"]["email"].as_str()?.starts_with("eve").then_some(())
+            (view["attributes"]["visitor"]["email"] == format!("{name}@example.org")).then_some(())
         })
         .await?;
         ensure!(send(&key, session).await? == 403, "{path}");
