@@ -8,7 +8,8 @@ use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
 use serde_json::{Value, json};
 
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// Longer than two heartbeats, because the first one has no `pong` if it precedes the welcome.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns the next frame that has this field.
 async fn next_with(socket: &mut Socket, field: &str) -> anyhow::Result<Value> {

@@ -1,5 +1,5 @@
 //! Decides when a WebSocket whose client has declared its type gets a heartbeat, and when it is closed.
-//! Invariant: a socket is closed only after its client was silent for the whole deadline of its type.
+//! Invariant: a socket is closed only after its client was silent for its whole deadline.
 
 use std::time::{Duration, Instant};
 
@@ -9,6 +9,8 @@ const INTERVAL_MAX: Duration = Duration::from_secs(30);
 const FAST_ROUND_TRIP: Duration = Duration::from_millis(300);
 /// A slower answer counts as this, so that the interval soon recovers after a phone has slept.
 const SLOW_ROUND_TRIP: Duration = Duration::from_secs(3);
+/// An agent gets conversations while they count as online, so no client type extends their deadline.
+const AGENT_DEADLINE: Duration = Duration::from_secs(45);
 
 /// What to do next for a socket.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,6 +40,10 @@ impl Heartbeat {
             _ => return None,
         };
         Some(Self { deadline: Duration::from_secs(seconds), round_trip: None, sent_at: None })
+    }
+
+    pub(super) fn use_agent_deadline(&mut self) {
+        self.deadline = AGENT_DEADLINE;
     }
 
     /// Returns the next step. After `Send`, the heartbeat counts as sent.
@@ -113,6 +119,14 @@ mod tests {
             assert_eq!((now.duration_since(start), sent), (Duration::from_secs(seconds), heartbeats), "{client}");
         }
         assert!(Heartbeat::for_client("toaster").is_none());
+    }
+
+    #[test]
+    fn agent_keeps_the_short_deadline_and_gets_a_heartbeat_before_it() {
+        let (mut heartbeat, start) = (Heartbeat::for_client("mobile").unwrap(), Instant::now());
+        heartbeat.use_agent_deadline();
+        assert_eq!(heartbeat.step(start, start + INTERVAL_MAX), Step::Send);
+        assert_eq!(heartbeat.step(start, start + Duration::from_secs(45)), Step::Close);
     }
 
     #[test]

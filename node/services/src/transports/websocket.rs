@@ -16,8 +16,8 @@ use futures_util::Stream;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_base::util::tcp_connection::SocketAddrPair;
 use node_sockets::connection::frame_limit::FrameLimitStream;
-use node_sockets::connection::requests;
 use node_sockets::connection::socket::Socket;
+use node_sockets::connection::{Who, requests};
 use proto::client::limits::{FRAME_BYTES_MAX, HELLO_TIMEOUT, MISSED_PINGS_MAX, PING_INTERVAL};
 use proto::client::{CloseCode, Encoded, ErrorCode, ErrorInfo, Format};
 use std::pin::Pin;
@@ -262,6 +262,11 @@ impl Connection {
     /// Sends a heartbeat or closes the socket if that is due, and schedules the next check.
     fn run_heartbeat(&mut self, ctx: &mut WebsocketContext<Self>) {
         let (last_received, now) = (self.last_received, Instant::now());
+        if let Some(heartbeat) = &mut self.heartbeat
+            && self.socket.with(|state| matches!(state.who, Some(Who::Agent { .. })))
+        {
+            heartbeat.use_agent_deadline();
+        }
         while let Some(step) = self.heartbeat.as_mut().map(|heartbeat| heartbeat.step(last_received, now)) {
             match step {
                 Step::Send => {
