@@ -32,7 +32,7 @@ channels:
               description: Accept history pages compressed with zstd, gzip or both, separated by a comma.
             client:
               enum: [web, mobile, api]
-              description: Turns on adaptive heartbeats, and sets the idle deadline to 60, 120 or 300 seconds.
+              description: Turns on adaptive heartbeats, and sets the idle deadline to 60, 120 or 300 seconds (agents, 45).
         headers:
           type: object
           required: [Sec-WebSocket-Protocol]
@@ -1612,6 +1612,9 @@ components:
       type: object
       required: [lines]
       properties:
+        reload:
+          type: boolean
+          description: With lists, true if an update may have been missed.
         moved:
           type: array
           description: With lists, the other conversations whose state, agent or team may have changed.

@@ -53,6 +53,8 @@ export interface InboxChanges {
   gone?: readonly string[]
   /** Sessions that changed their state, agent or team, and are now in none of the subscribed lists. */
   moved?: readonly string[]
+  /** Changes may have been missed, because a shard has a new leader. */
+  reload?: boolean
 }
 
 /** A list whose rows a socket subscribes to. An omitted field matches everything. */

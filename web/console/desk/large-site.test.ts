@@ -82,6 +82,16 @@ test.each([false, true])('the visible list stays live (older node: %s)', async i
   expect(lists.state.viewCounts.onlineVisitors).toEqual({ value: 0, accuracy: 'exact' })
 })
 
+test('a conversation whose push is lost in a change of leader appears within seconds', async () => {
+  await open()
+  lists.selectView('waiting')
+  await advanceTime(100)
+  site.visitor('s1', 'Hello')
+  site.changeLeader()
+  await advanceTime(10_100)
+  expect(sessions()).toEqual(['s1'])
+})
+
 test('the team of a conversation in no list is loaded once', async () => {
   await open()
   site.add('s1').team = 't1'

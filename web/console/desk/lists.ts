@@ -73,6 +73,8 @@ const RESYNC_MS = 30_000
 /** Conversations become at risk as time passes, which the server does not push. */
 const RISK_RESYNC_MS = 10_000
 const POLL_MS = 4000
+/** The reloads that a node asks for are spread over this time, because every agent is asked at once. */
+const RELOAD_SPREAD_MS = 2000
 /** The delay before an incomplete or failed list is loaded again. It grows with the duration of the request. */
 const RETRY_MS_MIN = 2000
 const RETRY_MS_MAX = 10_000
@@ -124,6 +126,7 @@ export class Lists extends Observable<ListState> {
   #entries = new WeakMap<InboxRow | SearchResult, ListEntry>()
   #mentions = new Map<string, SearchResult>()
   #timer: ReturnType<typeof setTimeout> | undefined
+  #reloadTimer: ReturnType<typeof setTimeout> | undefined
   #stop: () => void
   #refreshId = 0
 
@@ -166,6 +169,7 @@ export class Lists extends Observable<ListState> {
     this.#counts.stop()
     this.#rowLoader.stop()
     clearTimeout(this.#timer)
+    clearTimeout(this.#reloadTimer)
     this.#refreshId = -1
   }
 
@@ -292,7 +296,7 @@ export class Lists extends Observable<ListState> {
     if (lists === this.#subscribed) return
     this.#subscribed = lists
     // Changes from before the subscription are never pushed.
-    this.#desk.updateInboxLists(() => void this.#inbox()?.load())
+    this.#desk.updateInboxLists(() => (this.#isLive ? void this.#inbox()?.load() : this.#setLive(true)))
   }
 
   #handleChanges(changes: InboxChanges) {
@@ -303,6 +307,16 @@ export class Lists extends Observable<ListState> {
       for (const session of [...gone, ...moved]) inbox.remove(session)
     }
     this.#counts.refreshSoon()
+    if (changes.reload) this.#reloadSoon()
+  }
+
+  #reloadSoon() {
+    const delay_ms = Math.random() * reloadInterval(RELOAD_SPREAD_MS, this.#desk.state.people.length)
+    this.#reloadTimer ??= setTimeout(() => {
+      this.#reloadTimer = undefined
+      this.#openLoadedAt = 0
+      void this.#refresh()
+    }, delay_ms)
   }
 
   #applyOwnRow(row: InboxRow) {

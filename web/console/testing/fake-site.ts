@@ -194,6 +194,12 @@ export class FakeSite {
     }
   }
 
+  /** Loses the changes that were not pushed yet, and asks for a reload. */
+  changeLeader(): void {
+    this.#changed.clear()
+    for (const socket of this.#inboxSubscribers.keys()) socket.onFrame('{"inbox":{"lines":[],"reload":true}}')
+  }
+
   #count() {
     const all = [...this.sessions.values()].map(({ view }) => view)
     const own = all.filter(({ state, agent }) => state === 'open' && agent === 'a1').length

@@ -1,6 +1,6 @@
 //! Polls the leaders of all shards for changes to a site's conversation lists, and sends them to the agents who follow
 //! those lists.
-//! Invariant: a node polls once per site for all its agents. A missed change appears when the page reloads the list.
+//! Invariant: a node polls once per site for all its agents. After a gap, sockets with lists must reload them.
 
 use super::hub::Hub;
 use super::inbox_filter::{EncodedChanges, LastPushed, ListFilter};
@@ -9,8 +9,8 @@ use crate::connection::{Socket, Who};
 use crate::reads::inbox::{ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
 use proto::client::{Encoded, Format, Inbox, Reply, ServerFrame};
-use proto::ids::{ShardId, SiteId};
-use std::collections::BTreeMap;
+use proto::ids::{NodeId, ShardId, SiteId};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -18,25 +18,52 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A node that does not respond within this time is asked again in the next check.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Tells a socket with lists that it may have missed changes.
+const RELOAD_FRAME: &str = r#"{"inbox":{"lines":[],"reload":true}}"#;
 
 #[derive(Clone)]
 struct Follower {
     socket: Weak<Socket>,
+    site: SiteId,
     /// `None` receives every entry.
     lists: Option<Arc<[ListFilter]>>,
+}
+
+/// For each shard, the position up to which a site's changes were read, and the leader that reported it.
+#[derive(Default)]
+struct Positions(BTreeMap<ShardId, (u64, NodeId)>);
+
+impl Positions {
+    fn heads(&self) -> BTreeMap<ShardId, u64> {
+        self.0.iter().map(|(shard, (head, _))| (*shard, *head)).collect()
+    }
+
+    /// Records a leader's answer to a request for the changes since `after`. Returns whether followers may have missed
+    /// a change: the shard had no position yet, or two leaders may have answered out of order.
+    fn advance(&mut self, leader: NodeId, heads: BTreeMap<ShardId, u64>, after: &BTreeMap<ShardId, u64>) -> bool {
+        let mut has_gap = false;
+        for (shard, head) in heads {
+            has_gap |= self.0.get(&shard).is_none_or(|(_, known)| *known != leader);
+            let known = self.0.entry(shard).or_insert((head, leader));
+            // A new leader may be behind the position that the old one reported.
+            if after.contains_key(&shard) {
+                *known = (head.max(known.0), leader);
+            }
+        }
+        has_gap
+    }
 }
 
 /// The sockets of agents who follow lists, by socket number.
 #[derive(Default)]
 pub struct InboxFollowers {
     sockets: Mutex<BTreeMap<u64, Follower>>,
-    /// For each followed site, the position up to which each shard's feed was read.
-    seen: Mutex<BTreeMap<SiteId, BTreeMap<ShardId, u64>>>,
+    seen: Mutex<BTreeMap<SiteId, Positions>>,
 }
 
 impl InboxFollowers {
-    pub(crate) fn add(&self, socket: &Arc<Socket>, lists: Option<Vec<ListFilter>>) {
-        let follower = Follower { socket: Arc::downgrade(socket), lists: lists.map(Arc::from) };
+    pub(crate) fn add(&self, socket: &Arc<Socket>, site: SiteId, lists: Option<Vec<ListFilter>>) {
+        let follower = Follower { socket: Arc::downgrade(socket), site, lists: lists.map(Arc::from) };
         self.sockets.lock().insert(socket.number, follower);
     }
 
@@ -44,23 +71,20 @@ impl InboxFollowers {
         self.sockets.lock().remove(&socket.number);
     }
 
-    fn by_site(&self) -> BTreeMap<SiteId, Vec<u64>> {
-        let mut by_site: BTreeMap<SiteId, Vec<u64>> = BTreeMap::new();
-        self.sockets.lock().retain(|_, follower| {
-            let Some(socket) = follower.socket.upgrade() else { return false };
-            let (who, closed) = socket.with(|state| (state.who, state.closed));
-            let Some(Who::Agent { site, .. }) = who.filter(|_| !closed) else { return false };
-            by_site.entry(site).or_default().push(socket.number);
-            true
-        });
-        by_site
+    /// Forgets closed sockets, and returns the sites of the others.
+    fn sites(&self) -> BTreeSet<SiteId> {
+        let mut sockets = self.sockets.lock();
+        sockets.retain(|_, follower| follower.socket.upgrade().is_some_and(|socket| is_open_for_agent(&socket)));
+        sockets.values().map(|follower| follower.site).collect()
     }
 
-    /// Looks the sockets up again, because their lists may have changed while the changes were read.
-    fn current(&self, numbers: &[u64]) -> Vec<Follower> {
-        let sockets = self.sockets.lock();
-        numbers.iter().filter_map(|number| sockets.get(number).cloned()).collect()
+    fn of_site(&self, site: SiteId) -> Vec<Follower> {
+        self.sockets.lock().values().filter(|follower| follower.site == site).cloned().collect()
     }
+}
+
+fn is_open_for_agent(socket: &Socket) -> bool {
+    socket.with(|state| matches!(state.who, Some(Who::Agent { .. })) && !state.closed)
 }
 
 impl Hub {
@@ -72,12 +96,21 @@ impl Hub {
             loop {
                 tokio::time::sleep(CHECK_INTERVAL).await;
                 let Some(hub) = hub.upgrade() else { return };
-                let followers = hub.inboxes.by_site();
-                hub.inboxes.seen.lock().retain(|site, _| followers.contains_key(site));
-                pushed.retain(|site, _| followers.contains_key(site));
-                for (site, numbers) in followers {
-                    let changes = hub.inbox_changes(site).await;
-                    send_changes(&hub.inboxes.current(&numbers), changes, pushed.entry(site).or_default());
+                let sites = hub.inboxes.sites();
+                hub.inboxes.seen.lock().retain(|site, _| sites.contains(site));
+                pushed.retain(|site, _| sites.contains(site));
+                for site in sites {
+                    let after = hub.inboxes.seen.lock().get(&site).map(Positions::heads).unwrap_or_default();
+                    let (changes, has_gap) = hub.inbox_changes(ChangesRequest { site, after }).await;
+                    if changes.lines.is_empty() && changes.gone.is_empty() && !has_gap {
+                        continue;
+                    }
+                    // Sockets may have subscribed, or changed their lists, while the changes were read.
+                    let followers = hub.inboxes.of_site(site);
+                    send_changes(&followers, changes, pushed.entry(site).or_default());
+                    if has_gap {
+                        ask_to_reload(&followers);
+                    }
                 }
             }
         });
@@ -88,32 +121,33 @@ impl Hub {
         let is_new = !self.inboxes.seen.lock().contains_key(&site);
         if is_new {
             // Without start positions, the leaders return only their current feed positions.
-            self.inbox_changes(site).await;
+            self.inbox_changes(ChangesRequest { site, after: BTreeMap::new() }).await;
         }
     }
 
-    /// Returns a site's changes since the last check.
-    async fn inbox_changes(&self, site: SiteId) -> Inbox {
-        let mut inbox = Inbox { lines: Vec::new(), gone: Vec::new() };
-        let Some(node) = self.node() else { return inbox };
-        let after = self.inboxes.seen.lock().get(&site).cloned().unwrap_or_default();
-        let request = ChangesRequest { site, after: after.clone() };
+    /// Returns the requested changes, and whether others may have been missed.
+    async fn inbox_changes(&self, request: ChangesRequest) -> (Inbox, bool) {
+        let (mut inbox, mut has_gap) = (Inbox { lines: Vec::new(), gone: Vec::new() }, false);
+        let Some(node) = self.node() else { return (inbox, has_gap) };
+        let nodes = members(&node);
         let ask_one = |to| tokio::time::timeout(RESPONSE_TIMEOUT, request_from_node(&node, to, &request));
-        let responses = members(&node).into_iter().map(ask_one);
-        for changes in futures_util::future::join_all(responses).await.into_iter().flatten().flatten() {
-            let mut seen = self.inboxes.seen.lock();
-            let seen = seen.entry(site).or_default();
-            for (shard, head) in changes.heads {
-                let known = seen.entry(shard).or_insert(head);
-                // A new leader may be behind the position that the old one reported.
-                if after.contains_key(&shard) {
-                    *known = head.max(*known);
-                }
-            }
+        let responses = futures_util::future::join_all(nodes.clone().into_iter().map(ask_one)).await;
+        let mut seen = self.inboxes.seen.lock();
+        for (leader, response) in nodes.into_iter().zip(responses) {
+            let Ok(Some(changes)) = response else { continue };
+            has_gap |= seen.entry(request.site).or_default().advance(leader, changes.heads, &request.after);
             inbox.lines.extend(changes.lines);
             inbox.gone.extend(changes.gone);
         }
-        inbox
+        (inbox, has_gap)
+    }
+}
+
+fn ask_to_reload(followers: &[Follower]) {
+    for follower in followers.iter().filter(|follower| follower.lists.is_some()) {
+        if let Some(socket) = follower.socket.upgrade() {
+            socket.write_encoded(Encoded::Text(RELOAD_FRAME.to_owned()));
+        }
     }
 }
 
@@ -139,5 +173,24 @@ fn send_changes(followers: &[Follower], Inbox { lines, mut gone }: Inbox, pushed
             let encoded = if format == Format::Json { &mut json } else { &mut protobuf };
             socket.write_encoded(encoded.get_or_insert_with(|| frame.encode(format)).clone());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn late_first_position_and_new_leader_are_gaps() {
+        let mut seen = Positions::default();
+        let mut answer = |leader, head| {
+            let after = seen.heads();
+            let has_gap = seen.advance(NodeId(leader), BTreeMap::from([(ShardId(1), head)]), &after);
+            (has_gap, seen.heads()[&ShardId(1)])
+        };
+        assert_eq!(answer(1, 5), (true, 5));
+        assert_eq!(answer(1, 9), (false, 9));
+        assert_eq!(answer(2, 7), (true, 9));
+        assert_eq!(answer(2, 12), (false, 12));
     }
 }

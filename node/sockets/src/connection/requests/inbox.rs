@@ -15,7 +15,7 @@ pub(super) fn follow(socket: &Arc<Socket>, who: Who, id: u64, on: bool, frame: &
     }
     let lists = if socket.format() == Format::Json { ListFilter::parse_all(frame) } else { Ok(None) };
     match lists {
-        Ok(lists) => socket.hub.inboxes.add(socket, lists),
+        Ok(lists) => socket.hub.inboxes.add(socket, site, lists),
         Err(message) => return socket.error(Some(id), ErrorInfo::new(ErrorCode::BadRequest, message)),
     }
     let socket = socket.clone();
