@@ -18,6 +18,8 @@ pub struct SessionSummary {
     pub site: SiteId,
     pub visitor: VisitorId,
     pub head: u64,
+    /// The events up to this seq are erased.
+    pub erased: u64,
     pub standing: Standing,
     /// The agent of the open conversation, or of the last one.
     pub agent: Option<AgentId>,
@@ -95,6 +97,7 @@ impl Shard {
                 site: session.site,
                 visitor: session.visitor,
                 head: session.log.head(),
+                erased: session.erased,
                 standing: session.standing(),
                 agent: session.open.map_or(session.last_agent, |open| open.agent),
             };
@@ -115,6 +118,7 @@ fn summary_from_row(id: SessionId, row: &SessionRow) -> SessionSummary {
         site: row.site,
         visitor: row.visitor,
         head: row.head,
+        erased: row.erased,
         standing: standing(row.open),
         agent: row.open.map_or(row.last_agent, |open| open.agent),
     }

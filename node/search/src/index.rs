@@ -5,7 +5,7 @@
 use super::collect::{Candidate, NewestCollector};
 use super::disk::{UnsyncedDirectory, is_out_of_resources};
 use super::query::{ParsedQuery, query};
-use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, lowest_order_key};
+use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, SEQ, TEXT_SEQ, lowest_order_key};
 use super::word_list::{TOKENIZER, WordList};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
@@ -200,18 +200,27 @@ impl Index {
     /// # Errors
     /// `IndexError`.
     pub fn last_text_seq(&self, session: SessionId) -> Result<u64, IndexError> {
+        Ok(self.values(session, TEXT_SEQ)?.into_iter().max().unwrap_or(0))
+    }
+
+    /// The seqs of a session's messages and notes that searches can find.
+    pub(super) fn seqs(&self, session: SessionId) -> Result<Vec<u64>, IndexError> {
+        self.values(session, SEQ)
+    }
+
+    fn values(&self, session: SessionId, field: &str) -> Result<Vec<u64>, IndexError> {
         let searcher = self.reader.searcher();
         let query = TermQuery::new(self.fields.session(session), IndexRecordOption::Basic);
         let weight = query.weight(EnableScoring::disabled_from_searcher(&searcher))?;
-        let mut last = 0;
+        let mut values = Vec::new();
         for segment in searcher.segment_readers() {
-            let seqs = segment.fast_fields().u64(TEXT_SEQ)?;
+            let column = segment.fast_fields().u64(field)?;
             weight.for_each_no_score(segment, &mut |docs| {
                 let live = docs.iter().filter(|doc| !segment.is_deleted(**doc));
-                last = live.filter_map(|doc| seqs.first(*doc)).fold(last, u64::max);
+                values.extend(live.filter_map(|doc| column.first(*doc)));
             })?;
         }
-        Ok(last)
+        Ok(values)
     }
 
     /// The number of messages and notes in the index.

@@ -2,6 +2,8 @@
 //! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
 //! The events of a session are indexed in order, so its newest indexed text shows where to continue.
 
+mod erasures;
+
 use super::changes::{push_changes, unreadable};
 use super::index::{Change, Index, IndexError, Progress, Writer};
 use super::searchable::SearchableIndex;
@@ -96,7 +98,9 @@ impl ReplicaIndexer {
 
     /// Whether the index is open and no purge is due, so that an overloaded node may skip its turn.
     pub fn can_wait(&self, now: Instant) -> bool {
-        self.open.as_ref().is_some_and(|open| !open.is_purge_due(now, self.purge_after))
+        self.open.as_ref().is_some_and(|open| {
+            !open.is_purge_due(now, self.purge_after) && !open.is_erasure_check_due(now, self.purge_after)
+        })
     }
 
     /// Whether [`ReplicaIndexer::turn`] would do nothing. It reads no file, so async tasks may call it.
@@ -170,6 +174,7 @@ impl ReplicaIndexer {
                 self.open.insert(open)
             }
         };
+        open.check_erasures(&self.shard, now, self.purge_after)?;
         let turn = open.turn(&self.shard, now, self.purge_after);
         self.searchable.head.store(open.head, Ordering::Release);
         self.searchable.known.store(open.known(), Ordering::Release);
@@ -196,6 +201,8 @@ struct OpenIndex {
     changed_at: Instant,
     /// Since when segments contain deleted documents.
     has_deletions_since: Option<Instant>,
+    /// The time of the last check for erasures, and the feed's head at that time.
+    checked: (Instant, u64),
     /// True once searches can find everything that the shard had when the index was opened.
     has_caught_up: bool,
     /// See `ReplicaIndexer::feed_lag_max`.
@@ -236,6 +243,7 @@ impl OpenIndex {
             committed_at: now,
             changed_at: now,
             has_deletions_since,
+            checked: (now, ends.head),
             has_caught_up: false,
             feed_lag_max,
             is_far_behind: false,

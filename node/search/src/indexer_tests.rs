@@ -4,6 +4,7 @@ use super::index::{Index, Progress};
 use super::tests::{SITE, found};
 use crate::background_thread::BackgroundThread;
 use crate::indexer::{ReplicaIndexer, Turn};
+use crate::throttle::Load;
 use chat::{Archived, HistoryRange, archived_range};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
@@ -291,6 +292,36 @@ async fn a_due_purge_does_not_wait_for_the_end_of_an_overload() {
     assert!(!indexer.can_wait(due));
     indexer.turn(due);
     assert!(indexer.can_wait(due) && !index.holds(SITE, "never"));
+    drop((indexer, index));
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erased_text_leaves_the_files_of_an_index_that_is_behind() {
+    let node = Node::start().await;
+    node.send_message(1, 1, "kept parcel").await;
+    node.send_message(2, 1, "secret parcel").await;
+    drop(catch_up(&mut node.indexer()));
+    for n in 2..30 {
+        node.send_message(1, n, "late parcel").await;
+    }
+    node.propose(Command::Close { session: SessionId(2), by: Party::Visitor }).await;
+    node.propose(Command::Erase { session: SessionId(2), upto: u64::MAX, forget: true }).await;
+
+    // On a saturated node, a turn that began seconds ago reads only eight events.
+    let worker = BackgroundThread::start();
+    worker.pace.record_load(Load::Saturated, Duration::ZERO);
+    let mut indexer = ReplicaIndexer::new(node.shard(), node.dir(), "test".into(), worker);
+    indexer.purge_after = Duration::from_secs(1);
+    let opened = Instant::now() - Duration::from_secs(5);
+    assert_eq!(indexer.turn(opened), Turn::Busy);
+    let (index, _) = indexer.searchable().index().unwrap();
+    assert!(indexer.can_wait(opened) && index.holds(OTHER, "secret"));
+    let due = opened + 2 * indexer.purge_after;
+    assert!(!indexer.can_wait(due));
+    assert_eq!(indexer.turn(due), Turn::Busy);
+    assert!(!index.holds(OTHER, "secret") && index.holds(SITE, "kept"));
+    assert_eq!(catch_up(&mut indexer).documents(), 29);
     drop((indexer, index));
     node.cluster.stop().await;
 }
