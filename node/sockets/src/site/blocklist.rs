@@ -45,7 +45,7 @@ impl Blocked {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Blocklist {
     networks: Vec<IpNet>,
-    /// Normalized with `folded`.
+    /// Normalized with `folded`, and sorted.
     words: Vec<String>,
 }
 
@@ -58,6 +58,7 @@ impl Blocklist {
                 Blocked::Word(word) => list.words.push(folded(&word)),
             }
         }
+        list.words.sort_unstable();
         list
     }
 
@@ -70,13 +71,18 @@ impl Blocklist {
             return false;
         }
         let text = folded(text);
-        let mut ends: Option<Vec<usize>> = None;
-        self.words.iter().any(|word| {
-            text.match_indices(word.as_str()).any(|(at, _)| {
-                let ends = ends.get_or_insert_with(|| word_ends(&text));
-                [at, at + word.len()].iter().all(|offset| ends.binary_search(offset).is_ok())
-            })
+        let ends = word_ends(&text);
+        (0..ends.len()).any(|first| {
+            let phrases = ends[first + 1..].iter().map(|end| &text[ends[first]..*end]);
+            // A phrase grows only as long as a blocked word begins with it.
+            let mut candidates = phrases.map_while(|phrase| Some(self.first_with_prefix(phrase)? == phrase));
+            candidates.any(|is_blocked| is_blocked)
         })
+    }
+
+    fn first_with_prefix(&self, prefix: &str) -> Option<&str> {
+        let at = self.words.partition_point(|word| word.as_str() < prefix);
+        self.words.get(at).map(String::as_str).filter(|word| word.starts_with(prefix))
     }
 }
 
@@ -97,6 +103,7 @@ fn word_ends(text: &str) -> Vec<usize> {
     let katakana = text.char_indices().filter(|(_, c)| is_katakana(*c)).flat_map(|(at, c)| [at, at + c.len_utf8()]);
     let mut ends: Vec<usize> = words.chain(katakana).chain([text.len()]).collect();
     ends.sort_unstable();
+    ends.dedup();
     ends
 }
 
@@ -151,6 +158,21 @@ mod tests {
         assert!(!Blocklist::default().has_blocked_word("casino"));
         for wrong in ["", " x", &"x".repeat(65)] {
             assert!(word(wrong).fault().is_some(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn phrases_with_the_same_beginning_match_in_a_full_list() {
+        let list = Blocklist::new((0..10_000).rev().map(|number| word(&format!("buy w{number} now"))));
+        for (text, has) in [
+            ("buy buy w0 now", true),
+            ("please buy w9999 now!", true),
+            ("buy w10 now", true),
+            ("buy w10000 now", false),
+            ("buy w1", false),
+            ("buy w1 nowhere", false),
+        ] {
+            assert_eq!(list.has_blocked_word(text), has, "{text}");
         }
     }
 
