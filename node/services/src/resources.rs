@@ -101,6 +101,13 @@ async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Opti
 /// The shard of the site's desk has no leader.
 pub async fn remove_agent_resources(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
     write(app, site, ItemKind::Picture, agent.to_string(), None).await?;
+    remove_personal_orphans(app, site).await
+}
+
+/// Deletes the personal canned replies and views of all removed agents of a site.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_personal_orphans(app: &App, site: SiteId) -> Result<(), Problem> {
     for (kind, personal) in [(ItemKind::Canned, ItemKind::PersonalCanned), (ItemKind::View, ItemKind::PersonalView)] {
         remove_orphans(app, site, kind, None).await?;
         if app.cluster.version() >= LARGE_TEAMS_SINCE {

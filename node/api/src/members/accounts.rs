@@ -301,8 +301,7 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
         password_links::addresses::remove(app, site, agent).await?;
         resources::remove_agent_resources(app, site, agent).await
     };
-    // The removal must not depend on the desk's shard. Leftover data is never shown, and the site's next removal of
-    // an agent deletes leftover canned replies and views.
+    // The removal must not depend on the desk's shard. Leftover data is never shown, and `leftovers` deletes it.
     if let Err(problem) = deleted.await {
         tracing::warn!(%agent, reason = problem.detail, "failed to delete the data of a removed agent");
     }
