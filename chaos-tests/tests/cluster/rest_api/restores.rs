@@ -16,7 +16,7 @@ pub fn backup_dir(cluster: &Cluster) -> String {
 
 /// Waits until the erasure list next to the backups is up to date, and returns its path. It removes an agent as a
 /// marker: once the list names that agent, it also has all earlier changes.
-async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf> {
+pub async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf> {
     let (marker, _) = add_account(cluster, SITE, "marker", "agent").await?;
     call_ok(cluster, owner, "DELETE", &format!("/v1/agents/{marker}"), None).await?;
     let listed = wait::until("the list is written", DEFAULT_TIMEOUT, async || {

@@ -3,6 +3,7 @@
 use super::*;
 use crate::bots::plugins::{module, upload};
 use crate::rest_api::attachments::upload_status;
+use crate::rest_api::lifecycle::backup_content;
 use crate::rest_api::plugin_samples::upload_sample;
 use chaos_tests::http::Connection;
 use chaos_tests::receiver::Receiver;
@@ -430,7 +431,10 @@ async fn wechat_messages_wait_for_a_failing_filter_and_a_rate_limit() -> anyhow:
     }
     inbox.wait_for_account(Kind::Wechat, |account| account["error"]["detail"].to_string().contains("filter")).await?;
     waiting.has_written(&[""; 0]).await?;
+    erased.write(3, "zqheldx").await?;
+    ensure!(backup_content(&inbox.shop.cluster).await?.contains("zqheldx"), "a backup lacks a held message");
     inbox.shop.delete(&format!("/v1/visitors/{}", erased.visitor())).await?;
+    ensure!(!backup_content(&inbox.shop.cluster).await?.contains("zqheldx"), "a backup has an erased held message");
     Box::pin(turn_off(&inbox, Rule::FailingFilter)).await?;
     // A change of the account ends the pause between two attempts.
     inbox.shop.put("/v1/channel-accounts/wechat", json!({ "handoff_text": "Please wait" })).await?;

@@ -31,6 +31,8 @@ pub struct Filled {
     pub retry: (String, Value),
     /// The session with an undelivered message.
     pub undelivered: String,
+    /// The session with an email that was left out.
+    pub left_out: String,
     receiver: Receiver,
     platform: Mock,
     smtp: SmtpServer,
@@ -52,8 +54,8 @@ impl Filled {
         let (shop, platform) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
         // The tests decide when files leave the nodes.
         shop.put("/v1/settings", json!({ "archive_files_after_hours": null })).await?;
-        let (visitors, reads, retry, undelivered) = Default::default();
-        let mut filled = Filled { shop, visitors, reads, retry, undelivered, receiver, platform, smtp };
+        let (visitors, reads, retry, undelivered, left_out) = Default::default();
+        let mut filled = Filled { shop, visitors, reads, retry, undelivered, left_out, receiver, platform, smtp };
         Box::pin(filled.settings()).await?;
         Box::pin(filled.web_visitor()).await?;
         Box::pin(filled.verified_visitor()).await?;
@@ -213,7 +215,15 @@ impl Filled {
             Message-ID: <1@example.org>\r\n\r\nzqemailx\r\n";
         let mut connection = Connection::open(&self.address()).await?;
         let received = json_of(&connection.request("POST", "/v1/mail/inbound/mime", &headers, email).await?)?;
-        self.add_visitor(&text(&received["session"])?).await
+        let session = text(&received["session"])?;
+        let away = b"From: zqaddressx@example.org\r\nTo: support@shop.example\r\nAuto-Submitted: auto-replied\r\n\
+            Subject: Away\r\nMessage-ID: <2@example.org>\r\n\r\nzqleftoutx\r\n";
+        let ignored = json_of(&connection.request("POST", "/v1/mail/inbound/mime", &headers, away).await?)?;
+        ensure!(ignored["ignored"].is_string(), "{ignored}");
+        self.shop.wait_for("/v1/channel-accounts", |list| list.to_string().contains(&session)).await?;
+        self.add_visitor(&session).await?;
+        self.left_out = session;
+        Ok(())
     }
 
     /// A question in the review queue, and an experiment.
@@ -233,11 +243,18 @@ impl Filled {
         self.add_visitor(&visitor.session.to_string()).await
     }
 
-    /// A display name, a passkey, a push subscription and a device for end-to-end encryption.
+    /// A display name, personal items, a passkey, a push subscription and a device for end-to-end encryption.
     async fn accounts(&mut self) -> anyhow::Result<()> {
         let (address, (id, tom)) = (self.address(), add_account(&self.shop.cluster, "shop", "tom", "agent").await?);
         call_ok(&self.shop.cluster, &tom, "PUT", "/v1/me/profile", Some(json!({ "name": "zqprofilex" }))).await?;
         self.show(format!("/v1/agents/{id}/profile"));
+        for (list, body) in [
+            ("/v1/canned", json!({ "text": "zqcannedx", "mine": true })),
+            ("/v1/views", json!({ "filters": { "q": "zqviewx" }, "mine": true })),
+        ] {
+            call_ok(&self.shop.cluster, &tom, "PUT", &format!("{list}/mine"), Some(body)).await?;
+            self.reads.push((tom.clone(), list.to_owned()));
+        }
         let password = Some(json!({ "password": PASSWORD }));
         let confirmed = call_ok(&self.shop.cluster, &tom, "POST", "/v1/me/sign-in/confirm", password).await?;
         let added = passkeys::register_named(&address, passkeys::DOMAIN, &tom, &confirmed, "zqfactorx").await?;

@@ -5,7 +5,7 @@ mod decode;
 mod fill;
 
 use super::archive::{create_archive, files};
-use super::restores::{backup_dir, restore};
+use super::restores::{backup_dir, restore, wait_for_list};
 use super::*;
 use crate::bots::shop::Shop;
 use at_rest::Key;
@@ -37,7 +37,7 @@ enum Column {
 }
 
 /// For each marker and column: `+` it is there, `-` it is not.
-const MATRIX: [(&str, &str); 28] = [
+const MATRIX: [(&str, &str); 31] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
@@ -55,6 +55,8 @@ const MATRIX: [(&str, &str); 28] = [
     ("zqaddressx", "+ - + + - - + + +"),
     ("zqsubjectx", "+ - + + + - + + +"),
     ("zqrecipientx", "+ - + + + - + + +"),
+    // An email that was left out.
+    ("zqleftoutx", "+ - + - + - + + +"),
     // The review queue and dead letters.
     ("zqreviewx", "+ - + - + - + + +"),
     ("zqletterx", "+ - + - + - + + +"),
@@ -66,6 +68,9 @@ const MATRIX: [(&str, &str); 28] = [
     ("zqprofilex", "+ + - + - - + + +"),
     ("zqsenderx", "+ + - + - - + + +"),
     ("zqwebhookx", "+ + - + - - + + +"),
+    // An agent's personal canned reply and view.
+    ("zqcannedx", "+ + - + - - + + +"),
+    ("zqviewx", "+ + - + - - + + +"),
     // Secrets and second factors.
     ("zqsecretx", "- + - + - - - + +"),
     ("zqfactorx", "+ + - + - - + + +"),
@@ -259,7 +264,7 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
     }
     check(&site, &site.shop.cluster, Some(&archive), Column::EraseVisitor).await?;
     let accounts = site.shop.get("/v1/channel-accounts").await?.to_string();
-    ensure!(!accounts.contains(&site.undelivered), "{accounts}");
+    ensure!(!accounts.contains(&site.undelivered) && !accounts.contains(&site.left_out), "{accounts}");
     Ok(())
 }
 
@@ -293,7 +298,7 @@ async fn customers_without_a_conversation_or_with_a_bot_are_found_and_erased() -
 }
 
 #[tokio::test]
-async fn removing_an_agent_deletes_only_their_replies_and_views() -> anyhow::Result<()> {
+async fn removing_an_agent_deletes_only_their_replies_and_views_also_after_a_restore() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
@@ -303,11 +308,23 @@ async fn removing_an_agent_deletes_only_their_replies_and_views() -> anyhow::Res
         let view = json!({ "filters": { "q": format!("zq{name}view") }, "mine": true });
         call_ok(&cluster, token, "PUT", "/v1/views/mine", Some(view)).await?;
     }
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
-    let backup = backup_dir(&cluster);
-    cluster.command(&["backup", "create", &backup], "").await?;
-    let content = decode::directory(Path::new(&backup))?;
-    let content = String::from_utf8_lossy(&content);
+    wait_for_list(&cluster, &owner).await?;
+    check_personal_items(&cluster).await?;
+    let (restored, _) = restore(&cluster, &["--keep-credentials"]).await?;
+    eventually(async || check_personal_items(&restored).await).await
+}
+
+/// The decoded content of a new backup.
+pub async fn backup_content(cluster: &Cluster) -> anyhow::Result<String> {
+    let backup = cluster.dir().join(format!("backup-{}", cluster::shard::now_ms()));
+    cluster.command(&["backup", "create", &backup.display().to_string()], "").await?;
+    Ok(String::from_utf8_lossy(&decode::directory(&backup)?).into_owned())
+}
+
+async fn check_personal_items(cluster: &Cluster) -> anyhow::Result<()> {
+    let content = backup_content(cluster).await?;
     let found = ["zqolgareply", "zqolgaview", "zqannreply", "zqannview"].map(|marker| content.contains(marker));
     ensure!(found == [true, true, false, false], "{found:?}");
     Ok(())
