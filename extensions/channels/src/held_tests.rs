@@ -95,6 +95,23 @@ fn a_held_message_respects_a_later_block_and_erasure() {
 }
 
 #[test]
+fn a_recall_removes_a_held_message_from_the_queue() {
+    let (fixture, queue) = limited("wechat");
+    deliver(&fixture, Content::text("hi")).unwrap();
+    let waiting = queue.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        let ShardCall::Propose(Command::Channel { change, .. }) = call else { return None };
+        if let ChannelChange::Downloaded { cid } = &**change {
+            waiting.lock().retain(|entry| entry.cid != *cid);
+        }
+        matches!(**change, ChannelChange::Amend { .. }).then(|| Err(Error::new(422, "no such message")))
+    }));
+    assert_eq!(queue.lock().len(), 1);
+    assert_eq!(deliver(&fixture, Content::Recall { target: "m1".into() }), Ok(Outcome::Applied));
+    assert!(queue.lock().is_empty());
+}
+
+#[test]
 fn a_message_that_cannot_be_held_is_listed_for_a_refusal() {
     let (fixture, _) = limited("wechat");
     fixture.host.state().responder = Some(Box::new(|call| {

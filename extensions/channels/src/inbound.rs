@@ -247,10 +247,9 @@ async fn try_store(
                 result => result.map(|_| Outcome::Applied),
             }
         }
-        Content::Recall { target } => {
-            let recall = ChannelChange::Amend { target: derive_cid(&target), cid: derive_cid(&id), text: None };
-            change(host, account, session, recall).await.map(|_| Outcome::Applied)
-        }
+        Content::Recall { target } => Box::pin(recall(host, account, session, derive_cid(&target), derive_cid(&id)))
+            .await
+            .map(|()| Outcome::Applied),
         Content::Echo(text) => {
             send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
         }
@@ -271,6 +270,33 @@ async fn try_store(
                 .await?;
             Ok(Outcome::Undelivered { session, seq, detail })
         }
+    }
+}
+
+/// Recalls a message. One that is held, queued or still at the platform is never stored.
+async fn recall(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    target: String,
+    cid: String,
+) -> Result<(), Error> {
+    let state = host.find_message(session, &target).await?;
+    let is_pending = state.is_linked && state.earlier.is_none();
+    if is_pending {
+        // A message that was queued and has left the queue counts as erased.
+        remember(host, session, DEVICE_QUEUED, &target).await?;
+        for cid in [Download::held_cid(&target), target.clone()] {
+            change(host, account, session, ChannelChange::Downloaded { cid }).await?;
+        }
+        // A send that is already under way is refused from here on, or else it is recalled below.
+        for device in [DEVICE, DEVICE_WITHOUT_BOTS] {
+            remember(host, session, device, &target).await?;
+        }
+    }
+    match change(host, account, session, ChannelChange::Amend { target, cid, text: None }).await {
+        Err(error) if is_pending && !error.is_temporary() => Ok(()),
+        result => result.map(drop),
     }
 }
 
