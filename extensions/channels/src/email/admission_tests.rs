@@ -77,11 +77,24 @@ fn an_email_forwarded_from_the_mailbox_or_a_group_keeps_its_text() {
         let (fixture, raw) = (fixture(), format!("{headers}\nSubject: Mug\n\n{forward}"));
         for _ in 0..2 {
             let arrival = accept_after(&fixture, &[], Incoming::read(raw.clone().into()).unwrap());
-            let Arrival::Ignored(LeftOut { code, session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
+            let Arrival::Ignored(LeftOut { code, session, seq, .. }) = arrival else { panic!("{arrival:?}") };
             assert_eq!((code, seq), (Reason::OwnAddress, Some(1)));
+            assert_eq!(session, Some(visitor_of(&fixture.account, "mia@home.example").session));
         }
         let stored = stored(&fixture);
         assert!(stored.len() == 1 && stored[0].starts_with("note: ") && stored[0].contains("is broken"), "{stored:?}");
+    }
+}
+
+#[test]
+fn a_forward_names_its_first_sender_who_is_not_us() {
+    for (text, expected) in [
+        ("> From: Mia [mailto:Mia@home.example]".to_owned(), Some("mia@home.example")),
+        (format!("From: {MAILBOX}\n发件人：Mia <mia@home.example>"), Some("mia@home.example")),
+        ("To: mia@home.example\nFrom: Mia".to_owned(), None),
+    ] {
+        let found = forwarded_sender(&text, [MAILBOX, ""]).map(|contact| contact.address);
+        assert_eq!(found.as_deref(), expected, "{text}");
     }
 }
 

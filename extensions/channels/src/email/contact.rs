@@ -50,6 +50,18 @@ pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
     first.chain(original).chain(named).collect()
 }
 
+/// The sender of the first email that a text forwards, unless it is one of our `own` addresses.
+pub(super) fn forwarded_sender(text: &str, own: [&str; 2]) -> Option<Contact> {
+    let senders = text.lines().filter_map(|line| {
+        let (name, value) = line.trim_start_matches(['>', '*', ' ']).split_once([':', '：'])?;
+        let mut words = value.split(|c| is_separator(c) || matches!(c, '[' | ']'));
+        if matches!(name, "From" | "发件人") { words.find_map(normalized) } else { None }
+    });
+    let mut others = senders.filter(|sender| !own.iter().any(|own| own.eq_ignore_ascii_case(sender)));
+    let address = others.find(|sender| Signed::parse(sender).is_none())?;
+    Some(Contact { address, name: String::new() })
+}
+
 fn domain(address: &str) -> &str {
     address.rsplit('@').next().unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 //! Invariant: the mailbox and the contact alone select the session, and replies go only to that contact. So no header
 //! can reach a web visitor, or redirect another customer's replies.
 
-use super::contact::Contact;
+use super::contact::{Contact, forwarded_sender};
 use super::delivery::{Stored, add_note, admit_email, message_cid, store};
 use super::headers::one_line;
 use super::incoming::{Bounce, Incoming};
@@ -62,9 +62,7 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
             }
         });
     };
-    let user = contact.address;
-    let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: false };
-    let sender = Sender { facts: vec![("email", user.clone()), ("name", contact.name)], user, to };
+    let sender = sender_of(contact);
     let session = visitor_of(account, &sender.user).session;
     if host.takeover(session).has_erased(email.received_ms) {
         let reason = "the sender was erased after this email arrived";
@@ -78,6 +76,27 @@ pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_f
         }
         result => result,
     }
+}
+
+fn sender_of(Contact { address: user, name }: Contact) -> Sender {
+    let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: false };
+    Sender { facts: vec![("email", user.clone()), ("name", name)], user, to }
+}
+
+/// Keeps a forward in the session of the customer whom it quotes, so that it is erased with them.
+async fn leave_out_forward(
+    host: &impl Host,
+    (account, customer): (&Account, &Sender),
+    received_ms: u64,
+    left_out: LeftOut,
+    text: &str,
+) -> Result<LeftOut, Error> {
+    let session = visitor_of(account, &customer.user).session;
+    let state = host.find_message(session, &left_out.cid).await?;
+    if state.is_erased || host.takeover(session).has_erased(received_ms) {
+        return Ok(LeftOut::new(&left_out.cid, Reason::Erased, "the forwarded email's sender was erased"));
+    }
+    leave_out(host, (account, customer), &state, left_out, Some(text)).await
 }
 
 async fn admit_and_store(
@@ -107,7 +126,13 @@ async fn admit_and_store(
     let own = || (!has_contact).then(|| LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT));
     if let Some(left_out) = email.automatic.map(|header| automatic(&cid, header)).or_else(own) {
         let text = summary(&email, &content);
-        let left_out = leave_out(host, (account, sender), state, left_out, Some(text.as_str())).await?;
+        let quoted = forwarded_sender(&text, [account.get("address"), sent_from]).filter(|_| !has_contact);
+        let left_out = match quoted.map(sender_of) {
+            Some(customer) => {
+                Box::pin(leave_out_forward(host, (account, &customer), email.received_ms, left_out, &text)).await?
+            }
+            None => leave_out(host, (account, sender), state, left_out, Some(text.as_str())).await?,
+        };
         return Ok(Arrival::Ignored(left_out));
     }
     let mut subject = email.thread.subject.clone();

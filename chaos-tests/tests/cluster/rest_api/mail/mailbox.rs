@@ -166,6 +166,28 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
     wait::until("the first email is deferred and the second is stored", EMAIL_TIMEOUT, is_done).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn imap_emails_from_groups_and_forms_and_forwards_reach_their_customer() -> anyhow::Result<()> {
+    let mail = MailSite::with_flags(1, &LOOPBACK).await?;
+    let imap = ImapServer::start().await?;
+    let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
+    let bearer = add_channel(&mail, fields).await?;
+    let group = "Precedence: list\r\nX-Original-Sender: ada@example.org\r\n";
+    let form = "Auto-Submitted: auto-generated\r\nReply-To: ada@example.org\r\n";
+    let forward = "FYI\r\n\r\n---------- Forwarded message ---------\r\nFrom: <ada@example.org>\r\n\r\nby forward";
+    imap.receive(&[
+        format!("{group}{}", email("help@shop.example", 1, "by group")),
+        format!("{form}{}", email("forms@shop.example", 2, "by form")),
+        email(MAILBOX, 3, forward),
+    ])?;
+    let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
+    let is_done = async || {
+        let events = history(&mail.cluster, &mail.owner, session).await.ok()?;
+        ["by group", "by form", "by forward"].iter().all(|text| events.contains(text)).then_some(())
+    };
+    wait::until("the emails are in the customer's session", EMAIL_TIMEOUT, is_done).await
+}
+
 /// Puts an email into Dovecot's Maildir, which takes the time of arrival from the file.
 fn put(maildir: &Path, id: u32, text: &str, age: Duration) -> anyhow::Result<()> {
     let draft = maildir.join(format!("tmp/{id}"));
