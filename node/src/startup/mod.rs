@@ -131,7 +131,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         downloads: Default::default(),
         archive,
     });
-    tasks::start_watchers(&app);
+    tasks::start_watchers(&app, Duration::from_secs(config.retention_day_s));
     serve(&config, app.clone(), bots.into(), &address, (clients, https), admin, capacity)?;
     let reason = app.cluster.watch_shutdown().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));

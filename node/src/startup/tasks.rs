@@ -89,8 +89,8 @@ pub fn start_with_hooks(
 }
 
 /// Starts the tasks that need a running cluster, on its runtime.
-pub(super) fn start_watchers(app: &Data<App>) {
-    node_services::channels::start(app);
+pub(super) fn start_watchers(app: &Data<App>, day: Duration) {
+    node_services::channels::start(app, day);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(node_backup::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));

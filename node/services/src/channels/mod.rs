@@ -7,6 +7,7 @@ pub mod accounts;
 mod callback;
 mod delivery;
 pub mod email;
+mod expiry;
 mod polling;
 mod receive;
 pub mod refusals;
@@ -17,10 +18,12 @@ pub use receive::register_metrics;
 
 use crate::app::App;
 use actix_web::web::Data;
+use std::time::Duration;
 
-/// Starts the background tasks, which run until the node stops.
-pub fn start(app: &Data<App>) {
+/// Starts the background tasks, which run until the node stops. `day` is the length of a day.
+pub fn start(app: &Data<App>, day: Duration) {
     let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
     app.runtime.spawn(delivery::watch(weak.clone()));
+    app.runtime.spawn(expiry::watch(weak.clone(), day));
     app.runtime.spawn(polling::watch(weak));
 }

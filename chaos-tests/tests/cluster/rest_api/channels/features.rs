@@ -152,3 +152,15 @@ async fn message_that_arrives_after_its_recall_is_not_stored() -> anyhow::Result
     user.write(3, "goodbye").await?;
     user.has_written(&["hello", "goodbye"]).await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn left_out_message_expires_with_the_retention() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8", "--retention-day-s", "1"]).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let inbox = Inbox::of(Shop::on(cluster, "shop").await?).await?;
+    inbox.shop.put("/v1/blocklist/casino", json!({ "word": "casino" })).await?;
+    inbox.user(Kind::Api, 1).write(1, "casino").await?;
+    inbox.wait_for_account(Kind::Api, |account| account["left_out"][0]["code"] == "blocked").await?;
+    inbox.shop.put("/v1/settings", json!({ "retention_days": 1 })).await?;
+    inbox.wait_for_account(Kind::Api, |account| account["left_out"] == json!([])).await.map(drop)
+}
