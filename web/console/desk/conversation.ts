@@ -18,7 +18,7 @@ import type { SendRequest } from '../../protocol/session.ts'
 import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { withStoredText } from '../../protocol/stored-text.ts'
-import { LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
+import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
@@ -36,6 +36,13 @@ const RETRY_MS = 3000
 const POLL_MS = 50
 const ASSIGNMENT_TIMEOUT_MS = 5000
 const FILES_FRESH_MS = 50 * 60_000
+const EMAIL_FILES_BYTES_MAX = 17 << 20
+
+/** The size of the largest file that can be delivered to the visitor. */
+function replyBytesMax(view: ConversationView | null): number {
+  if (!view?.link) return LARGE_FILE_BYTES_MAX
+  return view.channel === 'email' ? EMAIL_FILES_BYTES_MAX : FILE_BYTES_MAX
+}
 
 export interface ConversationState {
   session: string
@@ -127,9 +134,11 @@ export class Conversation extends Observable<ConversationState> {
             token: options.api.token,
             path: `conversations/${session}/attachments`,
           }
-    const bytesMax = () => LARGE_FILE_BYTES_MAX
-    const createUploads = () => new Uploads(target, () => this.#changed(), bytesMax)
-    this.#uploads = { reply: createUploads(), note: createUploads() }
+    const createUploads = (bytesMax: () => number) => new Uploads(target, () => this.#changed(), bytesMax)
+    this.#uploads = {
+      reply: createUploads(() => replyBytesMax(this.#view)),
+      note: createUploads(() => LARGE_FILE_BYTES_MAX),
+    }
     // Messages that an earlier page left unsent are older, so they are loaded before anything is sent.
     const identity = { visitor: options.me, session, token: '' }
     void this.#outbox

@@ -185,6 +185,24 @@ test('image URLs are renewed before they expire', async () => {
   desk.stop()
 })
 
+test.each([
+  ['web', 'reply', 100],
+  ['telegram', 'reply', 10],
+  ['email', 'reply', 17],
+  ['telegram', 'note', 100],
+] as const)('in a %s conversation, the file of a %s is refused at once above %i MiB', async (channel, mode, mib) => {
+  setUp()
+  const { view } = site.add('s1')
+  if (channel !== 'web') Object.assign(view, { channel, link: { queued: [] } })
+  site.visitor('s1', 'My tent leaks')
+  const desk = await open()
+  const conversation = desk.conversation('s1')
+  await vi.advanceTimersByTimeAsync(500)
+  conversation.upload(mode, Object.defineProperty(new File(['a'], 'a.zip'), 'size', { value: (mib << 20) + 1 }))
+  expect(conversation.state.uploads[mode]).toMatchObject([{ failure: 'too_large', bytesMax: mib << 20 }])
+  desk.stop()
+})
+
 test('an agent stays signed in after changing their password', async () => {
   setUp()
   let isSignedOut = false
