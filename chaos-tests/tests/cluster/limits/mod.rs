@@ -49,8 +49,12 @@ async fn new_visitor_gets(cluster: &Cluster, status: u16) -> anyhow::Result<Valu
 }
 
 async fn upload(cluster: &Cluster, token: &str, bytes: usize) -> anyhow::Result<Answer> {
+    upload_at(&cluster.node(1).client, token, bytes).await
+}
+
+async fn upload_at(addr: &str, token: &str, bytes: usize) -> anyhow::Result<Answer> {
     let bearer = format!("Bearer {token}");
     let headers = [("Authorization", bearer.as_str()), ("X-Forwarded-For", ADDRESS)];
-    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    let mut connection = Connection::open(addr).await?;
     connection.request("POST", "/v1/attachments?name=a.txt", &headers, &vec![b'a'; bytes]).await
 }

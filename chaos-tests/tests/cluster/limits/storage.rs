@@ -46,16 +46,23 @@ async fn almost_full_disk_rejects_new_visitors_and_files() -> anyhow::Result<()>
     new_visitor_gets(&cluster, 200).await.map(drop)
 }
 
-#[tokio::test]
-async fn almost_full_disk_rejects_files_without_rate_limits() -> anyhow::Result<()> {
-    let cluster = start().await?;
+/// One of the four nodes has no replica of the session's shard, so only the disks of the others can make it refuse.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn full_disks_of_other_nodes_reject_files_without_rate_limits() -> anyhow::Result<()> {
+    let cluster = Cluster::start(4).await?;
     set(&cluster, "rate_limits", "off").await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    set(&cluster, "disk_free_percent_min", "100").await?;
-    let refused = wait::until("uploads are refused", DEFAULT_TIMEOUT, async || {
-        upload(&cluster, &new.token, 10).await.ok().filter(|response| response.status == 507)
-    });
-    ensure!(refused.await?.text().contains("disk"));
-    visitor.client.send(new.session, "still here").await?;
+    // An empty file gets 400 if there is room, and does not count toward the session's daily limit.
+    for (percent, status) in [("100", 507), ("0", 400)] {
+        set(&cluster, "disk_free_percent_min", percent).await?;
+        for node in cluster.members() {
+            let what = format!("an upload at n{} gets {status}", node.number);
+            let responded = wait::until(&what, DEFAULT_TIMEOUT, async || {
+                upload_at(&node.client, &new.token, 0).await.ok().filter(|response| response.status == status)
+            });
+            responded.await?;
+        }
+        visitor.client.send(new.session, "still here").await?;
+    }
     Ok(())
 }
