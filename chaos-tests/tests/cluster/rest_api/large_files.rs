@@ -10,7 +10,7 @@ use proto::client::Party;
 use proto::ids::SessionId;
 use std::cell::Cell;
 use std::time::Duration;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const MIB: usize = 1 << 20;
@@ -115,6 +115,25 @@ async fn retry_completes_an_upload_whose_node_died() -> anyhow::Result<()> {
     let storage = call_ok(&cluster, &owner, "GET", "/v1/storage", None).await?;
     ensure!(storage["file_bytes"] == file.len(), "the file must be stored once: {storage}");
     check_download(&addr, done["url"].as_str().context("no URL")?, &file).await
+}
+
+#[tokio::test]
+async fn revoked_key_cannot_finish_its_upload() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (addr, owner) = (&cluster.node(1).client, owner_of(&cluster, SITE).await?);
+    let key = create_key(addr, &owner, "sender", &["messages:write"]).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "Hello").await?;
+    let (path, file) = (format!("/v1/conversations/{}/attachments", new.session), noise(3, MIB + 7));
+    let mut stream = TcpStream::connect(addr).await?;
+    stream.write_all(&[head(&path, &key, file.len()).as_slice(), &file[..MIB]].concat()).await?;
+    wait_for_file_bytes(addr, &owner, MIB).await?;
+    ensure!(call(addr, &owner, "DELETE", "/v1/keys/sender", None).await?.status == 204);
+    stream.write_all(&file[MIB..]).await?;
+    let mut status = [0_u8; 12];
+    tokio::time::timeout(DEFAULT_TIMEOUT, stream.read_exact(&mut status)).await??;
+    ensure!(status == *b"HTTP/1.1 403", "{}", String::from_utf8_lossy(&status));
+    Ok(())
 }
 
 /// Sends a file in a new site, and checks it in the archive. Returns the cluster, the site's owner and the session.

@@ -5,11 +5,12 @@
 use super::admission::UploadPermit;
 use super::form;
 use crate::app::App;
+use crate::auth::credentials::Permit;
 use crate::http::body_budget;
 use crate::http::extractors::content_length;
-use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Bytes, Payload};
+use actix_web::{HttpMessage, HttpRequest};
 use futures_util::StreamExt;
 use node_base::http::problem::Problem;
 use node_media::streamed;
@@ -33,7 +34,10 @@ pub fn file_bytes_max(app: &App, site: SiteId, by: Party) -> u64 {
 }
 
 pub(super) struct Body<'r> {
+    app: &'r App,
     pub request: &'r HttpRequest,
+    /// The access of an agent or API key, until it is checked at the end of the body.
+    access: Option<Permit>,
     payload: Payload,
     /// Bytes that have arrived, but were not read yet.
     unread: Bytes,
@@ -45,8 +49,14 @@ pub(super) struct Body<'r> {
 impl<'r> Body<'r> {
     /// # Errors
     /// 413: the declared length is above the limit.
-    pub fn new(request: &'r HttpRequest, payload: Payload, file_bytes_max: u64) -> Result<Body<'r>, Problem> {
-        let mut body = Body { request, payload, unread: Bytes::new(), received: 0, file_bytes_max };
+    pub fn new(
+        app: &'r App,
+        request: &'r HttpRequest,
+        payload: Payload,
+        file_bytes_max: u64,
+    ) -> Result<Body<'r>, Problem> {
+        let access = request.extensions().get::<Permit>().copied();
+        let mut body = Body { app, request, access, payload, unread: Bytes::new(), received: 0, file_bytes_max };
         body.limit(if form::is_form(request) { BUFFERED_BYTES_MAX } else { file_bytes_max })?;
         body_budget::begin_upload(request);
         Ok(body)
@@ -72,7 +82,7 @@ impl<'r> Body<'r> {
 
     /// Reads the next chunk. It is short or empty only at the end of the body.
     /// # Errors
-    /// The body is too large or incomplete, or there is no memory for it.
+    /// The body is too large or incomplete, there is no memory for it, or its sender has lost access.
     pub async fn chunk(&mut self, permit: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
         self.fill(Vec::new(), CHUNK_BYTES_MAX, permit).await
     }
@@ -113,7 +123,19 @@ impl<'r> Body<'r> {
             let count = self.unread.len().min(upto - bytes.len());
             bytes.extend_from_slice(&self.unread.split_to(count));
         }
+        if bytes.len() < upto {
+            self.check_access().await?;
+        }
         Ok(bytes)
+    }
+
+    /// An upload can take an hour, and its credential may have been revoked in that time.
+    async fn check_access(&mut self) -> Result<(), Problem> {
+        let Some(mut access) = self.access.take() else { return Ok(()) };
+        if Box::pin(access.is_still_valid(self.app)).await {
+            return Ok(());
+        }
+        Err(Problem::new(StatusCode::FORBIDDEN, "the token or API key lost its access during the upload"))
     }
 
     fn limit(&mut self, bytes_max: u64) -> Result<(), Problem> {

@@ -104,7 +104,7 @@ pub async fn from_visitor(
     let name = query.into_inner().name();
     let address = client_address::of(&request, &app.trusted_proxies);
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
-    let body = Body::new(&request, body, file_bytes_max(&app, site, Party::Visitor))?;
+    let body = Body::new(&app, &request, body, file_bytes_max(&app, site, Party::Visitor))?;
     if known.is_none() {
         admit(&app, site, session)?;
         count_upload(&app, &body, session, address)?;
@@ -192,7 +192,7 @@ pub async fn from_agent(
     let session = own(&app, caller.site, &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
     let known = find_attachment(&app, session, id, None).await?;
-    let body = Body::new(&request, body, file_bytes_max(&app, caller.site, caller.party()))?;
+    let body = Body::new(&app, &request, body, file_bytes_max(&app, caller.site, caller.party()))?;
     if known.is_none() {
         admit(&app, caller.site, session)?;
     }
