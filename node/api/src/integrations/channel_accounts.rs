@@ -21,7 +21,7 @@ use node_sockets::calls::sessions::{SessionPath, own};
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SiteId;
-use proto::log::command::{Command, MetaCommand, SecretBytes};
+use proto::log::command::{Command, MetaCommand};
 use proto::model::channel::ChannelChange;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
@@ -149,7 +149,7 @@ pub async fn set(
     update(&mut account, body)?;
     validate(&app, &account)?;
     let settings = serde_json::to_string(&account.settings).expect("settings are plain data");
-    let secret = Some(SecretBytes(serde_json::to_vec(&account.secrets).expect("secrets are plain data")));
+    let secret = Some(super::encode_secrets(&account.secrets));
     change_connector(&app, MetaCommand::PutConnector { key: key_of(site, &account.name), settings, secret }).await?;
     let is_same_app = old.is_some_and(|old| old.platform.app_id(&old) == account.platform.app_id(&account));
     let (all, error) = (format!("{}/", account.name), format!("{}/error", account.name));

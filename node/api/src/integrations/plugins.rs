@@ -204,7 +204,7 @@ pub async fn set(
             "a plug-in can have 16 secrets, each with a value and a name of 1 to 64 letters, digits or -_.@",
         ));
     }
-    let secret = Some(SecretBytes(serde_json::to_vec(&secrets).expect("secrets are plain data")));
+    let secret = Some(super::encode_secrets(&secrets));
     let json = serde_json::to_string(&settings).expect("settings are plain data");
     change_connector(&app, MetaCommand::PutConnector { key: old.key.clone(), settings: json, secret }).await?;
     if !settings.events.is_empty() {
