@@ -2,10 +2,10 @@
 //! Invariant: nothing here gives anyone access that they did not have in the original cluster.
 
 use super::{Erasure, OfflineError, ShardBuilder};
-use proto::ids::{AgentId, SessionId, SiteId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::desk::SiteRules;
-use proto::model::resources::ItemKind;
+use proto::model::resources::{Item, ItemKind};
 
 /// The number of sessions that are read at once.
 const SESSIONS_PER_PAGE: usize = 1_000;
@@ -94,20 +94,21 @@ impl ShardBuilder {
         })
     }
 
-    /// Removes an agent's email address if its stored JSON passes the check. Returns whether it did.
+    /// Removes the site's resources of one kind that pass the check. Returns whether there were any.
     /// # Errors
     /// `Shard` if a row cannot be decoded.
-    pub fn remove_address_if(
+    pub fn remove_items_if(
         &mut self,
-        (site, agent): (SiteId, AgentId),
-        check: impl Fn(&str) -> bool,
+        (site, kind): (SiteId, ItemKind),
+        check: impl Fn(&Item) -> bool,
         now_ms: u64,
     ) -> Result<bool, OfflineError> {
-        let (kind, name) = (ItemKind::AgentEmail, agent.to_string());
         self.with_state(|state, rows| {
-            let is_found = state.items(rows, site, kind)?.iter().any(|item| item.name == name && check(&item.text));
-            if is_found {
-                state.apply(rows, now_ms, Command::PutResource { site, kind, name, text: None })?;
+            let mut items = state.items(rows, site, kind)?;
+            items.retain(check);
+            let is_found = !items.is_empty();
+            for item in items {
+                state.apply(rows, now_ms, Command::PutResource { site, kind, name: item.name, text: None })?;
             }
             Ok(is_found)
         })

@@ -107,6 +107,38 @@ async fn restore_replays_an_erasure_from_just_before_a_stop() -> anyhow::Result<
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restored_mailbox_lists_no_erased_sender_and_lacks_no_secret() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let ((_, owner), node) = (add_account(&cluster, SITE, "olga", "owner").await?, &cluster.node(1).client);
+    let mailbox = json!({ "platform": "email", "fields": { "address": "support@shop.example" } });
+    call_ok(&cluster, &owner, "PUT", "/v1/channel-accounts/support", Some(mailbox)).await?;
+    let bearer = format!("Bearer {}", create_key(node, &owner, "mail", &["mail:receive"]).await?);
+    let headers = [("Connection", "close"), ("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
+    for name in ["ada", "eve"] {
+        let email = format!(
+            "From: {name}@example.org\r\nTo: support@shop.example\r\nAuto-Submitted: auto-replied\r\n\
+            Subject: Away\r\nMessage-ID: <{name}@example.org>\r\n\r\nI am away.\r\n"
+        );
+        let mut connection = chaos_tests::http::Connection::open(node).await?;
+        connection.request("POST", "/v1/mail/inbound/mime", &headers, email.as_bytes()).await?;
+    }
+    let accounts = call_ok(&cluster, &owner, "GET", "/v1/channel-accounts", None).await?;
+    let sender = |at: usize| accounts["accounts"][0]["left_out"][at]["session"].as_str().context("not listed");
+    let (erased, kept) = (sender(0)?, sender(1)?);
+    let view = call_ok(&cluster, &owner, "GET", &format!("/v1/conversations/{erased}"), None).await?;
+    let path = format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?);
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+    call_ok(&cluster, &owner, "DELETE", &path, None).await?;
+    wait_for_list(&cluster, &owner).await?;
+
+    let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
+    ensure!(!printed.contains("secrets of the channel"), "{printed}");
+    let listed = call_ok(&new, &owner, "GET", "/v1/channel-accounts", None).await?.to_string();
+    ensure!(listed.contains(kept) && !listed.contains(erased), "{listed}");
+    Ok(())
+}
+
 async fn events_of(cluster: &Cluster, owner: &str, visitor: &VisitorCreated) -> anyhow::Result<String> {
     let path = format!("/v1/conversations/{}/events", visitor.session);
     Ok(call_ok(cluster, owner, "GET", &path, None).await?.to_string())

@@ -72,7 +72,10 @@ impl Amendments {
         let mut lines: Vec<String> = counts.map(|(change, count)| format!("Reapplied ({change}): {count}")).collect();
         for (text, names) in [
             ("These messages and notes were edited later, and may have their earlier text", self.edited),
-            ("Signed out but not merged, because the backup lacks the other customer", separate),
+            (
+                "Merge these again, or erase each separately. They were only signed out, because the backup lacks the other customer",
+                separate,
+            ),
         ] {
             if !names.is_empty() {
                 lines.push(format!("{text}: {}", names.join(", ")));

@@ -10,6 +10,7 @@ use node_base::util::secrets;
 use node_base::util::time::format_time;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Target;
+use proto::model::resources::{Item, ItemKind};
 use proto::model::restore_record::RESTORE_RECORDS_SINCE;
 use proto::model::sign_in::SignInOwner;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,9 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct Revocations {
     erased_sites: BTreeSet<SiteId>,
+    sites: Vec<SiteId>,
+    /// The time of each visitor's last erasure, in milliseconds since 1970.
+    erased_visitors: BTreeMap<SessionId, u64>,
     signed_out: BTreeSet<SessionId>,
     /// The end of each block, in milliseconds since 1970.
     blocked: BTreeMap<SessionId, u64>,
@@ -65,6 +69,8 @@ impl Revocations {
 
     fn find(state: &MetaState, since: &ChangesSinceBackup, backup: &BackupPoint, now_ms: u64) -> Revocations {
         let mut found = Revocations { lines: describe_list(since, backup, now_ms), ..Revocations::default() };
+        found.sites.extend(state.sites.keys().copied());
+        found.erased_visitors.extend(since.erased.iter().map(|(id, at_ms)| (*id, at_ms.unwrap_or(u64::MAX))));
         // The meta group is read last, so it can have changes that the shards lack.
         let during_backup = state.erased_sites.iter().filter(|(_, row)| row.at_ms >= backup.started_ms);
         found.erased_sites.extend(during_backup.map(|(id, _)| *id));
@@ -113,8 +119,15 @@ impl Revocations {
                 builder.clear_desk(*site, now_ms)?;
             }
         }
-        for (agent, name) in self.reset_agents.iter().filter(|((site, _), _)| is_local(Target::Desk(*site))) {
-            if builder.remove_address_if(*agent, is_self_saved, now_ms)? {
+        if let Some(&latest_ms) = self.erased_visitors.values().max() {
+            for site in self.sites.iter().filter(|site| is_local(Target::Desk(**site))) {
+                let is_erased = |item: &Item| is_erased_status(item, &self.erased_visitors, latest_ms);
+                builder.remove_items_if((*site, ItemKind::ChannelState), is_erased, now_ms)?;
+            }
+        }
+        for (&(site, agent), name) in self.reset_agents.iter().filter(|((site, _), _)| is_local(Target::Desk(*site))) {
+            let is_removed = |item: &Item| item.name == agent.to_string() && is_self_saved(&item.text);
+            if builder.remove_items_if((site, ItemKind::AgentEmail), is_removed, now_ms)? {
                 self.removed_addresses.push(name.clone());
             }
         }
@@ -148,6 +161,16 @@ const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from a
 
 fn is_self_saved(address: &str) -> bool {
     serde_json::from_str::<serde_json::Value>(address).is_ok_and(|address| address["entered_by"].is_null())
+}
+
+/// Whether a channel's status item lists an erased visitor's message, or is an error that may quote their address.
+/// `latest_ms` is the time of the latest erasure.
+fn is_erased_status(item: &Item, erased: &BTreeMap<SessionId, u64>, latest_ms: u64) -> bool {
+    let status: serde_json::Value = serde_json::from_str(&item.text).unwrap_or_default();
+    let session = status["session"].as_str().and_then(|text| text.parse::<SessionId>().ok());
+    let erased_ms =
+        if item.name.ends_with("/error") { Some(&latest_ms) } else { session.and_then(|id| erased.get(&id)) };
+    status["at_ms"].as_u64().zip(erased_ms).is_some_and(|(at_ms, erased_ms)| at_ms <= *erased_ms)
 }
 
 /// Removes an erased site's agents, integrations and sign-in settings.
@@ -200,6 +223,22 @@ mod tests {
 
     const BACKUP: BackupPoint =
         BackupPoint { name: proto::ids::ClusterId(7), started_ms: 100, lineage_ms: 0, index: 9 };
+
+    #[test]
+    fn channel_status_from_before_an_erasure_is_removed() {
+        let erased = BTreeMap::from([(SessionId(1), 50), (SessionId(2), 90)]);
+        let entry = |session, at_ms: u64| format!(r#"{{"session":"{}","at_ms":{at_ms}}}"#, SessionId(session));
+        for (name, text, is_removed) in [
+            ("mail/failed/1", entry(1, 50), true),
+            ("mail/left-out/1", entry(1, 60), false),
+            ("mail/left-out/3", entry(3, 10), false),
+            ("mail/error", r#"{"at_ms":60}"#.to_owned(), true),
+            ("mail/error", r#"{"at_ms":91}"#.to_owned(), false),
+            ("mail/received", "10".to_owned(), false),
+        ] {
+            assert_eq!(is_erased_status(&Item { name: name.to_owned(), text }, &erased, 90), is_removed, "{name}");
+        }
+    }
 
     #[test]
     fn missing_old_or_full_list_is_reported() {
