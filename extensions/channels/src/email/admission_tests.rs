@@ -91,6 +91,9 @@ fn a_forward_names_its_first_sender_who_is_not_us() {
     for (text, expected) in [
         ("> From: Mia [mailto:Mia@home.example]".to_owned(), Some("mia@home.example")),
         (format!("From: {MAILBOX}\n发件人：Mia <mia@home.example>"), Some("mia@home.example")),
+        ("| 发件人 | Mia<mia@home.example> |".to_owned(), Some("mia@home.example")),
+        ("寄件者: Mia <mia@home.example>".to_owned(), Some("mia@home.example")),
+        ("De\u{a0}: Mia <mia@home.example>".to_owned(), Some("mia@home.example")),
         ("To: mia@home.example\nFrom: Mia".to_owned(), None),
     ] {
         let found = forwarded_sender(&text, [MAILBOX, ""]).map(|contact| contact.address);

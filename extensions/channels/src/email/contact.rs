@@ -10,6 +10,9 @@ use mail_parser::Address;
 /// Headers with the address of the group that passed the email on. Source: RFC 2369, Google Groups and Mailman.
 const GROUP_HEADERS: [&str; 3] = ["List-Post", "Mailing-List", "X-BeenThere"];
 const ORIGINAL_SENDER: &str = "X-Original-Sender";
+/// What mail programs write before the sender of a forwarded email, in their languages.
+const FROM_LABELS: &str =
+    "From,发件人,寄件者,寄件人,差出人,Da,De,De la,Feladó,Fra,Från,Kimden,Lähettäjä,Od,Van,Von,Від,От,Отправитель";
 /// How many addresses of one header are examined.
 const ADDRESSES_MAX: usize = 16;
 
@@ -53,9 +56,9 @@ pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
 /// The sender of the first email that a text forwards, unless it is one of our `own` addresses.
 pub(super) fn forwarded_sender(text: &str, own: [&str; 2]) -> Option<Contact> {
     let senders = text.lines().filter_map(|line| {
-        let (name, value) = line.trim_start_matches(['>', '*', ' ']).split_once([':', '：'])?;
-        let mut words = value.split(|c| is_separator(c) || matches!(c, '[' | ']'));
-        if matches!(name, "From" | "发件人") { words.find_map(normalized) } else { None }
+        let (name, value) = line.trim_start_matches(['>', '*', '|', ' ']).split_once([':', '：', '|'])?;
+        let mut words = value.split(|c| is_separator(c) || matches!(c, '[' | ']' | '|'));
+        if FROM_LABELS.split(',').any(|label| label == name.trim_end()) { words.find_map(normalized) } else { None }
     });
     let mut others = senders.filter(|sender| !own.iter().any(|own| own.eq_ignore_ascii_case(sender)));
     let address = others.find(|sender| Signed::parse(sender).is_none())?;
