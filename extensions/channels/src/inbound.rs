@@ -5,6 +5,7 @@
 use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
 pub use crate::event::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 use crate::held::{hold, keep_holding};
+use crate::recall::recall;
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference};
 use chat::admission::DEVICE_QUEUED;
@@ -24,7 +25,7 @@ use std::time::Duration;
 /// A file that takes longer is copied in the background. Feishu waits 3 s for a callback's response.
 const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of files that are stored per message.
-const FILES_MAX: usize = 10;
+pub(crate) const FILES_MAX: usize = 10;
 
 /// The result of storing an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -214,7 +215,7 @@ async fn try_store(
             let mut is_new = send_text(host, session, (Party::Visitor, device), &id, text).await?;
             let surplus = files.len().saturating_sub(FILES_MAX);
             for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
-                let cid = if number == 0 { derive_cid(&id) } else { derive_cid(&format!("{id}\nfile {number}")) };
+                let cid = part_cid(&id, number);
                 let file = Download { cid, id: media.id, name: one_line(&media.name, 255), since_ms: host.now_ms() };
                 is_new |= copy_or_defer(host, client, session, file).await?;
             }
@@ -247,9 +248,9 @@ async fn try_store(
                 result => result.map(|_| Outcome::Applied),
             }
         }
-        Content::Recall { target } => Box::pin(recall(host, account, session, derive_cid(&target), derive_cid(&id)))
-            .await
-            .map(|()| Outcome::Applied),
+        Content::Recall { target } => {
+            Box::pin(recall(host, account, &from.user, &target, &id)).await.map(|()| Outcome::Applied)
+        }
         Content::Echo(text) => {
             send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
         }
@@ -270,33 +271,6 @@ async fn try_store(
                 .await?;
             Ok(Outcome::Undelivered { session, seq, detail })
         }
-    }
-}
-
-/// Recalls a message. One that is held, queued or still at the platform is never stored.
-async fn recall(
-    host: &impl Host,
-    account: &Account,
-    session: SessionId,
-    target: String,
-    cid: String,
-) -> Result<(), Error> {
-    let state = host.find_message(session, &target).await?;
-    let is_pending = state.is_linked && state.earlier.is_none();
-    if is_pending {
-        // A message that was queued and has left the queue counts as erased.
-        remember(host, session, DEVICE_QUEUED, &target).await?;
-        for cid in [Download::held_cid(&target), target.clone()] {
-            change(host, account, session, ChannelChange::Downloaded { cid }).await?;
-        }
-        // A send that is already under way is refused from here on, or else it is recalled below.
-        for device in [DEVICE, DEVICE_WITHOUT_BOTS] {
-            remember(host, session, device, &target).await?;
-        }
-    }
-    match change(host, account, session, ChannelChange::Amend { target, cid, text: None }).await {
-        Err(error) if is_pending && !error.is_temporary() => Ok(()),
-        result => result.map(drop),
     }
 }
 
@@ -421,6 +395,11 @@ pub(crate) async fn propose(host: &impl Host, session: SessionId, command: Comma
 /// The id by which a session recognizes a repeated event. It is stored, so it must never change.
 pub(crate) fn derive_cid(key: &str) -> String {
     hex::encode(Sha256::digest(key))
+}
+
+/// The cid of a message's text or file. The first of them has the number 0.
+pub(crate) fn part_cid(id: &str, number: usize) -> String {
+    if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nfile {number}")) }
 }
 
 #[cfg(test)]

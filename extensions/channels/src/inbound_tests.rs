@@ -23,6 +23,27 @@ fn photo(text: &str) -> Content {
     }
 }
 
+#[test]
+fn a_recall_covers_the_files_of_its_message() {
+    let (fixture, recalled) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
+    let session = visitor_of(&fixture.account, "u1").session;
+    for number in 0..2 {
+        let sender = (Party::Visitor, DEVICE, part_cid("m1", number));
+        ready(send(&fixture.host, session, sender, "part".into(), Vec::new())).unwrap();
+    }
+    let seen = recalled.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        if let ShardCall::Propose(Command::Channel { change, .. }) = call
+            && let ChannelChange::Amend { target, text: None, .. } = &**change
+        {
+            seen.lock().push(target.clone());
+        }
+        None
+    }));
+    assert_eq!(deliver(&fixture, "r1", 1, Content::Recall { target: "m1".into() }), Ok(Outcome::Applied));
+    assert_eq!(*recalled.lock(), [part_cid("m1", 1), part_cid("m1", 0)]);
+}
+
 /// The device, the text and the number of files of each stored message.
 fn messages(fixture: &Fixture) -> Vec<String> {
     let line = |command: &Command| match command {

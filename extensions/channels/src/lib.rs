@@ -14,6 +14,7 @@ pub mod inbound;
 mod left_out;
 /// From a conversation to a platform.
 pub mod outbound;
+mod recall;
 
 mod client;
 pub mod email;

@@ -145,11 +145,14 @@ async fn a_repeated_request_sends_the_whatsapp_template_once() -> anyhow::Result
 async fn message_that_arrives_after_its_recall_is_not_stored() -> anyhow::Result<()> {
     let inbox = Inbox::start(1).await?;
     let user = inbox.user(Kind::Api, 1);
-    user.write(1, "hello").await?;
-    let recall = json!({ "type": "recall", "id": "r1", "of": "1000002", "user": { "id": "1" } });
-    user.mock.sign(&recall.to_string(), now_s()?)?.deliver(&inbox.nodes, 0).await?;
-    user.write(2, "recalled").await?;
-    user.write(3, "goodbye").await?;
+    // The first recall comes from an unknown sender.
+    for (number, text) in [(1, "hello"), (3, "goodbye")] {
+        let (id, of) = (format!("r{number}"), format!("100000{number}"));
+        let recall = json!({ "type": "recall", "id": id, "of": of, "user": { "id": "1" } });
+        user.mock.sign(&recall.to_string(), now_s()?)?.deliver(&inbox.nodes, 0).await?;
+        user.write(number, "recalled").await?;
+        user.write(number + 1, text).await?;
+    }
     user.has_written(&["hello", "goodbye"]).await
 }
 
