@@ -1,6 +1,6 @@
 //! Applies a sender's recall to a message and its files.
-//! Invariant: a message that is held, queued or still at the platform is never stored after its recall. A recall creates
-//! no customer, so it cannot bring back one who was erased.
+//! Invariant: a message that is held, queued or still at the platform is never stored after its recall. A recall
+//! creates no customer, so it cannot bring back one who was erased.
 
 use crate::Account;
 use crate::admission::{remember, unless_final, visitor_of};
