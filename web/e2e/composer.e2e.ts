@@ -233,6 +233,25 @@ test('a reply is kept when a supervisor takes over, and does not become a note',
   }
 })
 
+test('a file that was refused earlier does not stop a reply that waits for an upload', async () => {
+  const lou = await open('Lou')
+  let finishUpload = () => {}
+  const canFinish = new Promise<void>(done => {
+    finishUpload = done
+  })
+  await page.route('**/attachments?name=*', route => canFinish.then(() => route.continue()), { times: 1 })
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), click('Attach a file')])
+  await chooser.setFiles([
+    { name: 'empty.txt', mimeType: 'text/plain', buffer: Buffer.from('') },
+    { name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') },
+  ])
+  await page.locator('.composer li.has-error').waitFor()
+  await field().fill('Here it is')
+  await field().press('Enter')
+  finishUpload()
+  await expectSent(lou, ['message: Here it is [one.txt]'])
+})
+
 // This test revokes the token that the others use, so it comes last.
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {
   const kim = await open('Kim')

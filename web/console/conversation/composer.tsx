@@ -92,12 +92,15 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
 
   // If the agent sends during an upload, the text stays in the field and is sent when the upload finishes.
   const [pendingSend, setPendingSend] = useState<typeof composer.field | null>(null)
+  const failedKeys = uploads.filter(upload => upload.failure).map(upload => upload.key)
+  const failedBeforeSend = useRef(failedKeys)
   const submit = () => {
     if (unfilled) {
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
     }
     if ((!canSend && !isUploading) || isBlocked) return
+    failedBeforeSend.current = failedKeys
     if (isUploading) setPendingSend(composer.field)
     else composer.send()
   }
@@ -105,8 +108,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     const isWaiting = pendingSend === composer.field && canAttach
     if (!pendingSend || (isWaiting && isUploading)) return
     setPendingSend(null)
-    // Send only from the field that was waiting. If an upload failed, the text may not make sense without the file.
-    if (isWaiting && !uploads.some(upload => upload.failure)) submit()
+    // Send only from the field that was waiting. If an upload has failed since, the text may not make sense alone.
+    if (isWaiting && failedKeys.every(key => failedBeforeSend.current.includes(key))) submit()
   }, [pendingSend, isUploading, composer.field, canAttach])
 
   const insertText = (insert: string, from: number, to: number) => {

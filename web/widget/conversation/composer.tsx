@@ -1,5 +1,5 @@
 import type { RefObject } from 'preact'
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { type ChatActions, FILES_MAX } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
 import type { ChatState, MessageItem } from '../../protocol/state.ts'
@@ -50,6 +50,8 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const canSend = (text.trim() !== '' || uploads.length > 0) && (remaining === null || remaining >= 0)
   // If the visitor sends during an upload, the text stays in the field and is sent when the upload finishes.
   const [isSendPending, setSendPending] = useState(false)
+  const failedKeys = state.uploads.filter(upload => upload.state === 'failed').map(upload => upload.key)
+  const failedBeforeSend = useRef(failedKeys)
   const isWithAgents = state.conversation?.state === 'open' || state.conversation?.state === 'waiting'
   const canSuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
   const suggestions = useSuggestions(chat, text, canSuggest)
@@ -72,16 +74,18 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
     if (edited) {
       if (edited.seq !== null && text.trim() !== edited.text) chat.edit(edited.seq, text.trim())
       finish()
-    } else if (isUploading) setSendPending(true)
-    else {
+    } else if (isUploading) {
+      failedBeforeSend.current = failedKeys
+      setSendPending(true)
+    } else {
       const replyTo = target?.item.seq ?? undefined
       if (chat.send(text.trim(), { files: uploads.map(upload => upload.key), ...(replyTo && { replyTo }) })) finish()
     }
   }
   useEffect(() => {
     if (!isSendPending || isUploading) return
-    // If an upload failed, the text may not make sense without the file.
-    if (state.uploads.some(upload => upload.state === 'failed')) setSendPending(false)
+    // If an upload has failed since, the text may not make sense without the file.
+    if (failedKeys.some(key => !failedBeforeSend.current.includes(key))) setSendPending(false)
     else send()
   }, [isSendPending, isUploading])
 
