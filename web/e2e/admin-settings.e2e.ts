@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { encode } from 'uqr'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { PASSWORD, until } from './cluster.ts'
+import { avoidMidnight, PASSWORD, until } from './cluster.ts'
 import { SmtpServer, textOf } from './smtp.ts'
 import { openWidget, TestSite, WITHIN_MS } from './test-site.ts'
 
@@ -107,6 +107,7 @@ test('a teammate joins through an emailed invitation', async () => {
 })
 
 test("exports contain the page's figures and the conversations", async () => {
+  await avoidMidnight()
   for (const name of ['Omar', '李静']) await site.customer(name)
   await follow('Reports')
   await field('Date range').selectOption('Today')

@@ -23,6 +23,11 @@ export async function until<T>(what: string, within_ms: number, check: () => Pro
   }
 }
 
+/** Waits for the next day if less than a minute of this one is left. The browser uses the same time zone. */
+export async function avoidMidnight(): Promise<void> {
+  await until('midnight has passed', 70_000, () => new Date().setHours(24, 0, 0, 0) - Date.now() > 60_000)
+}
+
 export interface Node {
   port: number
   peer: number

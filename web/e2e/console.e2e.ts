@@ -3,7 +3,7 @@
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
-import { Cluster, until } from './cluster.ts'
+import { avoidMidnight, Cluster, until } from './cluster.ts'
 import { ConsoleHarness, replyField } from './desk.ts'
 import { TestProxy } from './proxy.ts'
 
@@ -204,6 +204,7 @@ test('an offline console shows a notice and sends after reconnecting', async () 
 })
 
 test('resolving a conversation can be undone and repeated', async () => {
+  await avoidMidnight()
   await page.getByRole('button', { name: 'Resolve' }).click()
   await shop.getByText('ended the conversation').waitFor()
   await page.keyboard.press('z')

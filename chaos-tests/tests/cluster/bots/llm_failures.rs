@@ -62,9 +62,7 @@ async fn broken_llm_responses_hand_off_and_store_nothing() -> anyhow::Result<()>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_budget_stops_llm_calls() -> anyhow::Result<()> {
     let (shop, mock) = Shop::with_llm().await?;
-    // The budget is renewed at midnight UTC.
-    let has_time = async || (cluster::shard::now_ms() % 86_400_000 < 86_400_000 - 15_000).then_some(());
-    wait::until("midnight has passed", DEFAULT_TIMEOUT, has_time).await?;
+    avoid_midnight(15).await?;
     let used = |list: &Value| list["connectors"][0]["tokens_today"].as_u64().unwrap_or_default();
     shop.put("/v1/connectors/main", json!({ "daily_tokens": 2 * testing::TOKENS })).await?;
     mock.answer(&[HANDBOOK], LLM_ANSWER);

@@ -65,3 +65,10 @@ fn items(list: &Value) -> &[Value] {
 fn has_item(list: &Value, item: &str) -> bool {
     items(list).iter().any(|known| known == item)
 }
+
+/// Waits for the next day if less than `needed_s` of this one is left. Token counts restart at midnight UTC.
+async fn avoid_midnight(needed_s: u64) -> anyhow::Result<()> {
+    const DAY_S: u64 = 86_400;
+    let has_time = async || (cluster::shard::now_ms() / 1000 % DAY_S + needed_s < DAY_S).then_some(());
+    wait::until("midnight has passed", DEFAULT_TIMEOUT + std::time::Duration::from_secs(needed_s), has_time).await
+}

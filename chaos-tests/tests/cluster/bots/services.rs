@@ -93,6 +93,7 @@ async fn real_llm_answers_visitors_and_assists_agents() -> anyhow::Result<()> {
     // A model this small often hands off or loops, so it gets several attempts.
     let mut failures = Vec::new();
     let (visitor, outcome) = loop {
+        avoid_midnight(120).await?;
         let visitor = shop.visitor().await?;
         match shop.ask(&visitor, UNKNOWN[failures.len() % UNKNOWN.len()]).await {
             Ok(outcome) if outcome.record["step"] == "llm" => break (visitor, outcome),
