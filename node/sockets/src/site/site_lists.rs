@@ -10,6 +10,7 @@ use proto::log::command::Target;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -22,7 +23,7 @@ const UNUSED_REFRESHES_MAX: u32 = 40;
 const SITES_MAX: usize = 10_000;
 
 /// A list that is built from a site's resources of one kind.
-pub trait SiteList: Default {
+pub trait SiteList {
     const KIND: ItemKind;
 
     fn of(items: Vec<Item>) -> Self;
@@ -30,6 +31,8 @@ pub trait SiteList: Default {
 
 struct CacheEntry<T> {
     list: Arc<T>,
+    /// The hash of the items from which the list was built.
+    digest: u64,
     unused: AtomicU32,
     /// Each [`Hold`] has a clone of this.
     holds: Arc<()>,
@@ -70,7 +73,7 @@ impl<T: SiteList> SiteLists<T> {
     pub async fn ensure(&self, node: &ClusterNode, site: SiteId) -> Arc<T> {
         match self.get(site) {
             Some(known) => known,
-            None => self.put(site, fetch(node, site).await.unwrap_or_default()),
+            None => self.put(site, fetch(node, site, T::KIND).await.unwrap_or_default()),
         }
     }
 
@@ -80,15 +83,21 @@ impl<T: SiteList> SiteLists<T> {
         (list, self.sites.read().get(&site).map(|known| Hold(known.holds.clone())))
     }
 
-    fn put(&self, site: SiteId, list: T) -> Arc<T> {
+    /// Builds the list only if its items have changed, because that costs more than reading them.
+    fn put(&self, site: SiteId, items: Vec<Item>) -> Arc<T> {
+        let digest = digest_of(&items);
+        let same = self.sites.read().get(&site).filter(|known| known.digest == digest).map(|known| known.list.clone());
+        if let Some(list) = same {
+            return list;
+        }
+        let list = Arc::new(T::of(items));
         let mut sites = self.sites.write();
-        let list = Arc::new(list);
         let has_room = sites.len() < SITES_MAX;
         match sites.get_mut(&site) {
-            Some(known) => known.list = list.clone(),
+            Some(known) => (known.list, known.digest) = (list.clone(), digest),
             None if has_room => {
                 let (unused, holds) = (AtomicU32::new(0), Arc::default());
-                sites.insert(site, CacheEntry { list: list.clone(), unused, holds });
+                sites.insert(site, CacheEntry { list: list.clone(), digest, unused, holds });
             }
             None => {}
         }
@@ -103,21 +112,29 @@ impl<T: SiteList> SiteLists<T> {
             sites.keys().copied().collect()
         };
         for site in used {
-            if let Some(list) = fetch(node, site).await {
-                self.put(site, list);
+            if let Some(items) = fetch(node, site, T::KIND).await {
+                self.put(site, items);
             }
         }
     }
 }
 
-async fn fetch<T: SiteList>(node: &ClusterNode, site: SiteId) -> Option<T> {
+fn digest_of(items: &[Item]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for item in items {
+        (&item.name, &item.text).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+async fn fetch(node: &ClusterNode, site: SiteId, kind: ItemKind) -> Option<Vec<Item>> {
     let shard = node.router.shard_of(Target::Desk(site));
     // A call to a shard without a quorum would only time out, and hold up visitors of shards that work.
     if node.is_desk_down(site) {
         return None;
     }
-    match node.router.call(shard, ShardCall::Resources { site, kind: T::KIND }).await {
-        ShardReply::Resources(items) => Some(T::of(items)),
+    match node.router.call(shard, ShardCall::Resources { site, kind }).await {
+        ShardReply::Resources(items) => Some(items),
         _ => None,
     }
 }
@@ -136,10 +153,23 @@ pub async fn watch(hub: Weak<Hub>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::site::blocklist::Blocklist;
+
+    #[test]
+    fn a_list_is_rebuilt_only_when_its_items_change() {
+        let (lists, site) = (SiteLists::<Blocklist>::default(), SiteId(1));
+        let items = |word: &str| vec![Item { name: "spam".into(), text: format!(r#"{{"word":"{word}"}}"#) }];
+        let first = lists.put(site, items("casino"));
+        assert!(Arc::ptr_eq(&first, &lists.put(site, items("casino"))));
+        for (word, is_blocked) in [("poker", false), ("casino", true)] {
+            lists.put(site, items(word));
+            assert_eq!(lists.get(site).unwrap().has_blocked_word("casino"), is_blocked);
+        }
+    }
 
     #[test]
     fn a_list_is_kept_while_a_socket_holds_it() {
-        let known = CacheEntry { list: Arc::new(()), unused: AtomicU32::new(0), holds: Arc::default() };
+        let known = CacheEntry { list: Arc::new(()), digest: 0, unused: AtomicU32::new(0), holds: Arc::default() };
         let reads = |count: u32| (0..count).filter(|_| known.is_needed()).count();
         let hold = Hold(known.holds.clone());
         assert_eq!(reads(1_000), 1_000);
