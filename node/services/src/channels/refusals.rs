@@ -78,7 +78,7 @@ pub fn recent(statuses: &Statuses, account: &str) -> Option<ChannelRefusals> {
 }
 
 pub(super) fn counter(kind: &'static str) -> metrics::Counter {
-    metrics::counter!("chat_channel_callbacks_refused_total", "kind" => kind)
+    metrics::counter!("chat_channel_callbacks_refused_total", &[("kind", kind)])
 }
 
 fn counts<'a>(statuses: &'a Statuses, prefix: &str) -> Vec<(&'a str, ChannelRefusals)> {

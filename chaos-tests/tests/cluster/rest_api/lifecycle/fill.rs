@@ -178,9 +178,9 @@ impl Filled {
         let sent =
             self.shop.request(&self.shop.owner.token, "POST", &visitor.path("/transcript/mail"), json!({})).await?;
         ensure!(sent.status == 204, "{}", sent.text());
-        let search = "/v1/customers?q=zqrecipientx";
+        let denied = "/v1/keys/reports?q=zqrecipientx";
         let key = create_key(&self.address(), &self.shop.owner.token, "reports", &["reports:read"]).await?;
-        ensure!(call_any(&self.shop.cluster, &key, "GET", search, None).await?.status == 403);
+        ensure!(call_any(&self.shop.cluster, &key, "DELETE", denied, None).await?.status == 403);
         let has_both =
             |log: &Value| ["to z***@example.org", "key:reports"].iter().all(|part| log.to_string().contains(part));
         self.shop.wait_for("/v1/audit?limit=1000", has_both).await?;
