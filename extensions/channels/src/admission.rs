@@ -114,7 +114,7 @@ pub(crate) async fn remember(host: &impl Host, session: SessionId, device: &str,
 }
 
 /// Splits a text into parts that each fit into one message.
-fn parts(mut rest: &str) -> Vec<&str> {
+pub(crate) fn parts(mut rest: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     while !rest.is_empty() {
         let (part, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));

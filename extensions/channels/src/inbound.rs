@@ -2,7 +2,7 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
+use crate::admission::{Written, add_note, admit, leave_out, parts, remember, visitor_of};
 pub use crate::event::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 use crate::held::{hold, keep_holding};
 use crate::recall::recall;
@@ -11,7 +11,7 @@ use crate::{Account, Client, Failure, LeftOut, Reason, Reference};
 use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
 use host::{Error, Host};
-use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
+use proto::client::limits::FACT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::bot::HandoffReason;
@@ -26,6 +26,8 @@ use std::time::Duration;
 const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of files that are stored per message.
 pub(crate) const FILES_MAX: usize = 10;
+/// The first version that numbers the parts of a visitor's long text, so that a recall can find them.
+const NUMBERED_PARTS_SINCE: u16 = 5;
 
 /// The result of storing an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -353,13 +355,20 @@ async fn send_text(
     session: SessionId,
     (from, device): (Party, &str),
     id: &str,
-    mut rest: &str,
+    text: &str,
 ) -> Result<bool, Error> {
-    let (mut cid, mut is_new) = (derive_cid(id), false);
-    while !rest.is_empty() {
-        let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
-        is_new |= send(host, session, (from, device, cid), text.to_owned(), Vec::new()).await?;
-        (cid, rest) = (derive_cid(&format!("{id}\nrest {}", after.len())), after);
+    let is_numbered = from == Party::Visitor && host.version() >= NUMBERED_PARTS_SINCE;
+    let (mut rest, mut is_new) = (text.len(), false);
+    for (number, part) in parts(text).into_iter().enumerate() {
+        let mut cid = if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nrest {rest}")) };
+        if number > 0 && is_numbered && host.find_message(session, &cid).await?.earlier.is_none() {
+            cid = text_cid(id, number);
+            if host.find_message(session, &cid).await?.is_erased {
+                break;
+            }
+        }
+        is_new |= send(host, session, (from, device, cid), part.to_owned(), Vec::new()).await?;
+        rest -= part.len();
     }
     Ok(is_new)
 }
@@ -400,6 +409,11 @@ pub(crate) fn derive_cid(key: &str) -> String {
 /// The cid of a message's text or file. The first of them has the number 0.
 pub(crate) fn part_cid(id: &str, number: usize) -> String {
     if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nfile {number}")) }
+}
+
+/// The cid of a later part of a long text. The second part has the number 1.
+pub(crate) fn text_cid(id: &str, number: usize) -> String {
+    derive_cid(&format!("{id}\ntext {number}"))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::testing::{Fixture, ready};
+use proto::client::limits::TEXT_BYTES_MAX;
 use std::sync::Arc;
 
 fn fixture() -> Fixture {
@@ -24,13 +25,12 @@ fn photo(text: &str) -> Content {
 }
 
 #[test]
-fn a_recall_covers_the_files_of_its_message() {
+fn a_recall_covers_the_files_and_the_whole_text_of_its_message() {
     let (fixture, recalled) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
     let session = visitor_of(&fixture.account, "u1").session;
-    for number in 0..2 {
-        let sender = (Party::Visitor, DEVICE, part_cid("m1", number));
-        ready(send(&fixture.host, session, sender, "part".into(), Vec::new())).unwrap();
-    }
+    deliver(&fixture, "m1", 0, Content::text("a".repeat(2 * TEXT_BYTES_MAX + 1))).unwrap();
+    let sender = (Party::Visitor, DEVICE, part_cid("m1", 1));
+    ready(send(&fixture.host, session, sender, "file".into(), Vec::new())).unwrap();
     let seen = recalled.clone();
     fixture.host.state().responder = Some(Box::new(move |call| {
         if let ShardCall::Propose(Command::Channel { change, .. }) = call
@@ -41,7 +41,7 @@ fn a_recall_covers_the_files_of_its_message() {
         None
     }));
     assert_eq!(deliver(&fixture, "r1", 1, Content::Recall { target: "m1".into() }), Ok(Outcome::Applied));
-    assert_eq!(*recalled.lock(), [part_cid("m1", 1), part_cid("m1", 0)]);
+    assert_eq!(*recalled.lock(), [part_cid("m1", 1), text_cid("m1", 1), text_cid("m1", 2), part_cid("m1", 0)]);
 }
 
 /// The device, the text and the number of files of each stored message.
@@ -136,10 +136,15 @@ fn edit_received_before_original_replaces_it() {
 }
 
 #[test]
-fn a_long_text_becomes_several_messages() {
-    let fixture = fixture();
-    deliver(&fixture, "m1", 0, Content::text("好".repeat(TEXT_BYTES_MAX))).unwrap();
-    assert_eq!(messages(&fixture).len(), 4);
+fn a_long_text_becomes_several_messages_once_even_across_an_upgrade() {
+    for versions in [[4, 4], [4, 5], [5, 5]] {
+        let fixture = fixture();
+        for version in versions {
+            fixture.host.state().version = Some(version);
+            deliver(&fixture, "m1", 0, Content::text("好".repeat(TEXT_BYTES_MAX))).unwrap();
+            assert_eq!(messages(&fixture).len(), 4, "{versions:?}");
+        }
+    }
 }
 
 #[test]

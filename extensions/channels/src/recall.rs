@@ -1,10 +1,10 @@
-//! Applies a sender's recall to a message and its files.
+//! Applies a sender's recall to a message, with its files and all parts of its text.
 //! Invariant: a message that is held, queued or still at the platform is never stored after its recall. A recall
 //! creates no customer, so it cannot bring back one who was erased.
 
 use crate::Account;
 use crate::admission::{remember, unless_final, visitor_of};
-use crate::inbound::{FILES_MAX, change, derive_cid, part_cid, propose};
+use crate::inbound::{FILES_MAX, change, derive_cid, part_cid, propose, text_cid};
 use chat::admission::DEVICE_QUEUED;
 use host::{Error, Host, Visitor};
 use proto::ids::SessionId;
@@ -43,6 +43,17 @@ pub(crate) async fn recall(
             let file = ChannelChange::Amend { target, cid: part_cid(id, number), text: None };
             unless_final(change(host, account, session, file).await)?;
         }
+    }
+    for number in 1.. {
+        // Canceling the first missing part stops a delivery that has not stored the whole text yet.
+        let target = text_cid(target, number);
+        cancel(host, account, session, &target).await?;
+        remember(host, session, DEVICE, &target).await?;
+        if host.find_message(session, &target).await?.earlier.is_none() {
+            break;
+        }
+        let part = ChannelChange::Amend { target, cid: text_cid(id, number), text: None };
+        unless_final(change(host, account, session, part).await)?;
     }
     let amend = ChannelChange::Amend { target: first, cid: derive_cid(id), text: None };
     match change(host, account, session, amend).await {

@@ -22,6 +22,8 @@ pub type Filter = fn(&str) -> Result<String, Error>;
 #[derive(Default)]
 pub struct FakeState {
     pub now_ms: u64,
+    /// `None`: the newest format version.
+    pub version: Option<u16>,
     /// By default, messages and actions are appended once for each `cid`, and every other call returns `Done`.
     pub responder: Option<Responder>,
     pub moderation_error: Option<Error>,
@@ -123,6 +125,10 @@ impl Host for FakeHost {
 
     fn now_ms(&self) -> u64 {
         self.state().now_ms
+    }
+
+    fn version(&self) -> u16 {
+        self.state().version.unwrap_or(proto::version::VERSION_MAX)
     }
 
     fn takeover(&self, _: SessionId) -> crate::Takeover {

@@ -119,6 +119,9 @@ pub trait Host: Send + Sync {
     /// The node's time, in milliseconds since 1970.
     fn now_ms(&self) -> u64;
 
+    /// The cluster's format version.
+    fn version(&self) -> u16;
+
     /// Check this before storing a message that a platform or a mailbox has kept.
     fn takeover(&self, session: SessionId) -> Takeover;
 }

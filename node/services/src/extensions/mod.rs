@@ -103,6 +103,10 @@ impl Host for NodeHost {
         cluster::shard::now_ms()
     }
 
+    fn version(&self) -> u16 {
+        self.0.cluster.version()
+    }
+
     fn takeover(&self, session: SessionId) -> host::Takeover {
         let known = self.0.cluster.with_meta(|state| host::Takeover {
             at_ms: state.takeover_ms(),

@@ -157,6 +157,18 @@ async fn message_that_arrives_after_its_recall_is_not_stored() -> anyhow::Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recall_removes_every_part_of_a_long_text() -> anyhow::Result<()> {
+    let inbox = Inbox::start(1).await?;
+    let user = inbox.user(Kind::Api, 1);
+    let parts = |events: &[Value]| events.iter().filter(|event| event.to_string().contains("secret")).count();
+    user.write(1, &"secret.".repeat(5_000)).await?;
+    user.wait_for_events(|events| parts(events) == 3).await?;
+    let recall = json!({ "type": "recall", "id": "r1", "of": "1000001", "user": { "id": "1" } });
+    user.mock.sign(&recall.to_string(), now_s()?)?.deliver(&inbox.nodes, 0).await?;
+    user.wait_for_events(|events| !events.is_empty() && parts(events) == 0).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn left_out_message_expires_with_the_retention() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8", "--retention-day-s", "1"]).await?;
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
