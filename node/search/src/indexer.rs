@@ -2,6 +2,7 @@
 //! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
 //! The events of a session are indexed in order, so its newest indexed text shows where to continue.
 
+mod commits;
 mod erasures;
 
 use super::changes::{push_changes, unreadable};
@@ -96,11 +97,13 @@ impl ReplicaIndexer {
         self.searchable.clone()
     }
 
-    /// Whether the index is open and no purge is due, so that an overloaded node may skip its turn.
+    /// Whether the index is open, no search waits for it and no purge is due, so that an overloaded node may skip its
+    /// turn.
     pub fn can_wait(&self, now: Instant) -> bool {
-        self.open.as_ref().is_some_and(|open| {
-            !open.is_purge_due(now, self.purge_after) && !open.is_erasure_check_due(now, self.purge_after)
-        })
+        !self.searchable.is_commit_requested()
+            && self.open.as_ref().is_some_and(|open| {
+                !open.is_purge_due(now, self.purge_after) && !open.is_erasure_check_due(now, self.purge_after)
+            })
     }
 
     /// Whether [`ReplicaIndexer::turn`] would do nothing. It reads no file, so async tasks may call it.
@@ -149,6 +152,7 @@ impl ReplicaIndexer {
             self.searchable.known.store(0, Ordering::Release);
         }
         self.searchable.is_built.store(false, Ordering::Release);
+        self.searchable.set_deferred(false);
     }
 
     fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {
@@ -175,9 +179,16 @@ impl ReplicaIndexer {
             }
         };
         open.check_erasures(&self.shard, now, self.purge_after)?;
-        let turn = open.turn(&self.shard, now, self.purge_after);
+        // An index counts as built only once searches find nearly everything, so it defers nothing until then.
+        let may_defer = self.searchable.is_built.load(Ordering::Acquire) && !self.searchable.is_commit_requested();
+        let turn = open.turn(&self.shard, now, self.purge_after, may_defer);
+        if open.is_deferred && matches!(turn, Err(IndexError::ArchiveUnavailable)) {
+            // No turn reaches its commit until the archive is back.
+            open.commit_changes(now)?;
+        }
         self.searchable.head.store(open.head, Ordering::Release);
         self.searchable.known.store(open.known(), Ordering::Release);
+        self.searchable.set_deferred(open.is_deferred);
         turn
     }
 }
@@ -197,6 +208,8 @@ struct OpenIndex {
     events: u64,
     /// Some of these events changed the index.
     is_changed: bool,
+    /// The commit of these changes is due, and waits for a search.
+    is_deferred: bool,
     committed_at: Instant,
     changed_at: Instant,
     /// Since when segments contain deleted documents.
@@ -240,6 +253,7 @@ impl OpenIndex {
             head: ends.head,
             events: 0,
             is_changed: false,
+            is_deferred: false,
             committed_at: now,
             changed_at: now,
             has_deletions_since,
@@ -266,7 +280,13 @@ impl OpenIndex {
         has_all && self.has_caught_up && self.writer.is_none() && self.has_deletions_since.is_none()
     }
 
-    fn turn(&mut self, shard: &Shard, now: Instant, purge_after: Duration) -> Result<Turn, IndexError> {
+    fn turn(
+        &mut self,
+        shard: &Shard,
+        now: Instant,
+        purge_after: Duration,
+        may_defer: bool,
+    ) -> Result<Turn, IndexError> {
         let (length, slice) = self.worker.pace.turn();
         let is_behind = loop {
             let is_behind = self.step(shard, slice)?;
@@ -281,13 +301,13 @@ impl OpenIndex {
         if !self.is_changed {
             self.found = self.progress;
         }
-        let is_due = now.duration_since(self.committed_at) >= self.worker.pace.commit_interval();
         // People may search as soon as the node is up, so an index that has just caught up is committed at once.
         let just_caught_up = !is_behind && !self.has_caught_up;
         self.has_caught_up |= just_caught_up;
-        if self.is_changed && (is_due || just_caught_up) || self.events >= COMMIT_EVENTS_MAX {
+        if self.is_changed && just_caught_up || self.events >= COMMIT_EVENTS_MAX {
             self.commit(now)?;
         }
+        self.commit_if_due(now, purge_after, may_defer)?;
         if just_caught_up && std::mem::take(&mut self.is_far_behind) {
             tracing::info!(shard = %shard.id, "the search index has caught up");
         }
@@ -297,38 +317,6 @@ impl OpenIndex {
             self.worker.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
         }
         Ok(if is_behind { Turn::Busy } else { Turn::Idle })
-    }
-
-    fn commit(&mut self, now: Instant) -> Result<(), IndexError> {
-        let progress = self.progress;
-        self.with_writer(move |writer| writer.commit(progress))?;
-        self.index.reload()?;
-        (self.found, self.events, self.is_changed, self.committed_at) = (progress, 0, false, now);
-        if self.has_deletions_since.is_none() && self.index.has_deletions() {
-            self.has_deletions_since = Some(now);
-        }
-        Ok(())
-    }
-
-    fn is_purge_due(&self, now: Instant, after: Duration) -> bool {
-        self.has_deletions_since.is_some_and(|since| now.duration_since(since) >= after)
-    }
-
-    /// Removes recalled and erased texts from the files, too.
-    fn purge(&mut self, now: Instant, after: Duration) -> Result<(), IndexError> {
-        if !self.is_purge_due(now, after) {
-            return Ok(());
-        }
-        let segments = self.index.segments_to_purge()?;
-        let failed = self.with_writer(move |writer| Ok(writer.purge(&segments).err()))?;
-        if let Some(error) = failed {
-            // One of the segments is being merged, which also removes the deleted documents.
-            tracing::info!(%error, "postponed purging deleted documents from a search index");
-        }
-        self.index.reload()?;
-        self.changed_at = now;
-        self.has_deletions_since = (!self.index.segments_to_purge()?.is_empty()).then_some(now);
-        Ok(())
     }
 
     /// Hands the collected changes to the writer.

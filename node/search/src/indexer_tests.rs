@@ -1,5 +1,7 @@
 //! Tests of an indexer that follows a running replica.
 
+mod deferred_commits;
+
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};
 use crate::background_thread::BackgroundThread;

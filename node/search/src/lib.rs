@@ -1,6 +1,6 @@
 //! Full-text search over messages and notes: each replica has an index that is fed from its applied state.
-//! Invariant: nothing waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts that
-//! the shard still has are shown.
+//! Invariant: no message waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts
+//! that the shard still has are shown.
 
 mod answer;
 mod background_thread;
@@ -43,7 +43,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use throttle::{CHECK_INTERVAL, Throttle};
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 
 /// Searches that run on one node at the same time. Each takes a thread.
 const SEARCHES_MAX: usize = 4;
@@ -65,13 +65,15 @@ pub struct Indexes {
     dir: Option<PathBuf>,
     open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<SearchableIndex>)>>,
     permits: Semaphore,
+    /// Wakes the indexing task when a search waits for a commit.
+    wake: Notify,
 }
 
 impl Indexes {
     /// If `data_dir` is `None`, the node has no indexes and refuses searches.
     pub fn new(data_dir: Option<PathBuf>) -> Arc<Indexes> {
         let dir = data_dir.map(|dir| dir.join("search"));
-        Arc::new(Indexes { dir, open: RwLock::default(), permits: Semaphore::new(SEARCHES_MAX) })
+        Arc::new(Indexes { dir, open: RwLock::default(), permits: Semaphore::new(SEARCHES_MAX), wake: Notify::new() })
     }
 
     /// Whether the index of a replica is far behind, and has not caught up since the replica got its data or the index
@@ -91,7 +93,11 @@ impl Indexes {
     /// Searches in a shard that this node leads.
     pub async fn search(&self, shard: &Arc<Shard>, request: &SearchRequest) -> ShardReply {
         let started = Instant::now();
-        let answer = answer::answer(shard, self.of(shard), &self.permits, request).await;
+        let searchable = self.of(shard);
+        if let Some(searchable) = searchable.as_ref().filter(|_| shard.serving().is_some()) {
+            searchable.refresh(&self.wake).await;
+        }
+        let answer = answer::answer(shard, searchable, &self.permits, request).await;
         metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
         answer
     }
@@ -109,7 +115,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
     let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now(), cores));
     loop {
         if !is_busy {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            let _ = tokio::time::timeout(CHECK_INTERVAL, indexes.wake.notified()).await;
         }
         is_busy = false;
         let Some(handle) = handle.upgrade() else { return };

@@ -79,12 +79,11 @@ impl Throttle {
         backoff.min(BACKOFF_MAX)
     }
 
-    /// The interval between the commits of one index, and thus the delay until a message is searchable. Even a small
-    /// commit writes a segment's files and reopens all segments.
+    /// The shortest interval between the commits of one index, and thus the delay until a message is searchable.
     pub fn commit_interval(&self) -> Duration {
         Duration::from_secs(match self.load() {
-            Load::Quiet => 1,
-            Load::Busy | Load::Shedding => 2,
+            Load::Quiet | Load::Busy => 1,
+            Load::Shedding => 2,
             Load::Saturated => 20,
         })
     }

@@ -58,9 +58,4 @@ impl OpenIndex {
         self.commit_changes(now)?;
         self.purge(now, Duration::ZERO)
     }
-
-    fn commit_changes(&mut self, now: Instant) -> Result<(), IndexError> {
-        self.write()?;
-        if self.is_changed { self.commit(now) } else { Ok(()) }
-    }
 }
