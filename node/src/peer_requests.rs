@@ -50,12 +50,11 @@ use node_sockets::site::disk_guard::DiskFullRequest;
 use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
 use node_sockets::sla::departures::{self, PresentSessionsRequest};
 use proto::ids::{SessionId, ShardId};
-use serde_json::Value;
 use std::sync::Arc;
 
 /// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
 pub async fn answer(local: &LocalNode, allow_drills: bool, request: &[u8]) -> Vec<u8> {
-    serde_json::to_vec(&handle(local, allow_drills, request).await).expect("a response is plain data")
+    handle(local, allow_drills, request).await.unwrap_or_else(encode_problem)
 }
 
 /// Defines `handle`, which selects a handler by the request's name. The first line names the handlers' variables.
@@ -65,7 +64,7 @@ macro_rules! handlers {
         $local:ident, $node:ident, $hub:ident, $activity:ident, $allow_drills:ident;
         $($request:ident => |$argument:pat_param| $response:expr,)*
     ) => {
-        async fn handle($local: &LocalNode, $allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
+        async fn handle($local: &LocalNode, $allow_drills: bool, request: &[u8]) -> Result<Vec<u8>, Problem> {
             let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
             let ($node, $hub, $activity) = (&$local.node.upgrade().ok_or_else(stopping)?, &$local.hub, &$local.activity);
             match name {
@@ -148,8 +147,12 @@ handlers! {
     AgentActivityRequest => |request| Ok(notices::local_activity(hub, request.agent)),
 }
 
-fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Result<Value, Problem> {
-    serde_json::to_value(response?).map_err(|_| Problem::fault("failed to encode the response"))
+fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Result<Vec<u8>, Problem> {
+    serde_json::to_vec(&Ok::<_, ()>(response?)).map_err(|_| Problem::fault("failed to encode the response"))
+}
+
+fn encode_problem(problem: Problem) -> Vec<u8> {
+    serde_json::to_vec(&Err::<(), _>(problem)).expect("a problem is plain data")
 }
 
 fn unsupported() -> Problem {
@@ -206,6 +209,17 @@ mod tests {
         ] {
             assert_eq!(reencode(released.as_bytes()).as_deref(), Some(released.as_bytes()), "{released}");
         }
+    }
+
+    #[test]
+    fn response_encodings_match_the_released_bytes() {
+        assert_eq!(encode_response::<ClockRequest>(Ok(7)).unwrap(), br#"{"Ok":7}"#);
+        assert_eq!(encode_response::<EnableNoticesRequest>(Ok(())).unwrap(), br#"{"Ok":null}"#);
+        assert_eq!(encode_response::<FileBytesRequest>(Ok(vec![(ShardId(1), 2)])).unwrap(), br#"{"Ok":[["g1",2]]}"#);
+        assert_eq!(
+            encode_problem(Problem::not_found("gone")),
+            br#"{"Err":{"type":"about:blank","title":"Not Found","status":404,"detail":"gone"}}"#
+        );
     }
 
     #[test]

@@ -45,13 +45,11 @@ async fn send(client: &ClusterClient, to: NodeId, request: Vec<u8>, timeout: Dur
 }
 
 fn decode_response<T: DeserializeOwned>(from: NodeId, bytes: &[u8]) -> Result<T, Problem> {
-    let undecodable = |_| {
+    serde_json::from_slice::<Result<T, Problem>>(bytes).map_err(|_| {
         Problem::unavailable(format!(
             "the response from {from} could not be decoded: it may be running a different version"
         ))
-    };
-    let response: Result<serde_json::Value, Problem> = serde_json::from_slice(bytes).map_err(undecodable)?;
-    serde_json::from_value(response?).map_err(undecodable)
+    })?
 }
 
 /// Sends a request to all nodes at the same time. Nodes that do not respond are left out.
@@ -130,4 +128,17 @@ fn reachable_members(cluster: &ClusterNode) -> Vec<NodeId> {
 pub fn leader_of(client: &ClusterClient, shard: ShardId) -> Result<NodeId, Problem> {
     let leader = client.cluster.leader_of(shard);
     leader.ok_or_else(|| Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn response_is_a_value_a_problem_or_undecodable() {
+        let decode = |text: &str| decode_response::<u64>(NodeId(2), text.as_bytes()).map_err(|problem| problem.status);
+        assert_eq!(decode(r#"{"Ok":7}"#), Ok(7));
+        assert_eq!(decode(r#"{"Err":{"type":"about:blank","title":"Not Found","status":404,"detail":""}}"#), Err(404));
+        assert_eq!(decode(r#"{"Ok":"seven"}"#), Err(503));
+    }
 }
