@@ -2,6 +2,7 @@
 
 pub(crate) mod counts;
 pub(crate) mod end_to_end;
+mod event_writer;
 pub mod events;
 pub(crate) mod inbox;
 pub(crate) mod reads;

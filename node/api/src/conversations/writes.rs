@@ -1,32 +1,29 @@
 //! The routes with which agents and integrations write to conversations. The rules in `chat` decide what is allowed.
 //! Invariant: a write with an `Idempotency-Key` is applied once, even if its response was lost.
 
-use super::send_body::NoteBody;
+use super::event_writer::EventWriter;
+pub use super::event_writer::SentView;
 pub use super::send_body::{SendBody, WriteKind};
-use crate::content::labels;
 use crate::names::Named;
 use actix_web::HttpRequest;
-use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
-use node_base::shedding::message_size;
-use node_base::util::secrets::{self, mint_plain_token};
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
+use node_sockets::calls::ask::leader_of;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, closed, of, own};
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, closed, known, of, own};
 use node_sockets::calls::shards::{call_session, done};
 use proto::ids::{AgentId, SessionId, TeamId};
-use proto::log::command::{AgentRole, Command, Party};
+use proto::log::command::{AgentRole, Command, Party, Target};
 use proto::model::action::Act;
-use proto::model::end_to_end::END_TO_END_SINCE;
 use proto::peer::{ShardCall, ShardReply};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
@@ -37,28 +34,12 @@ const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The version that lets agents open a visitor's first conversation.
 const AGENT_OPENS_FIRST_SINCE: u16 = 3;
 
-/// The device name for messages sent through this API.
-const DEVICE: &str = "rest";
-
-/// The position of the new event in its session.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct SentView {
-    pub seq: u64,
-    /// When it was stored, in milliseconds since 1970.
-    pub ts: u64,
-    /// Whether this request is a duplicate of one that was already stored.
-    pub dup: bool,
-    /// The stored text, if a message filter changed it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub text: Option<String>,
-}
-
 /// Performs a caller's writes in one session with one idempotency key. Each write (a `part`) is applied once, however
 /// often the request is retried.
 pub struct SessionWriter<'a> {
     app: &'a Data<App>,
     caller: &'a Caller,
-    key: String,
+    events: EventWriter<'a>,
     pub view: SessionView,
     /// The newest event that was written with this key. A retry gets the same value.
     last_written: Option<u64>,
@@ -78,14 +59,12 @@ impl<'a> SessionWriter<'a> {
         session: &str,
         request: &HttpRequest,
     ) -> Result<SessionWriter<'a>, Problem> {
-        let key = idempotency::key_of(request.headers())?.map(str::to_owned);
-        let generate = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
-        let key = key.map_or_else(|| generate().map(|token| token.expose().to_owned()), Ok)?;
+        let events = EventWriter::new(app, caller, request)?;
         let view = own(app, caller.site, session).await?;
         Ok(SessionWriter {
             app,
             caller,
-            key,
+            events,
             view,
             last_written: None,
             expected_assignee: None,
@@ -110,73 +89,12 @@ impl<'a> SessionWriter<'a> {
         self.last_written.unwrap_or(self.view.head)
     }
 
-    /// The message ID that identifies a part when the request is retried.
-    fn cid(&self, part: &str) -> String {
-        hex::encode(secrets::hash_token(&format!("{part}\n{}\n{}", hex::encode(self.caller.hash), self.key)))
-    }
-
     /// Sends a message or another act on the caller's behalf.
     /// # Errors
     /// The conversation's rules do not allow the write.
     pub async fn write_event(&mut self, part: &str, kind: WriteKind) -> Result<SentView, Problem> {
-        self.write_as(self.caller.party(), part, kind).await
-    }
-
-    /// Reopens or wakes a conversation. A supervisor wakes a colleague's conversation on behalf of the site.
-    async fn reopen(&mut self, part: &str, conversation: u64) -> Result<SentView, Problem> {
-        let reopen = || WriteKind::Act(Act::Reopen { conversation });
-        let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
-        // The shard stores its refusal, so a retry takes the same path even if the conversation has changed since.
-        match self.write_event(part, reopen()).await {
-            Err(problem) if problem.status == 403 && can_manage_all => {
-                self.write_as(Party::System, part, reopen()).await
-            }
-            sent => sent,
-        }
-    }
-
-    /// Duplicates are detected per sender, so `from` must be the same when the request is retried.
-    async fn write_as(&mut self, from: Party, part: &str, kind: WriteKind) -> Result<SentView, Problem> {
-        let (n, session, cid) = (0, self.view.session, self.cid(part).into());
-        let device = match &self.caller.who {
-            Who::Agent { .. } => DEVICE.into(),
-            // Each API key has its own device.
-            Who::Key { .. } => format!("{DEVICE}:{}", hex::encode(&self.caller.hash[..8])).into(),
-        };
-        let command = match kind {
-            WriteKind::Act(Act::Label { label, on }) => {
-                let label = labels::canonical_label(self.app, self.caller.site, label).await;
-                let (site, act) = (Some(self.caller.site), Act::Label { label, on });
-                Command::Act { session, site, from, device, n, cid, act }
-            }
-            WriteKind::Text { text, reply_to, attachments } => {
-                Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
-            }
-            WriteKind::Encrypted(_) if self.app.cluster.version() < END_TO_END_SINCE => {
-                return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-            }
-            WriteKind::Encrypted(content) => {
-                Command::SendEncrypted { session, site: self.caller.site, from, device, n, cid, content }
-            }
-            WriteKind::NoteWithFiles(NoteBody { text, attachments, mentions }) => {
-                let site = self.caller.site;
-                Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments }
-            }
-            WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
-        };
-        let (command, is_too_large) = message_size::limit(command);
-        let explain = |problem: Problem| match problem.status {
-            422 if is_too_large => Problem::new(StatusCode::PAYLOAD_TOO_LARGE, message_size::error_text()),
-            _ => problem,
-        };
-        let sent = match call_session(self.app, session, ShardCall::Propose(command)).await.map_err(explain)? {
-            ShardReply::Sent { seq, ts_ms, dup } => SentView { seq, ts: ts_ms, dup, text: None },
-            ShardReply::Rewritten { seq, ts_ms, dup, text } => SentView { seq, ts: ts_ms, dup, text: Some(text) },
-            _ => return Err(node_sockets::calls::meta::unexpected()),
-        };
+        let sent = self.events.write(self.view.session, part, kind).await?;
         self.last_written = self.last_written.max(Some(sent.seq));
-        // The leader does not push the event to the node that sent it, so this node notifies its own sockets.
-        self.app.hub.deliver_up_to(session, sent.seq);
         Ok(sent)
     }
 
@@ -298,14 +216,28 @@ pub async fn send(
     {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
-    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let events = EventWriter::new(&app, &caller, &request)?;
+    let session = known(&path.session)?;
+    // Without a key, a write with an unknown outcome cannot be retried safely, so the read also tests the leader.
+    let has_key = idempotency::key_of(request.headers())?.is_some();
+    if !(has_key && is_known_assignee(&app, &caller, session)) {
+        own(&app, caller.site, &path.session).await?;
+    }
     // A different text with the same key is a different message.
     let part = format!("say {}", kind.name());
     let sent = match kind {
-        WriteKind::Act(Act::Reopen { conversation }) => writer.reopen(&part, conversation).await,
-        kind => writer.write_event(&part, kind).await,
+        WriteKind::Act(Act::Reopen { conversation }) => events.reopen(session, &part, conversation).await,
+        kind => events.write(session, &part, kind).await,
     };
     sent.map(Json)
+}
+
+/// Whether this node knows the session's leader, and that the caller was assigned to the session. That proves without a
+/// read that it belongs to the caller's site. The shard still checks whether the caller may write.
+fn is_known_assignee(app: &App, caller: &Caller, session: SessionId) -> bool {
+    let Who::Agent { agent, .. } = caller.who else { return false };
+    app.hub.knows_assignment(session, agent)
+        && leader_of(app, app.cluster.router.shard_of(Target::Session(session))).is_ok()
 }
 
 #[derive(Debug, Deserialize, ToSchema)]

@@ -23,6 +23,7 @@ pub use hello::OriginCheck;
 pub use http_connection::{HttpConnections, ReceiveOutcome};
 pub use page_visit::{ViewedPage, VisitHistory};
 pub use requests::take;
+pub use sent::event_body;
 pub use socket::{Socket, Who, error_of};
 pub(crate) use watch::stop_watching;
 pub use way_in::WayIn;

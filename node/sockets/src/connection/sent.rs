@@ -52,17 +52,22 @@ impl Sent {
     /// whether an edit or a recall targets a note and is therefore private.
     pub fn body(&self) -> Option<EventBody> {
         let ShardCall::Propose(command) = self.call.as_ref() else { return None };
-        match command.clone() {
-            Command::Send { from, device, n, cid, text, reply_to, attachments, .. } if attachments.is_empty() => {
-                Some(EventBody::Message { from, device, n, cid, text, reply_to, attachments: Vec::new() })
-            }
-            Command::Act { act: Act::Label { .. } | Act::Edit { .. } | Act::Recall { .. }, .. } => None,
-            Command::Act { from, device, n, cid, act, .. } => Some(EventBody::Act { from, device, n, cid, act }),
-            Command::SendEncrypted { from, device, n, cid, content, .. } if content.attachments.is_empty() => {
-                let (envelope, attachments) = (content.envelope, Vec::new());
-                Some(EventBody::Encrypted(Box::new(EncryptedEvent { from, device, n, cid, envelope, attachments })))
-            }
-            _ => None,
+        event_body(command)
+    }
+}
+
+/// The event that a command creates if it is stored as sent. Returns `None` if only the leader knows it.
+pub fn event_body(command: &Command) -> Option<EventBody> {
+    match command.clone() {
+        Command::Send { from, device, n, cid, text, reply_to, attachments, .. } if attachments.is_empty() => {
+            Some(EventBody::Message { from, device, n, cid, text, reply_to, attachments: Vec::new() })
         }
+        Command::Act { act: Act::Label { .. } | Act::Edit { .. } | Act::Recall { .. }, .. } => None,
+        Command::Act { from, device, n, cid, act, .. } => Some(EventBody::Act { from, device, n, cid, act }),
+        Command::SendEncrypted { from, device, n, cid, content, .. } if content.attachments.is_empty() => {
+            let (envelope, attachments) = (content.envelope, Vec::new());
+            Some(EventBody::Encrypted(Box::new(EncryptedEvent { from, device, n, cid, envelope, attachments })))
+        }
+        _ => None,
     }
 }

@@ -20,7 +20,7 @@ use node_base::util::sparse_map::shrink_if_sparse;
 use parking_lot::{Mutex, RwLock};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame, TypingNotice};
 use proto::ids::{AgentId, NodeId, SessionId, ShardId};
-use proto::log::command::{Party, Target, TokenHash};
+use proto::log::command::{Event, Party, Target, TokenHash};
 use proto::peer::{Push, Pushes, ShardCall};
 use std::collections::{BTreeMap, HashMap};
 use std::ops::{Bound, Deref};
@@ -351,15 +351,27 @@ impl Hub {
         sockets.filter(|socket| socket.number != author.number).cloned().collect()
     }
 
+    /// Whether a socket of this node has learned from a leader that the agent has the session's conversation. The
+    /// assignment may have ended since.
+    pub fn knows_assignment(&self, session: SessionId, agent: AgentId) -> bool {
+        let knows = |socket: &Arc<Socket>| {
+            socket.with(|state| state.subscription(session).is_some_and(|sub| sub.agent == Some(agent)))
+        };
+        self.sockets_of(session).iter().any(knows)
+    }
+
+    /// Hands an event to the sockets that follow its session.
+    pub fn deliver(&self, session: SessionId, event: &Event) {
+        for socket in self.sockets_of(session) {
+            socket.deliver(session, event);
+        }
+    }
+
     /// Hands the pushes of a leader to the sockets that follow their session or agent.
     pub fn pushed(self: &Arc<Self>, _from: NodeId, pushes: Pushes) {
         for push in pushes.items {
             match push {
-                Push::Event { session, event } => {
-                    for socket in self.sockets_of(session) {
-                        socket.deliver(session, &event);
-                    }
-                }
+                Push::Event { session, event } => self.deliver(session, &event),
                 Push::Cursor { session, party, received, read } => {
                     for socket in self.sockets_of(session) {
                         socket.update_cursor(session, party, received, read);
