@@ -80,14 +80,52 @@ pub fn document() -> OpenApi {
 /// Built on first use.
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
 
-/// Registers the routes of the table and the OpenAPI document on the clients' listener.
-pub fn configure(config: &mut ServiceConfig) {
-    static TABLE: LazyLock<Vec<Route<Access>>> = LazyLock::new(table);
-    register::<SiteGuard, _>(config, &TABLE, |resource| {
+/// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
+/// regular expression match, so these come before all others. No other route may match them.
+const FREQUENT_PATHS: [&str; 5] =
+    ["/v1/inbox", "/v1/inbox/counts", "/v1/me/seat", "/v1/desk", "/v1/conversations/{session}/events"];
+
+type Table = Vec<Route<Access>>;
+
+/// The routes of the table that have one of the `FREQUENT_PATHS`, and the others.
+static TABLES: LazyLock<(Table, Table)> =
+    LazyLock::new(|| table().into_iter().partition(|route| FREQUENT_PATHS.contains(&route.path)));
+
+/// Registers the most requested routes of the table on the clients' listener.
+fn configure_frequent(config: &mut ServiceConfig) {
+    register_guarded(config, &TABLES.0);
+}
+
+/// Registers the other routes of the table and the OpenAPI document on the clients' listener.
+fn configure(config: &mut ServiceConfig) {
+    register_guarded(config, &TABLES.1);
+    let document = || async { HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str()) };
+    register_public(config, web::resource("/v1/openapi.json").get(document));
+}
+
+fn register_guarded(config: &mut ServiceConfig, routes: &'static [Route<Access>]) {
+    register::<SiteGuard, _>(config, routes, |resource| {
         let (json, payload, query, path) = limits();
         let resource = resource.app_data(json).app_data(payload).app_data(query).app_data(path);
         resource.wrap(from_fn(node_services::http::cors::allow_members))
     });
-    let document = || async { HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str()) };
-    register_public(config, web::resource("/v1/openapi.json").get(document));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use actix_web::dev::ResourceDef;
+
+    #[test]
+    fn frequent_paths_exist_and_overlap_no_other_route() {
+        let others: Vec<&str> =
+            TABLES.1.iter().map(|route| route.path).chain(open_routes().iter().map(|route| route.path)).collect();
+        for path in FREQUENT_PATHS {
+            assert!(TABLES.0.iter().any(|route| route.path == path), "{path}");
+            for other in &others {
+                let overlaps = ResourceDef::new(path).is_match(other) || ResourceDef::new(*other).is_match(path);
+                assert!(!overlaps, "{path} and {other}");
+            }
+        }
+    }
 }

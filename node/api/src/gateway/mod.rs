@@ -41,6 +41,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 pub fn routes(config: &mut ServiceConfig) {
     let json = web::JsonConfig::default().limit(HTTP_BODY_BYTES_MAX).error_handler(|error, _| json_error(&error));
     config.app_data(json).app_data(web::PayloadConfig::new(HTTP_BODY_BYTES_MAX));
+    crate::configure_frequent(config);
     for route in open_routes::visitor_routes() {
         // Pages of other origins may use these, if the site allows them.
         register_public(config, resource(&route).wrap(from_fn(node_services::http::cors::allow)));
