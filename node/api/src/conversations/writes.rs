@@ -14,7 +14,6 @@ use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
-use node_sockets::calls::ask::leader_of;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, closed, known, of, own};
@@ -236,8 +235,11 @@ pub async fn send(
 /// read that it belongs to the caller's site. The shard still checks whether the caller may write.
 fn is_known_assignee(app: &App, caller: &Caller, session: SessionId) -> bool {
     let Who::Agent { agent, .. } = caller.who else { return false };
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    // A shard that is down fails the read sooner than the write.
     app.hub.knows_assignment(session, agent)
-        && leader_of(app, app.cluster.router.shard_of(Target::Session(session))).is_ok()
+        && app.cluster.leader_of(shard).is_some()
+        && app.cluster.nodes_missing_for_quorum(shard).is_empty()
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
