@@ -21,6 +21,7 @@ mod inspect;
 mod keys;
 mod mem;
 mod mem_disk;
+mod origin;
 mod priority;
 mod raft_log;
 mod raft_log_open;
@@ -47,6 +48,7 @@ pub use engine::{BeforeStep, Durability, Engine, Family, NotCached, View, Visit}
 pub use error::StorageError;
 pub use inspect::{SalvagedReplica, StoppedNode};
 pub use mem::MemEngine;
+pub use origin::origin_of;
 pub use priority::{BACKGROUND_NICE, lower_thread_priority};
 pub use raft_log::{BODY_BYTES_MAX, LogOptions, LogState, Opened, RaftLog};
 pub use raft_log_open::RETIRED_TEXT;

@@ -315,6 +315,19 @@ impl RaftLog {
         });
     }
 
+    /// The `(index, term)` of the last entry that is known to be on the disk.
+    #[must_use]
+    pub fn durable_last(&self) -> Option<(u64, u64)> {
+        let inner = self.inner.lock();
+        // After a crash, the watermark stays behind the log until the next append.
+        let last = if self.written.load(Ordering::Acquire) >= inner.jobs {
+            inner.last
+        } else {
+            self.writer.watermarks().record(self.replica)?.last
+        };
+        last.map(|point| (point.index, point.term))
+    }
+
     /// Both ends of the log.
     #[must_use]
     pub fn state(&self) -> LogState {

@@ -26,7 +26,7 @@ const RECORD_LEN: usize = 45;
 const SLOT_LEN: usize = 16 << 10;
 /// Maximum number of replicas on a node. 7 is typical, and a slot has room for 363.
 pub(crate) const REPLICAS_MAX: usize = 256;
-const FILE_NAME: &str = "watermarks";
+pub(crate) const FILE_NAME: &str = "watermarks";
 
 /// The recorded state of one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

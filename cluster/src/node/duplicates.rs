@@ -3,7 +3,7 @@
 //!
 //! While a node has a link, it regularly stores a higher generation and then announces it. A process that starts with
 //! a lower generation than its peers have stored runs from a copy or a disk snapshot.
-//! A snapshot that is too recent for this check is handled by `raft::log_floor`.
+//! A snapshot that is too recent for this check is handled by `origin` and `raft::log_floor`.
 //! Invariant: the check ends before any replica starts. If no peer is reachable then, one later refuses the link, and
 //! the node stops. A refused directory stays refused, so that an automatic restart cannot take the original's place.
 

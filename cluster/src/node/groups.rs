@@ -88,7 +88,8 @@ impl ClusterNode {
             return Ok(());
         }
         let (timings, limits) = (self.timings.clone(), self.snapshot_limits.clone());
-        let config = GroupConfig { shard, replica, timings, limits, from_snapshot: self.from_snapshot };
+        let from_snapshot = self.from_snapshot || self.is_unverified_copy();
+        let config = GroupConfig { shard, replica, timings, limits, from_snapshot };
         let group = Group::start(config, log, core, self.transport.clone(), &self.tasks)
             .await
             .map_err(|error| StartError::Invalid(format!("{shard}: {error}")))?;

@@ -18,6 +18,7 @@ mod load;
 mod log_retention;
 mod members;
 mod meta_calls;
+mod origin;
 mod quiet;
 mod readiness;
 mod reconciler;
@@ -120,6 +121,8 @@ pub struct ClusterNode {
     pub(crate) backup_snapshots: backup_reads::BackupSnapshots,
     /// See [`NodeConfig::from_snapshot`].
     from_snapshot: bool,
+    /// See [`ClusterNode::is_unverified_copy`].
+    is_unverified_copy: AtomicBool,
     creating_meta: tokio::sync::Mutex<()>,
     snapshot_limits: Arc<SnapshotLimits>,
     /// See [`ClusterNode::overdue_erasure_ms`]. 0 if there is none.

@@ -41,6 +41,7 @@ impl ClusterNode {
             self.sync_peers().await;
             self.sync_replicas().await;
             self.has_caught_up();
+            self.adopt_copy().await;
             self.report_log_loss().await;
             self.report_address_and_zone(&address, &zone).await;
             let leads_meta = self.meta_group().is_some_and(|group| group.leadership().serving);

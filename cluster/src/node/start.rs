@@ -6,7 +6,7 @@ use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
 use super::versions::{read_version_marker, write_version_marker};
-use super::{ClusterNode, Identity, duplicates};
+use super::{ClusterNode, Identity, duplicates, origin};
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
@@ -351,6 +351,7 @@ fn assemble(
     let cluster = ClusterId(identity.cluster);
     let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
     let incarnations = duplicates::load_incarnations(&config.data_dir, identity.node)?;
+    let is_copy = origin::detect_copy(&config.data_dir)?;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
         let transport = Transport::new(
@@ -397,6 +398,7 @@ fn assemble(
             founded: AtomicBool::new(false),
             backup_snapshots: Default::default(),
             from_snapshot: config.from_snapshot,
+            is_unverified_copy: AtomicBool::new(is_copy),
             creating_meta: Default::default(),
             snapshot_limits: Arc::default(),
             holds: Default::default(),

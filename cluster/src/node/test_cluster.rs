@@ -62,13 +62,10 @@ impl TestCluster {
             founder.meta_propose(create, Duration::from_secs(30)).await;
             join = Some(Join { address: self.address(1), token });
         }
-        self.machines.push(Machine {
-            dir: tempfile::tempdir().unwrap(),
-            engine: MemEngine::new(),
-            listener: listen(),
-            join,
-            node: None,
-        });
+        let dir = tempfile::tempdir().unwrap();
+        // The marks are in memory, but a node recognizes a copy by their file.
+        std::fs::write(dir.path().join("watermarks"), "").unwrap();
+        self.machines.push(Machine { dir, engine: MemEngine::new(), listener: listen(), join, node: None });
         self.run(number).await.unwrap();
         number
     }
@@ -114,6 +111,13 @@ impl TestCluster {
         original.engine = original.engine.restart();
         self.machines.push(Machine { dir, engine, listener: listen(), join: None, node: None });
         self.machines.len()
+    }
+
+    /// Replaces the data directory of a stopped node with a copy of it.
+    pub fn replace_with_copy(&mut self, number: usize) {
+        self.copy_machine(number);
+        let copy = self.machines.pop().unwrap();
+        self.machines[number - 1].dir = copy.dir;
     }
 
     /// Gives a stopped node another address.

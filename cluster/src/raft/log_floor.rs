@@ -1,7 +1,8 @@
 //! Keeps a replica whose disk may come from a snapshot from acting on what it has forgotten.
 //!
 //! A recent snapshot looks like a crash, but can lack entries and votes that the replica had confirmed. The floor is a
-//! log position at or above all of those. Without `--from-snapshot`, it is zero from the start.
+//! log position at or above all of those. It is zero from the start, unless the node has `--from-snapshot` or
+//! has recognized its data directory as a copy.
 //! Invariant: a replica supports no candidate and no leader until it knows its floor, and none below it afterward.
 
 use super::Group;
@@ -59,6 +60,13 @@ impl LogFloor {
     }
 }
 
+impl Group {
+    /// Whether this replica knows its floor and has stored its log up to there, so that it has forgotten nothing.
+    pub(crate) fn has_reached_floor(&self) -> bool {
+        self.floor.admits_candidate(self.log.durable_last().map(|(index, term)| LogPoint { term, index }))
+    }
+}
+
 /// Asks the other voters where their logs end, until all have answered or a leader has provided the floor.
 pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
     let (me, floor) = (u64::from(group.replica.0), &group.floor);
@@ -90,7 +98,7 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
             return;
         }
         if silent != reported {
-            tracing::warn!(shard = %group.shard, nodes = ?silent, "--from-snapshot: the replica waits for other nodes");
+            tracing::warn!(shard = %group.shard, nodes = ?silent, "the replica may be from a snapshot, and waits for other nodes");
             reported = silent;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -144,6 +152,22 @@ mod tests {
         cluster.from_snapshot = true;
         cluster.run(3).await.unwrap();
         cluster.from_snapshot = false;
+        assert_no_leader_until_node_1_returns(&mut cluster, acknowledged).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_recent_copy_needs_no_flag_to_keep_acknowledged_entries() {
+        let (mut cluster, acknowledged) = with_node_3_rolled_back().await;
+        cluster.replace_with_copy(3);
+        // The precaution must outlast a restart.
+        cluster.run(3).await.unwrap();
+        cluster.stop(3).await;
+        cluster.run(3).await.unwrap();
+        assert_no_leader_until_node_1_returns(&mut cluster, acknowledged).await;
+        until("the copy is adopted", || (!cluster.node(3).is_unverified_copy()).then_some(())).await;
+    }
+
+    async fn assert_no_leader_until_node_1_returns(cluster: &mut TestCluster, acknowledged: u64) {
         cluster.run(2).await.unwrap();
         let timeouts = 3 * crate::config::RaftTimings::default().election_max;
         let elected = until("a leader", || cluster.leader(SHARD));

@@ -85,7 +85,7 @@ pub struct Config {
     /// Failure zone of this machine, e.g. its rack or data center. A shard's replicas are spread across zones.
     #[arg(long, env = "EVERDESK_ZONE", help_heading = "Cluster", default_value = "")]
     pub zone: String,
-    /// The data directory may come from a disk snapshot. Each replica then waits for the other replicas of its shard before it votes.
+    /// The data directory may come from a disk snapshot. Each replica then waits for the other replicas of its shard before it votes. A node does this by itself if it recognizes a copy, but it cannot recognize an in-place rollback or a clone without a new volume ID.
     #[arg(long, env = "EVERDESK_FROM_SNAPSHOT", help_heading = "Cluster")]
     pub from_snapshot: bool,
     /// Number of threads that serve clients. Default: one for every two cores.

@@ -877,6 +877,8 @@ export interface components {
         } | {
             about: "webhooks_behind";
             names: string[];
+        } | {
+            about: "copied_directory";
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -67,6 +67,12 @@ it('an outdated erasure list names its location', async () => {
   expect(shown[0]?.text).toMatch(/^No node updates the erasure list at \/backups,/)
 })
 
+it('a copied data directory names its node and the next step', async () => {
+  const causes: WarningCause[] = [{ node: 'n3', text: 'a', about: 'copied_directory' }]
+  const shown = warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('en'))
+  expect(shown[0]?.text).toMatch(/^n3 started from a copy.*Start all nodes that are down.*directory of n3/)
+})
+
 it('an overdue erasure names its node', async () => {
   const causes: WarningCause[] = [{ node: 'n2', text: 'a', about: 'erasure_overdue', age_ms: 7_200_000 }]
   const shown = warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('en'))

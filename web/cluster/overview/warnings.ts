@@ -75,6 +75,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':
       return t('warning.alert_targets', { names: joinWithAnd(t, cause.names) })
+    case 'copied_directory':
+      return t('warning.copied_directory', { node })
     case 'restored_copy':
       return t('warning.restored_copy')
     case 'foreign_archive':

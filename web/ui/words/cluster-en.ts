@@ -70,6 +70,8 @@ export const clusterEn = {
   'warning.erasure_overdue':
     'Data that was erased {time} ago is still on the disk of {node}. Check its free space and load, and that all nodes are up.',
   'warning.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
+  'warning.copied_directory':
+    '{node} started from a copy of its data directory, and votes only after it has caught up. Start all nodes that are down. If one is lost permanently, delete the file “origin” in the data directory of {node} and restart it. This can lose acknowledged messages if the copy is outdated.',
   'warning.restored_copy':
     'This cluster is a restored copy, which sends and polls nothing. To go live, run: everdesk backup promote',
   'warning.foreign_archive':

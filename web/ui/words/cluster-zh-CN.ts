@@ -53,6 +53,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.erasure_overdue':
     '{time}前删除的数据仍在 {node} 的磁盘上。请检查该节点的剩余空间和负载，并确认所有节点都在运行',
   'warning.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
+  'warning.copied_directory':
+    '{node} 从复制的数据目录启动，追上其他节点后才会参与投票。请启动所有已停止的节点。如果某个节点已永久丢失，请删除 {node} 数据目录中的 origin 文件并重启该节点；若复制的数据已过时，此操作可能丢失已确认的消息',
   'warning.restored_copy':
     '此集群是从备份恢复的副本，不会对外发送或拉取消息。如需上线，请运行：everdesk backup promote',
   'warning.foreign_archive':

@@ -125,7 +125,7 @@ pub fn assess(
     if !shards_electing.is_empty() {
         let have = has_or_have(shards_electing.len());
         summary.push(format!("{} {have} no leader right now.", listed(&shards_electing)));
-        // A node that was started with `--from-snapshot` does not vote until the others have answered.
+        // A node that was started from a copy or a snapshot does not vote until the others have answered.
         if shards_without_majority.is_empty() && !nodes_down.is_empty() {
             summary.push(format!("If that lasts, restart {}.", listed(&nodes_down)));
         }

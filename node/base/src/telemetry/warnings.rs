@@ -147,6 +147,8 @@ pub enum Warning {
         /// The first ten, as `SITE/NAME`.
         names: Vec<String>,
     },
+    /// The node started from a copy of its data directory, and has not caught up yet.
+    CopiedDirectory,
 }
 
 impl fmt::Display for Warning {
@@ -213,6 +215,7 @@ impl fmt::Display for Warning {
                 names.join(", ")
             ),
             Warning::RestoredCopy => out.write_str(RESTORED_COPY),
+            Warning::CopiedDirectory => out.write_str(COPIED_DIRECTORY),
             Warning::ForeignArchive => out.write_str(FOREIGN_ARCHIVE),
             Warning::MissingSecrets { count, names } => write_missing_secrets(out, *count, names),
             Warning::ReplicaCopy { shard, copy } => write!(out, "copying {shard}: {copy}"),
@@ -232,6 +235,7 @@ const WEBHOOKS_BEHIND: &str =
     "these webhooks or plug-ins are over 500,000 events behind, and skip events at 1,000,000, so fix or disable them";
 const RESTORED_COPY: &str =
     "This cluster is a restored copy, which sends and polls nothing: run `everdesk backup promote` to go live";
+const COPIED_DIRECTORY: &str = "the data directory is a copy, so the node votes only after it has caught up with the others: start all nodes that are down. If one is lost permanently, delete the file `origin` in this directory and restart the node, which can lose acknowledged messages if the copy is outdated";
 const FOREIGN_ARCHIVE: &str = "Erasure and retention do not delete the original cluster's archive objects: once it is stopped permanently, run `everdesk backup promote`";
 
 fn write_cut_link(out: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {

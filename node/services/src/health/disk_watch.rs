@@ -1,4 +1,4 @@
-//! Warns when log syncs on this node's disk are slow, when the disk is almost full, and when it keeps erased data too long.
+//! Warns when this node's disk is slow or almost full, keeps erased data too long, or holds an unverified copy.
 //! It also passes the free space and the copy rate to the cluster, which uses them to limit retained logs and
 //! snapshots.
 
@@ -33,6 +33,11 @@ pub async fn watch(weak: Weak<ClusterNode>) {
             node.overdue_erasure_ms().map(|age_ms| Warning::ErasureOverdue { age_ms }),
             |known| matches!(known, Warning::ErasureOverdue { .. }),
             "no erasure is overdue any longer",
+        );
+        warnings::update(
+            node.is_unverified_copy().then_some(Warning::CopiedDirectory),
+            |known| matches!(known, Warning::CopiedDirectory),
+            "the copied data directory has caught up",
         );
         let dir = node.data_dir().to_owned();
         let percent = number(&node, FREE_PERCENT_MIN);
