@@ -12,6 +12,8 @@ use std::path::Path;
 const BLOCK_EVENTS: usize = 16;
 /// The block size of the state family, in which rows are compressed.
 const BLOCK_BYTES: usize = 8 << 10;
+/// The size of a dictionary's sample, as in `storage/src/compression.rs`.
+const SAMPLE_FACTOR: i32 = 16;
 /// The zstd level for conversations that are compressed individually.
 const LEVEL: i32 = 9;
 
@@ -139,9 +141,9 @@ fn rocksdb_bytes(
     options.set_bottommost_compression_type(kind);
     if kind == DBCompressionType::Zstd {
         options.set_compression_options(-14, zstd_level, 0, dictionary);
-        options.set_zstd_max_train_bytes(100 * dictionary);
+        options.set_zstd_max_train_bytes(SAMPLE_FACTOR * dictionary);
         options.set_bottommost_compression_options(-14, zstd_level, 0, dictionary, true);
-        options.set_bottommost_zstd_max_train_bytes(100 * dictionary, true);
+        options.set_bottommost_zstd_max_train_bytes(SAMPLE_FACTOR * dictionary, true);
     }
     let mut table = BlockBasedOptions::default();
     table.set_block_size(block);

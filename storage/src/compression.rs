@@ -11,6 +11,9 @@ use rocksdb::{DBCompressionType, Options};
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
+/// A dictionary is trained on this many times its size. The training time grows with the sample, and every file pays it.
+const SAMPLE_FACTOR: i32 = 16;
+
 /// Above this write rate, in bytes of state per second, compactions use fast compression. It corresponds to about
 /// 30,000 messages per second.
 const FAST_ABOVE_BYTES_PER_S: u64 = 8 << 20;
@@ -32,9 +35,9 @@ impl Compression {
     /// no faster.
     const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };
 
-    /// Size of the rows on which the dictionary is trained, in bytes. A compaction holds them in memory.
+    /// Size of the rows on which the dictionary is trained, in bytes.
     fn sample_bytes(self) -> i32 {
-        100 * self.dictionary_bytes
+        SAMPLE_FACTOR * self.dictionary_bytes
     }
 
     pub(crate) fn set_in(self, options: &mut Options) {
