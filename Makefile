@@ -331,6 +331,11 @@ bench-heal: build ## add, restart and replace the nodes of a 6 GB shard under lo
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' heal $(ARGS)
 
+.PHONY: bench-erasure
+bench-erasure: setup-build ## measure the bytes and seconds that 1 and 1,000 erasures take on the disk (ARGS: GiB of rows, default 3)
+	@$(CARGO) build $(CARGO_FLAGS) --example erasure
+	@TMPDIR='$(CARGO_TARGET_DIR)' '$(CARGO_TARGET_DIR)/release/examples/erasure' $(ARGS)
+
 .PHONY: soak
 soak: build ## run mixed work for an hour while nodes are killed; fails if memory, tasks or open files keep growing
 	@$(SYNC_BINARIES)

@@ -33,7 +33,7 @@ impl Compression {
     /// Takes less than half the CPU. Its files are 17 to 28 % larger, until a later compaction rewrites them.
     /// Over a minute of full load it gave 15% more throughput and a p99 of 96 ms instead of 249 (one run each). LZ4 was
     /// no faster.
-    const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };
+    pub(crate) const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };
 
     /// Size of the rows on which the dictionary is trained, in bytes.
     fn sample_bytes(self) -> i32 {

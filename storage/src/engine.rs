@@ -162,6 +162,21 @@ pub trait Engine: View + 'static {
     fn scrub(&self, _state_prefixes: &[Vec<u8>], _before_step: BeforeStep<'_>) -> Result<(), StorageError> {
         Ok(())
     }
+
+    /// An estimate of the bytes on the disk that [`Engine::scrub`] would rewrite. The prefixes are sorted, and none
+    /// begins with another.
+    /// # Errors
+    /// `Io`.
+    fn scrub_bytes(&self, _state_prefixes: &[Vec<u8>]) -> Result<u64, StorageError> {
+        Ok(0)
+    }
+
+    /// While this is on, compactions take less time and write larger files.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn force_fast_compression(&self, _is_on: bool) -> Result<(), StorageError> {
+        Ok(())
+    }
 }
 
 /// Is called before each compaction of a scrub, with the free bytes that it needs on the disk. It may block to pause the

@@ -43,6 +43,8 @@ pub struct RocksEngine {
     cached: ReadOptions,
     options: RocksOptions,
     load: WriteLoad,
+    /// See [`Engine::force_fast_compression`].
+    is_fast_forced: Mutex<bool>,
     /// The current policy of each family.
     blobs: Mutex<[BlobPolicy; 3]>,
     /// The number of scrubs that are emptying the blob files.
@@ -101,6 +103,7 @@ impl RocksEngine {
             cached,
             options,
             load: WriteLoad::new(),
+            is_fast_forced: Mutex::new(false),
             blobs: Mutex::default(),
             blob_collectors: AtomicUsize::new(0),
             deleted: Mutex::default(),
@@ -278,8 +281,8 @@ impl Engine for RocksEngine {
     }
 
     fn adapt_to_load(&self, elapsed: Duration) -> Result<(), StorageError> {
-        if let Some(compression) = self.load.choose(elapsed, self.write_pressure() > 0.0) {
-            self.set_options(Family::State, &[compression.as_option()])?;
+        if self.load.choose(elapsed, self.write_pressure() > 0.0).is_some() {
+            self.update_compression()?;
             self.set_options(Family::Log, &log_buffers(&self.options, self.load.is_peak()))?;
         }
         self.update_blob_policies()
@@ -321,6 +324,15 @@ impl Engine for RocksEngine {
 
     fn scrub(&self, state_prefixes: &[Vec<u8>], before_step: BeforeStep<'_>) -> Result<(), StorageError> {
         self.scrub_files(state_prefixes, scrub::WHOLE_BYTES_MAX, before_step)
+    }
+
+    fn scrub_bytes(&self, state_prefixes: &[Vec<u8>]) -> Result<u64, StorageError> {
+        self.affected_bytes(state_prefixes, scrub::WHOLE_BYTES_MAX)
+    }
+
+    fn force_fast_compression(&self, is_on: bool) -> Result<(), StorageError> {
+        *self.is_fast_forced.lock() = is_on;
+        self.update_compression()
     }
 }
 

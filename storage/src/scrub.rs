@@ -75,6 +75,13 @@ impl ScrubMark {
         engine.write(batch, Durability::Buffered)
     }
 
+    /// An estimate of the bytes on the disk that one scrub of these marks would rewrite.
+    /// # Errors
+    /// `Io`, `Corrupt`.
+    pub fn estimate_bytes(engine: &dyn Engine, marks: &[ScrubMark]) -> Result<u64, StorageError> {
+        if marks.is_empty() { Ok(0) } else { engine.scrub_bytes(&prefixes_of(engine, marks)?) }
+    }
+
     fn parse(key: &[u8]) -> Option<ScrubMark> {
         let (replica, rest) = key.get(MARKS.len()..)?.split_first_chunk::<4>()?;
         let (at_ms, rest) = rest.split_first_chunk::<8>()?;
@@ -113,6 +120,11 @@ impl Scrub {
         Ok((!marks.is_empty()).then(|| Scrub { marks, sequence: engine.sequence(), is_partial }))
     }
 
+    /// The marks that this round covers.
+    pub fn marks(&self) -> &[ScrubMark] {
+        &self.marks
+    }
+
     /// Whether some marks were left to the next round, because their replicas are large.
     pub fn is_partial(&self) -> bool {
         self.is_partial
@@ -127,28 +139,36 @@ impl Scrub {
     /// # Errors
     /// `NoSpace`, `Io`, `Corrupt`, and those of `before_step`: the marks are kept.
     pub fn run(&self, engine: &dyn Engine, before_step: BeforeStep<'_>) -> Result<(), StorageError> {
-        let (mut prefixes, mut batch) = (BTreeSet::new(), Batch::new());
+        engine.scrub(&prefixes_of(engine, &self.marks)?, before_step)?;
+        let mut batch = Batch::new();
         for mark in &self.marks {
             batch.delete(Family::State, &mark.key);
-            if prefixes.len() >= PREFIXES_MAX {
-                prefixes.insert(mark.replica.0.to_be_bytes().to_vec());
-                continue;
-            }
-            let value = engine.get(Family::State, &mark.key)?.unwrap_or_default();
-            let mut rest = &value[..];
-            while let Some((len, tail)) = rest.split_first() {
-                let split = tail.split_at_checked(usize::from(*len));
-                let (prefix, tail) = split.ok_or_else(|| StorageError::corrupt("scrub mark"))?;
-                prefixes.insert(prefix.to_vec());
-                rest = tail;
-            }
         }
-        let mut prefixes: Vec<Vec<u8>> = prefixes.into_iter().collect();
-        prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
-        engine.scrub(&prefixes, before_step)?;
         // If a crash brings the marks back, the scrub is only repeated.
         engine.write(batch, Durability::Buffered)
     }
+}
+
+/// The sorted key prefixes of these marks, without those that a shorter one covers.
+fn prefixes_of(engine: &dyn Engine, marks: &[ScrubMark]) -> Result<Vec<Vec<u8>>, StorageError> {
+    let mut prefixes = BTreeSet::new();
+    for mark in marks {
+        if prefixes.len() >= PREFIXES_MAX {
+            prefixes.insert(mark.replica.0.to_be_bytes().to_vec());
+            continue;
+        }
+        let value = engine.get(Family::State, &mark.key)?.unwrap_or_default();
+        let mut rest = &value[..];
+        while let Some((len, tail)) = rest.split_first() {
+            let split = tail.split_at_checked(usize::from(*len));
+            let (prefix, tail) = split.ok_or_else(|| StorageError::corrupt("scrub mark"))?;
+            prefixes.insert(prefix.to_vec());
+            rest = tail;
+        }
+    }
+    let mut prefixes: Vec<Vec<u8>> = prefixes.into_iter().collect();
+    prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
+    Ok(prefixes)
 }
 
 /// Keeps the urgent marks, and the others of the replicas that have waited longest. Returns true if any was removed.

@@ -23,6 +23,7 @@ mod quiet;
 mod readiness;
 mod reconciler;
 mod scrub;
+mod scrub_deadline;
 mod start;
 mod status;
 #[cfg(test)]
@@ -127,6 +128,7 @@ pub struct ClusterNode {
     snapshot_limits: Arc<SnapshotLimits>,
     /// See [`ClusterNode::overdue_erasure_ms`]. 0 if there is none.
     overdue_erasure_ms: AtomicU64,
+    scrub_rate: scrub_deadline::ScrubRate,
     holds: log_retention::LogHolds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,

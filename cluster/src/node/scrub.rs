@@ -1,9 +1,10 @@
 //! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
 //! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds of one
 //! urgency are `Compaction::scrub_every` apart, however many erasures there are, unless a round had to leave out large
-//! replicas.
+//! replicas. At most one more round in that time starts early to meet its deadline.
 
 use super::ClusterNode;
+use super::scrub_deadline::Pacing;
 use crate::config::Compaction;
 use crate::raft::{Disk, Group};
 use proto::ids::{NodeId, ReplicaId};
@@ -53,17 +54,45 @@ impl ClusterNode {
         if can_wait && let Err(error) = self.mark_earlier_erasures().await {
             tracing::warn!(error, "failed to schedule the removal of old erased data: the next start tries again");
         }
+        let mut pacing = Pacing::new(Instant::now(), period);
         loop {
             tokio::time::sleep(period / CHECKS_PER_ROUND).await;
-            let began = Instant::now();
-            match self.scrub_round(crate::shard::now_ms(), can_wait).await {
+            let (began, now_ms) = (Instant::now(), crate::shard::now_ms());
+            let late = if !can_wait && pacing.allows_early(began) { self.late_marks(now_ms).await } else { None };
+            let is_early = late.is_some();
+            let result = match late {
+                Some(marks) => self.scrub_marks(marks, now_ms).await,
+                None if pacing.allows_regular(began) => self.scrub_round(now_ms, can_wait).await,
+                None => continue,
+            };
+            match result {
                 Ok(false) => continue,
                 Ok(true) => {}
                 // This is not fatal, because a compaction needs more free space than messages do.
                 Err(error) => tracing::warn!(error, "failed to remove erased data from the disk"),
             }
-            tokio::time::sleep_until(began + period).await;
+            pacing.record(began, is_early);
         }
+    }
+
+    /// All urgent marks, if they are so much work that they cannot wait for a regular round.
+    async fn late_marks(&self, now_ms: u64) -> Option<Vec<ScrubMark>> {
+        let estimate = self.with_engine(|engine| {
+            let mut marks = ScrubMark::list(engine)?;
+            marks.retain(|mark| !mark.erasure.can_wait);
+            Ok((ScrubMark::estimate_bytes(engine, &marks)?, marks))
+        });
+        // The regular round logs this error.
+        let (bytes, marks) = estimate.await.ok()?;
+        self.is_late(&marks, bytes, now_ms).then_some(marks)
+    }
+
+    /// Whether the urgent ones of these marks are at risk of missing their deadline.
+    fn is_late(&self, marks: &[ScrubMark], bytes: u64, now_ms: u64) -> bool {
+        let urgent = marks.iter().filter(|mark| !mark.erasure.can_wait);
+        // The marks of dropped replicas have no time.
+        let waited = urgent.map(|mark| if mark.erasure.at_ms == 0 { Duration::ZERO } else { age(mark, now_ms) }).max();
+        waited.is_some_and(|waited| self.scrub_rate.is_late(waited, bytes, self.compaction.scrub_every()))
     }
 
     /// Schedules one scrub of all replicas, for the content that earlier releases erased.
@@ -91,7 +120,12 @@ impl ClusterNode {
         if due.is_empty() {
             return Ok(false);
         }
-        let running = self.running();
+        self.scrub_marks(due, now_ms).await
+    }
+
+    /// Runs one round for these marks. Returns false if the next round should follow soon.
+    async fn scrub_marks(&self, due: Vec<ScrubMark>, now_ms: u64) -> Result<bool, String> {
+        let (began, running) = (Instant::now(), self.running());
         futures_util::future::join_all(running.iter().map(|one| self.purge_erased(&one.group, &due, now_ms))).await;
         // This may take minutes, and must not keep a removed replica in memory.
         drop(running);
@@ -99,17 +133,44 @@ impl ClusterNode {
         if !wait_until(self.compaction.scrub_every(), || !scrub.is_blocked(self.engine())).await {
             return Ok(true);
         }
-        let (limits, stop, is_partial) = (self.snapshot_limits.clone(), self.stop.clone(), scrub.is_partial());
+        let is_partial = scrub.is_partial();
+        self.rewrite_files(scrub, now_ms + began.elapsed().as_millis() as u64).await?;
+        Ok(!is_partial)
+    }
+
+    /// Runs a scrub, with fast compression if it is late, and measures its rate.
+    async fn rewrite_files(&self, scrub: Scrub, now_ms: u64) -> Result<(), String> {
+        let estimate = self.with_engine(move |engine| Ok((ScrubMark::estimate_bytes(engine, scrub.marks())?, scrub)));
+        let (bytes, scrub) = estimate.await?;
+        let is_late = self.is_late(scrub.marks(), bytes, now_ms);
+        // The files of a dropped replica are mostly deleted instead of rewritten, so their rate would be far too high.
+        let is_typical = scrub.marks().iter().all(|mark| mark.erasure.at_ms > 0);
+        let (limits, stop, began) = (self.snapshot_limits.clone(), self.stop.clone(), Instant::now());
         let run = self.with_engine(move |engine| {
-            scrub.run(engine, &|bytes| {
+            let before_step = |needed_bytes: u64| -> Result<(), StorageError> {
                 wait_for_compactions(|| engine.write_pressure(), &stop)?;
                 let disk = *limits.disk.lock();
-                check_space(disk, bytes)
-            })
+                check_space(disk, needed_bytes)
+            };
+            if !is_late {
+                return scrub.run(engine, &before_step);
+            }
+            let result = engine.force_fast_compression(true).and_then(|()| scrub.run(engine, &before_step));
+            let reset = engine.force_fast_compression(false);
+            result.and(reset)
         });
         run.await?;
-        tracing::info!("removed erased data from the disk");
-        Ok(!is_partial)
+        let took = began.elapsed();
+        if is_typical {
+            self.scrub_rate.record(bytes, took, is_late);
+        }
+        tracing::info!(
+            estimated_mib = bytes >> 20,
+            secs = took.as_secs(),
+            is_late,
+            "removed erased data from the disk"
+        );
+        Ok(())
     }
 
     /// Purges a replica's log up to its newest erasure that every member has, or that is a day old.

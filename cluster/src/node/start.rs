@@ -388,6 +388,7 @@ fn assemble(
             incarnations: Mutex::new(incarnations),
             link_opened: Default::default(),
             overdue_erasure_ms: Default::default(),
+            scrub_rate: Default::default(),
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),

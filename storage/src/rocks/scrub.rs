@@ -12,6 +12,7 @@ use rocksdb::properties::LIVE_SST_FILES_SIZE;
 use rocksdb::{BottommostLevelCompaction, CompactOptions, LiveFile};
 
 use super::{RocksEngine, from_rocks, name};
+use crate::compression::Compression;
 use crate::engine::{BeforeStep, Engine, Family};
 use crate::error::StorageError;
 use crate::keys::prefix_end;
@@ -46,9 +47,7 @@ impl RocksEngine {
         };
         // This also deletes the write-ahead logs.
         self.flush_all()?;
-        let replica_of = |prefix: &Vec<u8>| prefix[..prefix.len().min(size_of::<ReplicaId>())].to_vec();
-        let mut replicas: Vec<Vec<u8>> = prefixes.iter().map(replica_of).collect();
-        replicas.dedup();
+        let replicas = replicas_of(prefixes);
         for (family, prefixes) in [(Family::Log, &replicas[..]), (Family::State, prefixes)] {
             let step = || before_step(self.family_bytes(family).min(STEP_BYTES_MAX));
             if self.family_bytes(family) > whole_bytes_max {
@@ -60,6 +59,26 @@ impl RocksEngine {
         }
         self.empty_blob_files(&|bytes| check().and_then(|()| before_step(bytes)))?;
         check()
+    }
+
+    /// See [`Engine::scrub_bytes`].
+    pub(super) fn affected_bytes(&self, prefixes: &[Vec<u8>], whole_bytes_max: u64) -> Result<u64, StorageError> {
+        let (replicas, mut bytes) = (replicas_of(prefixes), 0);
+        for (family, prefixes) in [(Family::Log, &replicas[..]), (Family::State, prefixes)] {
+            bytes += match self.family_bytes(family) {
+                whole if whole <= whole_bytes_max => whole,
+                _ => table_bytes(&self.files(family)?, prefixes) + self.blob_files(family).bytes,
+            };
+        }
+        Ok(bytes)
+    }
+
+    /// Uses fast compression during a peak and while a scrub forces it, and otherwise strong compression.
+    pub(super) fn update_compression(&self) -> Result<(), StorageError> {
+        // The lock is held until the option is set, so that an older choice cannot replace a newer one.
+        let is_forced = self.is_fast_forced.lock();
+        let compression = if *is_forced || self.load.is_peak() { Compression::FAST } else { Compression::STRONG };
+        self.set_options(Family::State, &[compression.as_option()])
     }
 
     fn family_bytes(&self, family: Family) -> u64 {
@@ -165,6 +184,36 @@ impl RocksEngine {
         files.retain(|file| file.column_family_name == name(family));
         Ok(files)
     }
+}
+
+fn replicas_of(prefixes: &[Vec<u8>]) -> Vec<Vec<u8>> {
+    let replica_of = |prefix: &Vec<u8>| prefix[..prefix.len().min(size_of::<ReplicaId>())].to_vec();
+    let mut replicas: Vec<Vec<u8>> = prefixes.iter().map(replica_of).collect();
+    replicas.dedup();
+    replicas
+}
+
+/// The size of the tables that can hold these sorted prefixes, and of the tables one level down that they are merged with.
+fn table_bytes(files: &[LiveFile], prefixes: &[Vec<u8>]) -> u64 {
+    let ends: Vec<Vec<u8>> = prefixes.iter().map(|prefix| prefix_end(prefix)).collect();
+    let levels: BTreeSet<i32> = files.iter().map(|file| file.level).collect();
+    let mut above: Vec<(&Vec<u8>, &Vec<u8>)> = Vec::new();
+    let mut bytes = 0;
+    for level in levels {
+        let mut moved = Vec::new();
+        for file in files.iter().filter(|file| file.level == level) {
+            let (Some(first), Some(last)) = (&file.start_key, &file.end_key) else { continue };
+            let has_prefix = prefixes.get(ends.partition_point(|end| end <= first)).is_some_and(|from| from <= last);
+            if has_prefix {
+                moved.push((first, last));
+            }
+            if has_prefix || above.iter().any(|&(from, to)| from <= last && first <= to) {
+                bytes += file.size as u64;
+            }
+        }
+        above = moved;
+    }
+    bytes
 }
 
 #[cfg(test)]

@@ -258,6 +258,43 @@ fn a_scrub_rewrites_only_the_tables_near_the_erased_rows() {
 }
 
 #[test]
+fn the_estimate_counts_each_affected_table_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = large(&dir, Family::State);
+    let all = engine.family_bytes(Family::State);
+    let one = engine.affected_bytes(&[row_key(7)], 0).unwrap();
+    assert!(one > 0 && one <= all / 3, "{one} of {all}");
+    let scattered: Vec<Vec<u8>> = (0..ROWS).map(row_key).collect();
+    assert_eq!(engine.affected_bytes(&scattered, 0), Ok(all));
+    assert_eq!(engine.affected_bytes(&[row_key(ROWS)], 0), Ok(0));
+    assert_eq!(engine.scrub_bytes(&[row_key(7)]), Ok(all), "a small family is compacted as a whole");
+}
+
+#[test]
+fn forced_fast_compression_outlasts_a_peak_and_then_ends() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir);
+    // RocksDB records each change of its options in a new file with a higher number.
+    let has_dictionary = || {
+        let paths = std::fs::read_dir(dir.path()).unwrap().map(|entry| entry.unwrap().path());
+        let newest = paths.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("OPTIONS-")).max();
+        std::fs::read_to_string(newest.unwrap()).unwrap().contains("max_dict_bytes=16384")
+    };
+    let write_for_a_second = |bytes: usize| {
+        engine.load.count(bytes);
+        engine.adapt_to_load(Duration::from_secs(1)).unwrap();
+    };
+    engine.force_fast_compression(true).unwrap();
+    write_for_a_second(1 << 30);
+    write_for_a_second(0);
+    assert!(!has_dictionary());
+    engine.force_fast_compression(false).unwrap();
+    assert!(has_dictionary());
+    write_for_a_second(1 << 30);
+    assert!(!has_dictionary());
+}
+
+#[test]
 fn a_scrub_of_all_replicas_frees_tables_step_by_step_and_lets_writes_in() {
     let dir = tempfile::tempdir().unwrap();
     let engine = large(&dir, Family::State);
