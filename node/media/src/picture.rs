@@ -27,6 +27,9 @@ const SIDE_PIXELS_MAX: u32 = 16_384;
 const DECODER_BYTES_MAX: u64 = 192 << 20;
 /// The maximum number of frames. A longer animation is stored as a plain file.
 const FRAMES_MAX: usize = 300;
+/// The limits of a small image, which takes tens of milliseconds to re-encode.
+const SMALL_BYTES_MAX: usize = 512 << 10;
+const SMALL_PIXELS_MAX: u64 = 1_300_000;
 /// Largest width and height of a thumbnail, in pixels.
 const THUMBNAIL_PIXELS_MAX: u32 = 320;
 /// JPEG quality, from 1 to 100.
@@ -65,6 +68,21 @@ fn format_of(bytes: &[u8]) -> Option<ImageFormat> {
 
 pub fn is_picture(bytes: &[u8]) -> bool {
     format_of(bytes).is_some()
+}
+
+/// Whether this is a small JPEG or PNG. Nothing is decompressed, so async threads may call this.
+pub fn is_small(bytes: &[u8]) -> bool {
+    let dimensions = || match format_of(bytes)? {
+        ImageFormat::Jpeg => ImageReader::with_format(Cursor::new(bytes), ImageFormat::Jpeg).into_dimensions().ok(),
+        // The decoder would also inflate the color profile. The first chunk of a PNG starts with its dimensions.
+        ImageFormat::Png => {
+            let side = |at: usize| bytes.get(at..)?.first_chunk::<4>().copied().map(u32::from_be_bytes);
+            side(16).zip(side(20))
+        }
+        _ => None,
+    };
+    let fits = |(width, height): (u32, u32)| u64::from(width) * u64::from(height) <= SMALL_PIXELS_MAX;
+    bytes.len() <= SMALL_BYTES_MAX && std::panic::catch_unwind(dimensions).ok().flatten().is_some_and(fits)
 }
 
 /// Prepares a file that is not re-encoded. It is stored unchanged, except that a photo loses its GPS location.

@@ -91,6 +91,19 @@ fn images_become_png_or_jpeg_and_keep_transparency() {
 }
 
 #[test]
+fn small_images_have_few_pixels_and_few_bytes() {
+    for format in [ImageFormat::Jpeg, ImageFormat::Png] {
+        let mut small = encoded(&halves(64, 48), format);
+        assert!(is_small(&small) && !is_small(&small[..18]), "{format:?}");
+        small.resize(SMALL_BYTES_MAX + 1, 0);
+        assert!(!is_small(&small), "{format:?}");
+        let large = encoded(&DynamicImage::new_luma8(1_400, 1_000), format);
+        assert!(large.len() < SMALL_BYTES_MAX && !is_small(&large), "{format:?}");
+    }
+    assert!(!is_small(&encoded(&halves(8, 8), ImageFormat::Gif)), "an animation can have many frames");
+}
+
+#[test]
 fn only_large_images_get_a_thumbnail() {
     for format in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::WebP, ImageFormat::Gif] {
         let stored = reencode("a.png".into(), encoded(&halves(1_600, 800), format));

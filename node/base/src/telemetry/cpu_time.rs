@@ -143,8 +143,9 @@ fn charge(owner: Owner, time: Duration) {
     ACCOUNTS.lock().add(owner, time.as_secs_f64(), Instant::now());
 }
 
+/// The CPU time that the calling thread has used.
 #[expect(unsafe_code, reason = "the standard library has no CPU clock")]
-fn thread_time() -> Duration {
+pub fn thread_time() -> Duration {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call only writes to `time`, which outlives it. On failure, the time stays zero.
     unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &raw mut time) };

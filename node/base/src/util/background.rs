@@ -6,11 +6,17 @@
 ///
 /// The thread is not pooled, because an unprivileged thread cannot raise its priority again.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    let (done, result) = tokio::sync::oneshot::channel();
-    let run = move || {
+    run_at_normal_priority(move || {
         storage::lower_thread_priority();
-        drop(done.send(work()));
-    };
+        work()
+    })
+    .await
+}
+
+/// Like [`run`], for short work that competes with messages. Callers also limit its CPU time.
+pub async fn run_at_normal_priority<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    let (done, result) = tokio::sync::oneshot::channel();
+    let run = move || drop(done.send(work()));
     std::thread::Builder::new().name("background".into()).spawn(run).ok()?;
     result.await.ok()
 }
@@ -30,6 +36,7 @@ mod tests {
     async fn work_has_a_lower_priority_and_a_panic_stays_on_its_thread() {
         let nice = || rustix::process::getpriority_process(None).unwrap();
         assert_eq!(run(nice).await, Some((nice() + storage::BACKGROUND_NICE).min(19)));
+        assert_eq!(run_at_normal_priority(nice).await, Some(nice()));
         assert_eq!(run(|| -> u8 { panic!("on purpose") }).await, None);
     }
 }

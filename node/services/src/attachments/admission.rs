@@ -2,8 +2,11 @@
 //! Invariant: an upload holds no processing slot while it waits for a slow connection or in a queue, and visitors
 //! cannot use up the limits of agents.
 
+use super::cpu_budget::CpuBudget;
 use crate::site_share::fits_share;
 use node_base::http::problem::Problem;
+use node_base::telemetry::cpu_time::thread_time;
+use node_base::util::background;
 use node_base::util::client_address::network_of;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
@@ -11,7 +14,7 @@ use proto::log::command::TokenHash;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The maximum bytes of uploads in memory: for all visitors, and for all agents and API keys.
@@ -74,6 +77,7 @@ struct Share {
     work: Semaphore,
     /// Only one image is re-encoded at a time, because a large one takes a core and a few hundred MiB.
     encoder: Arc<Semaphore>,
+    small_images: Arc<CpuBudget>,
 }
 
 impl Share {
@@ -83,6 +87,7 @@ impl Share {
             held: Mutex::default(),
             work: Semaphore::new(CONCURRENT_MAX),
             encoder: Arc::new(Semaphore::new(1)),
+            small_images: Arc::default(),
         }
     }
 }
@@ -141,12 +146,14 @@ impl<'a> UploadPermit<'a> {
         (entry.count, entry.queue.clone())
     }
 
-    /// Decodes or encodes an image, when it is the turn of this sender and site.
+    /// Decodes or encodes an image, when it is the turn of this sender and site. A small one runs at normal priority
+    /// while the budget lasts, because on a busy node a queue forms behind a thread of low priority.
     /// # Errors
     /// 503: too many images are waiting, or the node is stopping.
     pub async fn encode<T: Send + 'static>(
         &mut self,
         site: SiteId,
+        is_small: bool,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
         let sender_queue = self.uploads.in_flight.lock()[&self.counted[0]].queue.clone();
@@ -162,7 +169,19 @@ impl<'a> UploadPermit<'a> {
         let turns = tokio::time::timeout(QUEUE_TIMEOUT, waiting).await;
         let turns = turns.map_err(|_| busy("this node has too many images to process: try again"))?;
         // The permits are held until the work ends, even if the request ends earlier.
-        let done = node_base::util::background::run(move || (work(), turns).0).await;
+        let budget = self.uploads.share(self.sender).small_images.clone();
+        let done = if is_small && budget.has_room(Instant::now()) {
+            let charged = move || {
+                let result = work();
+                // The thread is new, so its whole time belongs to this image.
+                budget.charge(thread_time(), Instant::now());
+                drop(turns);
+                result
+            };
+            background::run_at_normal_priority(charged).await
+        } else {
+            background::run(move || (work(), turns).0).await
+        };
         done.ok_or_else(|| Problem::unavailable("the image could not be processed: try again"))
     }
 
@@ -259,7 +278,7 @@ mod tests {
                 wait.iter().for_each(|wait| wait.recv().unwrap());
                 order.lock().push(name);
             };
-            uploads.begin(SITE, sender).ok().unwrap().encode(SiteId(1), work).await.unwrap();
+            uploads.begin(SITE, sender).ok().unwrap().encode(SiteId(1), false, work).await.unwrap();
         };
         let flood = visitor(1, "192.0.2.1");
         let agent = async {

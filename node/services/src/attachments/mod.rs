@@ -5,6 +5,7 @@
 // Uploads.
 mod admission;
 mod body;
+mod cpu_budget;
 mod form;
 mod portrait;
 mod store;

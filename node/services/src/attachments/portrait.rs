@@ -64,7 +64,8 @@ async fn convert(
 ) -> Result<Vec<u8>, Problem> {
     permit.reserve_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let encoded = permit.encode(site, move || std::panic::catch_unwind(|| encode(&bytes)).ok().flatten()).await?;
+    let encoded =
+        permit.encode(site, false, move || std::panic::catch_unwind(|| encode(&bytes)).ok().flatten()).await?;
     encoded
         .ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))
 }

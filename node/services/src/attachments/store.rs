@@ -27,7 +27,7 @@ use tokio::sync::SemaphorePermit;
 pub(super) const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time between two attempts.
 pub(super) const PAUSE: Duration = Duration::from_millis(200);
-/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the
+/// After each full chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the
 /// log and the disk with it.
 const CHUNK_PAUSE_FACTOR: u32 = 3;
 const CHUNK_PAUSE_MAX: Duration = Duration::from_millis(10);
@@ -146,8 +146,9 @@ impl Upload<'_> {
         let name = self.name();
         if picture::is_picture(&bytes) {
             let owner = (self.site, if let Party::Agent(agent) = self.by { Some(agent) } else { None });
+            let is_small = picture::is_small(&bytes);
             let reencode = move || cpu_time::measure(owner, || picture::reencode(name, bytes));
-            let image = permit.encode(self.site, reencode).await?;
+            let image = permit.encode(self.site, is_small, reencode).await?;
             return Ok((image, permit.turn().await?));
         }
         let turn = permit.turn().await?;
@@ -163,10 +164,13 @@ impl Upload<'_> {
     }
 
     async fn put_chunk(&self, variant: Variant, number: u32, bytes: Vec<u8>) -> Result<(), Problem> {
+        let is_full = bytes.len() == CHUNK_BYTES_MAX;
         let (session, attachment, by, bytes) = (self.session, self.id, self.by, SecretBytes(bytes));
         let started = Instant::now();
         self.propose(Command::AttachmentChunk { session, attachment, by, variant, number, bytes }).await?;
-        tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
+        if is_full {
+            tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
+        }
         Ok(())
     }
 
@@ -203,6 +207,10 @@ pub(super) async fn source_hash(permit: &UploadPermit<'_>, bytes: Vec<u8>) -> Re
 
 /// Returns the file with its SHA-256 hash.
 async fn with_hash(bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+    // Hashing one chunk takes less time than waiting for another thread.
+    if bytes.len() <= CHUNK_BYTES_MAX {
+        return Ok((Sha256::digest(&bytes).into(), bytes));
+    }
     in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
 }
 
