@@ -309,6 +309,10 @@ compare: build ## the same beside NATS JetStream with fsync, and the ratios (bui
 bench-guard: build ## the same beside the baseline build, or that of the commit BASE; fails when this one is more than 5% slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
 
+.PHONY: bench-guard-work
+bench-guard-work: build ## the same for real work, which has its own baseline: compares the answers per CPU second
+	@bash bench/guard.sh '$(BASE)' --work $(ARGS)
+
 .PHONY: bench-scenarios
 bench-scenarios: build ## measure thousands of connected visitors who chat with agents, send images and ask a bot
 	@$(SYNC_BINARIES)

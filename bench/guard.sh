@@ -5,6 +5,10 @@ set -euo pipefail
 
 # Move this only to a build that is faster at every level, so that small losses cannot add up.
 baseline=130bfd1d
+# The same for real work, which `--work` measures.
+work_baseline=4f4803e1
+
+case " ${*:2} " in *" --work "*) baseline=$work_baseline ;; esac
 
 base=$(git rev-parse --verify --quiet "${1:-$baseline}^{commit}") || { echo "guard: ${1:-$baseline} is not a commit in this clone: fetch it, or set BASE" >&2; exit 1; }
 shift

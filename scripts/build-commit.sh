@@ -12,7 +12,7 @@ if [ ! -x "$binary" ]; then
   trap 'git worktree remove --force "$tree"' EXIT
   git worktree add --quiet --detach "$tree" "$commit"
   rm -f "$CARGO_TARGET_DIR/last-checkout"
-  (cd "$tree" && cargo build --release --workspace --locked --bin everdesk)
+  (cd "$tree" && CARGO_PROFILE_RELEASE_DEBUG=false cargo build --release --workspace --locked --bin everdesk)
   install -D -m 755 "$CARGO_TARGET_DIR/release/everdesk" "$binary"
 fi
 echo "$binary"

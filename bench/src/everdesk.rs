@@ -6,9 +6,10 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::SITE;
 use chaos_tests::http::Connection;
+use everdesk_client::{ChatClient, Config, ResumePoint};
 use proto::client::http::VisitorCreated;
 use proto::client::limits::{SUBPROTOCOL, SUBPROTOCOL_PROTOBUF};
-use proto::client::{ClientFrame, Content, Encoded, ErrorCode, Format, Hello, Reply, Send, SessionSeq, Verb};
+use proto::client::{ClientFrame, Content, Encoded, ErrorCode, Format, Hello, Party, Reply, Send, SessionSeq, Verb};
 use proto::ids::SessionId;
 
 use crate::Load;
@@ -75,6 +76,13 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
         }
     }
     Ok(visitors)
+}
+
+/// Starts the full client for a visitor, and discards the events that it receives.
+pub fn start_client(nodes: Vec<String>, visitor: &VisitorCreated) -> ChatClient {
+    let config = Config::new(nodes, visitor.token.clone(), Party::Visitor(visitor.visitor));
+    let resume = vec![ResumePoint { session: visitor.session, seq: 0, last_n: 0 }];
+    ChatClient::start(Config { resume, ..config }).0
 }
 
 /// Connects, upgrades to a WebSocket and sends the hello.

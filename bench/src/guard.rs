@@ -1,16 +1,18 @@
-//! Compares this build with another one: both run at the same time and get the load in short turns.
+//! Compares this build with another one: both run at the same time and get the closed loop in short turns, or
+//! real work at once.
 //! Invariant: other load on the machine affects both builds equally, because it lasts longer than a turn.
 //! Each round has new clusters, because a single cluster may get a favorable layout of files and sessions.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use chaos_tests::cluster::{Cluster, binary};
 
 use crate::Load;
 use crate::everdesk::open_level;
-use crate::ratios::{Pair, Ratios};
+use crate::ratios::{Pair, Ratio, Ratios};
+use crate::scenarios::site::Site;
 use crate::target::Target;
 
 /// A level fails if its throughput is below this fraction of the other build's.
@@ -19,6 +21,10 @@ const RATIO_MIN: f64 = 0.95;
 const ROUNDS_FACTOR_MAX: usize = 3;
 /// How long one build gets the load before the other does.
 const TURN: Duration = Duration::from_millis(200);
+/// The real work of each build. Both together leave two cores partly idle.
+const WORK_AGENTS: usize = 20;
+const WORK_VISITORS: usize = 500;
+const WORK_MESSAGES_PER_S: f64 = 200.0;
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct GuardArgs {
@@ -40,12 +46,18 @@ pub struct GuardArgs {
     /// Measure this build over HTTPS, with a self-signed certificate.
     #[arg(long)]
     https: bool,
+    /// Instead of the closed loop, compare the answers per CPU second with visitors and consoles at a fixed load.
+    #[arg(long, conflicts_with = "https")]
+    work: bool,
 }
 
 /// Measures both builds and prints the ratios.
 /// # Errors
 /// This build is more than 5% slower at a level, or a cluster does not start.
 pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
+    if args.work {
+        return Box::pin(guard_work(args)).await;
+    }
     args.load.validate()?;
     let levels = args.load.levels();
     let mut rounds: Vec<Vec<Pair>> = vec![Vec::new(); levels.len()];
@@ -56,10 +68,18 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
         if done >= rounds_min && !rounds.iter().any(|rounds| is_level_undecided(rounds)) {
             break;
         }
-        let (ours, theirs) = (start(binary()?, &node_args), start(args.against.clone(), &args.against_args));
-        let (ours, theirs) = tokio::try_join!(Box::pin(ours), Box::pin(theirs))?;
+        let (ours, theirs) = start_both(args, &node_args).await?;
+        let (ours, theirs) = (Target::Local(Box::new(ours)), Target::Local(Box::new(theirs)));
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
             rounds.push(measure_in_turns((&ours, &args.load), (&theirs, &args.load), *in_flight).await?);
+            let ratios = Ratios::of(&rounds[done..]);
+            eprintln!(
+                "round {}, {in_flight:>5} in flight: acked/s {:.2}   CPU per message {:.2}   p99 {:.2}",
+                done + 1,
+                ratios.acked_per_s.median,
+                ratios.cpu_per_msg.median,
+                ratios.p99.median
+            );
         }
     }
     let mut slow = Vec::new();
@@ -72,6 +92,39 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
         }
     }
     if slow.is_empty() { Ok(()) } else { bail!("more than 5% slower at {} in flight", slow.join(" and ")) }
+}
+
+async fn guard_work(args: &GuardArgs) -> anyhow::Result<()> {
+    let is_noisy = |ratios: &[f64]| is_undecided(Ratio::of(ratios.iter().copied()).median, ratios);
+    let (rounds_min, mut ratios) = (args.rounds.max(1), Vec::<f64>::new());
+    for done in 0..rounds_min.saturating_mul(ROUNDS_FACTOR_MAX) {
+        if done >= rounds_min && !is_noisy(&ratios) {
+            break;
+        }
+        let (ours, theirs) = Box::pin(measure_work(args)).await?;
+        eprintln!("round {}: answers per CPU second {:.2} ({ours:.0} and {theirs:.0})", done + 1, ours / theirs);
+        ratios.push(ours / theirs);
+    }
+    let ratio = Ratio::of(ratios.iter().copied());
+    let note = if is_noisy(&ratios) { ", too noisy to be sure" } else { "" };
+    println!("real work: answers per CPU second {ratio}   ({} rounds{note})", ratios.len());
+    ensure!(ratio.median >= RATIO_MIN, "more than 5% slower at real work");
+    Ok(())
+}
+
+/// Returns the answers per CPU second of both builds. They get the load at once, because consoles poll and indexes
+/// work between turns too.
+async fn measure_work(args: &GuardArgs) -> anyhow::Result<(f64, f64)> {
+    let (ours, theirs) = start_both(args, &args.node_args).await?;
+    let open = |cluster: Cluster| Box::pin(Site::start(cluster, WORK_AGENTS, WORK_VISITORS));
+    let (mut ours, mut theirs) = tokio::try_join!(open(ours), open(theirs))?;
+    let rates = tokio::try_join!(
+        Box::pin(ours.answers_per_cpu_s(WORK_MESSAGES_PER_S, args.load.measured())),
+        Box::pin(theirs.answers_per_cpu_s(WORK_MESSAGES_PER_S, args.load.measured())),
+    )?;
+    let delay_ms = Box::pin(ours.search_delay_ms(tokio::time::Instant::now())).await;
+    ensure!(delay_ms.is_some(), "search is not current in this build");
+    Ok(rates)
 }
 
 fn is_level_undecided(rounds: &[Pair]) -> bool {
@@ -90,9 +143,14 @@ fn is_undecided(median: f64, ratios: &[f64]) -> bool {
     (median - RATIO_MIN).abs() < 2.0 * 1.25 * (variance / count).sqrt()
 }
 
-async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Target> {
+async fn start_both(args: &GuardArgs, node_args: &[String]) -> anyhow::Result<(Cluster, Cluster)> {
+    let (ours, theirs) = (start(binary()?, node_args), start(args.against.clone(), &args.against_args));
+    tokio::try_join!(Box::pin(ours), Box::pin(theirs))
+}
+
+async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Cluster> {
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
-    Ok(Target::Local(Box::new(Cluster::start_build(build, 3, &flags).await?)))
+    Cluster::start_build(build, 3, &flags).await
 }
 
 /// Gives two clusters their load in turns. The first load sets the duration.

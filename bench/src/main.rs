@@ -43,7 +43,10 @@ mod generator;
 mod texts;
 mod tls;
 
+mod fan_out;
+mod indexing;
 mod pushes;
+mod tiers;
 
 mod crowd;
 mod heal;
@@ -116,6 +119,12 @@ enum BenchCommand {
     Scenarios(scenarios::ScenariosArgs),
     /// Hold a load for minutes, sample the nodes, and check that no acknowledged message is lost.
     Sustained(sustained::SustainedArgs),
+    /// Measure how soon search finds a new message under load, or how fast two builds catch up with a backlog.
+    Indexing(indexing::IndexingArgs),
+    /// Measure the deliveries per second when each message goes to many sockets.
+    FanOut(fan_out::FanOutArgs),
+    /// Measure reads of history from memory, from RocksDB and from the archive.
+    Tiers(target::TargetArgs),
     /// Run mixed work while nodes are killed, and fail if memory, tasks or open files keep growing.
     Soak(soak::SoakArgs),
     /// Add, restart and replace the nodes of one large shard under load, and fail if a target is missed.
@@ -245,6 +254,9 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::Formats(args)) => formats::run(&args).await,
         Some(BenchCommand::Scenarios(args)) => scenarios::run(&args).await,
         Some(BenchCommand::Sustained(args)) => sustained::run(&args).await,
+        Some(BenchCommand::Indexing(args)) => Box::pin(indexing::run(&args)).await,
+        Some(BenchCommand::FanOut(args)) => Box::pin(fan_out::run(&args)).await,
+        Some(BenchCommand::Tiers(args)) => Box::pin(tiers::run(&args)).await,
         Some(BenchCommand::Soak(args)) => soak::run(args).await,
         Some(BenchCommand::Heal(args)) => heal::run(&args).await,
         Some(BenchCommand::Train) => train::run().await,

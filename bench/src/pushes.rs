@@ -117,10 +117,7 @@ async fn send(plan: Plan, number: u32, session: String, mut socket: BufferedSock
     let filler = "m".repeat(size);
     for nth in 0..plan.count {
         tokio::time::sleep_until((plan.start + plan.due(number, nth)).into()).await;
-        let n = nth + 1;
-        let send =
-            format!(r#"{{"id":{n},"send":{{"session":"{session}","text":"{nth} {filler}","cid":"c{n}","n":{n}}}}}"#);
-        put_frame(send.as_bytes(), &mut socket.out);
+        put_numbered(&mut socket, &session, nth, &filler);
         socket.flush().await?;
         // The listener sees whether messages arrive, so the responses are read and discarded.
         while socket.read_now()? {
@@ -140,19 +137,34 @@ async fn listen(
     mut socket: BufferedSocket,
     took_us: Rc<RefCell<Histogram<u64>>>,
 ) -> anyhow::Result<()> {
+    for nth in 0..plan.count {
+        receive_numbered(&mut socket, nth).await?;
+        if nth >= plan.measured_from {
+            let took = plan.start.elapsed().saturating_sub(plan.due(number, nth));
+            took_us.borrow_mut().saturating_record(took.as_micros() as u64);
+        }
+    }
+    Ok(())
+}
+
+/// Appends a session's `nth` message, counted from 0. Its text starts with that number.
+pub fn put_numbered(socket: &mut BufferedSocket, session: &str, nth: u32, filler: &str) {
+    let n = nth + 1;
+    let send = format!(r#"{{"id":{n},"send":{{"session":"{session}","text":"{nth} {filler}","cid":"c{n}","n":{n}}}}}"#);
+    put_frame(send.as_bytes(), &mut socket.out);
+}
+
+/// Waits for the next message.
+/// # Errors
+/// It has another number, or the socket was closed.
+pub async fn receive_numbered(socket: &mut BufferedSocket, expected: u32) -> anyhow::Result<()> {
     const TEXT: &[u8] = b"\"text\":\"";
-    let mut expected = 0;
-    while expected < plan.count {
-        let frame = next_message(&mut socket).await?;
+    loop {
+        let frame = next_message(socket).await?;
         let Some(at) = find(&frame, TEXT) else { continue };
         let (nth, _) =
             take_number(&frame[at + TEXT.len()..]).context("the message text does not start with a number")?;
         ensure!(nth == u64::from(expected), "message {nth} arrived where {expected} was expected");
-        if expected >= plan.measured_from {
-            let took = plan.start.elapsed().saturating_sub(plan.due(number, expected));
-            took_us.borrow_mut().saturating_record(took.as_micros() as u64);
-        }
-        expected += 1;
+        return Ok(());
     }
-    Ok(())
 }

@@ -44,7 +44,9 @@ impl Ratios {
 }
 
 impl Ratio {
-    fn of(ratios: impl Iterator<Item = f64>) -> Ratio {
+    /// # Panics
+    /// There is no round.
+    pub fn of(ratios: impl Iterator<Item = f64>) -> Ratio {
         let mut sorted: Vec<f64> = ratios.collect();
         sorted.sort_by(f64::total_cmp);
         let last = sorted.len() - 1;

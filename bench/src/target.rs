@@ -132,6 +132,17 @@ async fn fsyncs_of(addrs: &[&str]) -> Option<f64> {
     None
 }
 
+/// A metric, summed over all nodes.
+/// # Errors
+/// A node does not respond.
+pub async fn metric_sum(cluster: &Cluster, name: &str) -> anyhow::Result<f64> {
+    let mut sum = 0.0;
+    for node in cluster.nodes() {
+        sum += cluster.metric(node.number, name).await?;
+    }
+    Ok(sum)
+}
+
 /// A metric in the text of `/metrics`, summed over its labels.
 /// # Errors
 /// The metric is missing.

@@ -136,8 +136,15 @@ pub async fn add_bot(cluster: &Cluster, entries: usize) -> anyhow::Result<String
 
 /// Creates a site, and returns the token of its admin.
 pub async fn add_site(cluster: &Cluster, site: &str) -> anyhow::Result<String> {
-    let node = cluster.node(1);
     cluster.command(&["admin", "sites", "add", "--name", site], "").await?;
+    add_administrator(cluster, site).await
+}
+
+/// Adds an administrator to a site, and returns their token.
+/// # Errors
+/// A node refuses.
+pub async fn add_administrator(cluster: &Cluster, site: &str) -> anyhow::Result<String> {
+    let node = cluster.node(1);
     cluster.command(&["agent", "add", "--site", site, "--name", "owner", "--password-stdin"], PASSWORD).await?;
     let login = everdesk_client::http::login(&node.client, site, "owner", PASSWORD).await?;
     let path = format!("/admin/v1/agents/{}/role", login.agent);

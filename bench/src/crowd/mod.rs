@@ -65,6 +65,14 @@ impl Outcomes {
         self.times_us.borrow().get("all").map_or(0, Histogram::len)
     }
 
+    /// The mean responses divided by those of `other`, for each kind of question that both have.
+    pub fn mean_ratios(&self, other: &Outcomes) -> BTreeMap<&'static str, f64> {
+        let (ours, theirs) = (self.times_us.borrow(), other.times_us.borrow());
+        ours.iter()
+            .filter_map(|(kind, times)| Some((*kind, round(times.mean() / theirs.get(kind)?.mean(), 2))))
+            .collect()
+    }
+
     pub fn response_times(&self) -> Value {
         let summarize = |times: &Histogram<u64>| json!({ "count": times.len(), "mean_ms": round(times.mean() / 1e3, 1), "p99_ms": quantile_ms(times, 0.99) });
         self.times_us.borrow().iter().map(|(kind, times)| (*kind, summarize(times))).collect()

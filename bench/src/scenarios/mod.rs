@@ -3,14 +3,14 @@
 
 mod capacity;
 mod consoles;
-mod site;
+pub mod site;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, cpu_of};
+use chaos_tests::cluster::{Cluster, binary, cpu_of};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -20,7 +20,7 @@ use crate::crowd::visitor::{BOT_ENTRIES, QUESTIONS_PER_CONVERSATION, Script, Vis
 use crate::crowd::{Outcomes, console};
 use crate::resources::Resources;
 use crate::results::round;
-use crate::target::{Counters, Target, TargetArgs};
+use crate::target::{Counters, TargetArgs};
 use crate::{bots, channels};
 
 const REFERENCE_CORES: usize = 4;
@@ -49,6 +49,9 @@ pub struct ScenariosArgs {
     /// `everdesk` at this path.
     #[arg(long, value_name = "PATH", conflicts_with = "visitors")]
     against: Option<PathBuf>,
+    /// Run each scenario also with the `everdesk` at this path, and print the ratios of the mean responses.
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["against", "consoles"])]
+    compare_with: Option<PathBuf>,
     #[command(flatten)]
     target: TargetArgs,
 }
@@ -75,14 +78,27 @@ pub async fn run(args: &ScenariosArgs) -> anyhow::Result<()> {
     }
     let mut errors = 0;
     for &scenario in &args.scenarios {
-        errors += measure(args, scenario, duration(60)).await?;
+        let ours = Box::pin(measure(args, &binary()?, scenario, duration(60))).await?;
+        errors += ours.errors.get();
+        if let Some(other) = &args.compare_with {
+            let theirs = Box::pin(measure(args, other, scenario, duration(60))).await?;
+            let ratios = ours.mean_ratios(&theirs);
+            println!(
+                "{}",
+                json!({ "scenario": scenario, "mean_ratio": ratios, "errors_of_other": theirs.errors.get() })
+            );
+        }
     }
     ensure!(errors == 0, "the scenarios had {errors} errors");
     Ok(())
 }
 
-/// Returns the number of errors.
-async fn measure(args: &ScenariosArgs, scenario: Scenario, duration: Duration) -> anyhow::Result<u64> {
+async fn measure(
+    args: &ScenariosArgs,
+    build: &Path,
+    scenario: Scenario,
+    duration: Duration,
+) -> anyhow::Result<Rc<Outcomes>> {
     let (script, reference_users, reference_ms) = match scenario {
         Scenario::Text => (Script::text(), 50_000, 28),
         Scenario::Images => (Script::images(), 20_000, 142),
@@ -95,7 +111,7 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario, duration: Duration) -
     let think = Duration::from_secs(args.think_secs).mul_f64(count as f64 / users as f64);
     let mut target = args.target.with_shedding();
     target.node_args.push("--trusted-proxy=127.0.0.0/8".to_owned());
-    let mut cluster = Target::own(&target).await?;
+    let mut cluster = Box::pin(target.start_build(build)).await?;
     let (script, outcomes) = (Rc::new(script), Rc::new(Outcomes::default()));
     let agents = if matches!(scenario, Scenario::Bot) {
         bots::add_bot(&cluster, BOT_ENTRIES).await?;
@@ -117,13 +133,13 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario, duration: Duration) -
     chats.join_all().await;
     let (answered, errors) = (outcomes.answered(), outcomes.errors.get());
     let result = json!({
-        "scenario": scenario, "visitors": count, "agents": agents.len(), "load_of_users": users,
+        "scenario": scenario, "build": build, "visitors": count, "agents": agents.len(), "load_of_users": users,
         "think_secs": round(think.as_secs_f64(), 1), "answers_per_s": round(answered as f64 / duration.as_secs_f64(), 1),
         "response": outcomes.response_times(), "reference_mean_ms": reference_ms,
         "errors": errors, "disconnects": outcomes.disconnects.get(), "cpu_percent": cpu, "nodes": nodes,
     });
     println!("{result}");
-    Ok(errors)
+    Ok(outcomes)
 }
 
 async fn connect_visitors(

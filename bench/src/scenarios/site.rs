@@ -4,25 +4,25 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Context;
-use chaos_tests::cluster::Cluster;
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::{Cluster, cpu_of};
 use chaos_tests::wait;
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::{connect_visitors, cpu_percent};
-use crate::bots::{add_site, request};
+use crate::bots::add_site;
 use crate::channels::SITE;
 use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
 use crate::crowd::{Outcomes, console};
+use crate::indexing::{ms_until_found, new_word};
+use crate::target::metric_sum;
 
 /// The time from a change of load to its measurement.
 const LEAD_IN: Duration = Duration::from_secs(2);
 /// Search is current if it finds a message this soon.
 const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
-/// The pause before each search for a new message. It keeps these searches from adding much load.
-const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest wait for an overloaded cluster to recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// The rate at which the first conversations open.
@@ -79,7 +79,7 @@ impl Site {
     /// # Errors
     /// A node does not report its metrics.
     pub async fn measure(&mut self, messages_per_s: f64, duration: Duration) -> anyhow::Result<Measurement> {
-        let (errors, refused) = (self.errors(), self.metric("chat_load_shedding_refused_total").await?);
+        let (errors, refused) = (self.errors(), metric_sum(&self.cluster, "chat_load_shedding_refused_total").await?);
         let from = Instant::now() + LEAD_IN;
         let until = from + duration;
         let chats = self.spawn_chats(self.period(messages_per_s), from, until);
@@ -91,7 +91,7 @@ impl Site {
         );
         self.visitors = chats.join_all().await;
         let (mean_response_ms, median_ack_ms) = self.outcomes.take_times_ms();
-        let has_shed = has_shed? || self.metric("chat_load_shedding_refused_total").await? > refused;
+        let has_shed = has_shed? || metric_sum(&self.cluster, "chat_load_shedding_refused_total").await? > refused;
         let errors = self.errors() - errors;
         Ok(Measurement {
             messages_per_s,
@@ -104,11 +104,24 @@ impl Site {
         })
     }
 
+    /// Applies a load, and returns the answers per second of the nodes' CPU time.
+    /// # Errors
+    /// The site has had errors.
+    pub async fn answers_per_cpu_s(&mut self, messages_per_s: f64, duration: Duration) -> anyhow::Result<f64> {
+        let cpu = |cluster: &Cluster| cluster.pids().into_iter().map(cpu_of).sum::<Duration>();
+        let (from, cpu_before, answered_before) = (Instant::now(), cpu(&self.cluster), self.outcomes.answered());
+        self.visitors = self.spawn_chats(self.period(messages_per_s), from, from + duration).join_all().await;
+        let used = cpu(&self.cluster).saturating_sub(cpu_before);
+        ensure!(self.errors() == 0, "{} had {} errors", self.cluster.binary().display(), self.errors());
+        Ok((self.outcomes.answered() - answered_before) as f64 / used.as_secs_f64())
+    }
+
     /// Waits for the end of load shedding and, if `needs_search`, of the search backlog.
     pub async fn recover(&self, needs_search: bool) {
         let recovered = wait::until("the cluster recovers", RECOVERY_TIMEOUT, async || {
-            let is_calm = self.metric("chat_load_shedding_level").await.ok()? < 0.5;
-            (is_calm && (!needs_search || self.metric("chat_search_behind").await.ok()? < 100.0)).then_some(())
+            let is_calm = metric_sum(&self.cluster, "chat_load_shedding_level").await.ok()? < 0.5;
+            (is_calm && (!needs_search || metric_sum(&self.cluster, "chat_search_behind").await.ok()? < 100.0))
+                .then_some(())
         });
         if let Err(error) = recovered.await {
             eprintln!("{error:#}");
@@ -123,12 +136,16 @@ impl Site {
     /// Each task returns its visitor. Questions that are due before `from` are not measured.
     fn spawn_chats(&mut self, period: Duration, from: Instant, until: Instant) -> JoinSet<Visitor> {
         let mut chats = JoinSet::new();
-        for mut visitor in self.visitors.drain(..) {
+        // Visitors close in rotation, because a random number of closes would add noise.
+        let first = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
+        for (nth, mut visitor) in self.visitors.drain(..).enumerate() {
+            let mut question_count = first + nth;
             let mut due = Instant::now() + period.mul_f64(fastrand::f64());
             chats.spawn_local(async move {
                 while due < until {
                     visitor.ask_at(due, due >= from).await;
-                    if fastrand::usize(..QUESTIONS_PER_CONVERSATION) == 0 {
+                    question_count += 1;
+                    if question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
                         visitor.close().await;
                     }
                     due += period;
@@ -140,39 +157,24 @@ impl Site {
     }
 
     /// Sends a new word at this time, and measures how long it takes from its acknowledgment until search finds it.
-    async fn search_delay_ms(&self, at: Instant) -> Option<u64> {
+    pub async fn search_delay_ms(&self, at: Instant) -> Option<u64> {
         sleep_until(at).await;
-        let word: String = std::iter::repeat_with(fastrand::lowercase).take(16).collect();
+        let word = new_word();
         if let Err(error) = self.prober.say(&word).await {
             self.outcomes.record_error(&error);
             return None;
         }
-        let (sent, path) = (Instant::now(), format!("/v1/search?limit=1&q={word}"));
-        let found = wait::until("search finds the word", SEARCH_DELAY_MAX, async || {
-            tokio::time::sleep(SEARCH_INTERVAL).await;
-            let page = request(&self.cluster.node(1).client, &self.token, "GET", &path, &Value::Null).await.ok()?;
-            page["hits"][0].is_object().then(|| sent.elapsed())
-        });
-        found.await.ok().filter(|took| *took <= SEARCH_DELAY_MAX).map(|took| took.as_millis() as u64)
+        ms_until_found(&self.cluster, &self.token, &word, SEARCH_DELAY_MAX).await
     }
 
     async fn watch_shedding(&self, mut at: Instant, until: Instant) -> anyhow::Result<bool> {
         while at <= until {
             sleep_until(at).await;
-            if self.metric("chat_load_shedding_level").await? > 0.0 {
+            if metric_sum(&self.cluster, "chat_load_shedding_level").await? > 0.0 {
                 return Ok(true);
             }
             at += Duration::from_secs(2);
         }
         Ok(false)
-    }
-
-    /// The sum over all nodes.
-    async fn metric(&self, name: &str) -> anyhow::Result<f64> {
-        let mut sum = 0.0;
-        for node in self.cluster.nodes() {
-            sum += self.cluster.metric(node.number, name).await?;
-        }
-        Ok(sum)
     }
 }

@@ -21,7 +21,7 @@ use read_back::Acked;
 /// The overload multiplies the rate, the sockets and the messages in flight by this.
 const OVERLOAD: usize = 3;
 const IN_FLIGHT_PER_SOCKET: usize = 32;
-const TEXT_BYTES: usize = 200;
+pub const TEXT_BYTES: usize = 200;
 /// Compaction debt rises and falls by about this much with each compaction.
 const DEBT_NOISE_MIB: u64 = 256;
 
@@ -103,22 +103,9 @@ struct Run {
 }
 
 impl Run {
-    async fn connect(
-        &mut self,
-        visitors: &[VisitorCreated],
-        rate: Option<f64>,
-    ) -> anyhow::Result<ClosedLoop<EverdeskWire>> {
-        let mut lanes = Vec::new();
-        for (visitor, addr) in visitors.iter().zip(self.cluster.clients_from(0).iter().cycle()) {
-            let lane = Lane::new(connect(addr, visitor).await?, EverdeskWire::new(visitor.session, self.texts.fork()));
-            lanes.push(lane.with_rate(rate.map(|rate| rate / visitors.len() as f64)));
-        }
-        Ok(ClosedLoop::new(lanes.len() * IN_FLIGHT_PER_SOCKET, lanes))
-    }
-
     /// Runs a phase, and returns the acknowledged messages per second of its second half.
     async fn hold(&mut self, phase: &Phase, visitors: &[VisitorCreated]) -> anyhow::Result<f64> {
-        let mut load = self.connect(visitors, phase.rate).await?;
+        let mut load = connect_senders(&self.cluster, visitors, &mut self.texts, phase.rate).await?;
         let (mut samples, mut all_us) = (Vec::new(), Histogram::<u64>::new(3)?);
         let (before, started) = (Counters::read_local(), Instant::now());
         let (mut elapsed, mut disk_gb) = (Duration::ZERO, 0.0);
@@ -181,6 +168,23 @@ impl Run {
         eprintln!("{}", json!({ "phase": "search", "nodes": nodes }));
         Ok(nodes.iter().try_fold(0, |lag, node| Some(node.search_lag?.max(lag))))
     }
+}
+
+/// Connects a socket for each visitor. Together they offer `rate` messages per second, or as many as are acknowledged.
+/// # Errors
+/// A node refuses a socket.
+pub async fn connect_senders(
+    cluster: &Cluster,
+    visitors: &[VisitorCreated],
+    texts: &mut Texts,
+    rate: Option<f64>,
+) -> anyhow::Result<ClosedLoop<EverdeskWire>> {
+    let mut lanes = Vec::new();
+    for (visitor, addr) in visitors.iter().zip(cluster.clients_from(0).iter().cycle()) {
+        let lane = Lane::new(connect(addr, visitor).await?, EverdeskWire::new(visitor.session, texts.fork()));
+        lanes.push(lane.with_rate(rate.map(|rate| rate / visitors.len() as f64)));
+    }
+    Ok(ClosedLoop::new(lanes.len() * IN_FLIGHT_PER_SOCKET, lanes))
 }
 
 fn acked_per_s(samples: &[Sample]) -> f64 {
