@@ -4,6 +4,7 @@
 
 use crate::apply::Shard;
 use crate::desk::ALL_AGENTS;
+use crate::inbox::InboxReader;
 use crate::outcome::ApplyError;
 use crate::reports::agent_time;
 use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, Tally, label_id, quarter_of};
@@ -47,36 +48,53 @@ fn period_of(request: &ReportRequest, at: u32) -> Option<u32> {
     u32::try_from(started).ok()?.checked_sub(1).filter(|_| at < request.end)
 }
 
+/// What a report needs from a shard's memory. Together with the rows of the same moment, it computes the report while
+/// the shard applies further commands.
+pub struct ReportReader<'a> {
+    request: &'a ReportRequest,
+    now_ms: u64,
+    /// The values that are newer in memory than in rows. `None` marks a deleted one.
+    rollups: Vec<(RollupKey, Option<QuarterHoursRow>)>,
+    agent_times: Vec<(AgentId, Option<AgentTimeRow>)>,
+    /// Only for reports on the SLA.
+    inbox: Option<InboxReader>,
+}
+
 impl Shard {
+    /// Copies the changes since the last checkpoint that affect a report. It reads no rows.
+    pub fn report_reader<'a>(&self, request: &'a ReportRequest) -> ReportReader<'a> {
+        let rollups = self.rollups.unwritten().filter(|(key, _)| (key.site, key.kind) == (request.site, request.kind));
+        let is_sla = matches!(request.kind, ReportKind::SiteSla | ReportKind::TeamSla | ReportKind::AgentSla);
+        ReportReader {
+            request,
+            now_ms: request.now_ms.max(self.work.clock_ms),
+            rollups: rollups.map(|(key, row)| (*key, row.clone())).collect(),
+            agent_times: self.agent_times.unwritten().map(|(agent, row)| (*agent, *row)).collect(),
+            inbox: is_sla.then(|| self.inbox_reader(request.site)),
+        }
+    }
+}
+
+impl ReportReader<'_> {
     /// Sums the statistics starting at the hour `request.from`. After about `rows_max` rollups, the page ends at the
     /// next full hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn report(&self, rows: &dyn Rows, request: &ReportRequest, rows_max: usize) -> Result<ReportPage, ApplyError> {
-        self.report_in(rows, request, Unit::Hour, rows_max)
+    pub fn by_hour(&self, rows: &dyn Rows, rows_max: usize) -> Result<ReportPage, ApplyError> {
+        self.report_in(rows, Unit::Hour, rows_max)
     }
 
-    /// Like `report`, but the request and the response count quarters of an hour instead of hours. Data from before
+    /// Like `by_hour`, but the request and the response count quarters of an hour instead of hours. Data from before
     /// version 3 is attributed to the first quarter of its hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn report_by_quarter_hour(
-        &self,
-        rows: &dyn Rows,
-        request: &ReportRequest,
-        rows_max: usize,
-    ) -> Result<ReportPage, ApplyError> {
-        self.report_in(rows, request, Unit::Quarter, rows_max)
+    pub fn by_quarter_hour(&self, rows: &dyn Rows, rows_max: usize) -> Result<ReportPage, ApplyError> {
+        self.report_in(rows, Unit::Quarter, rows_max)
     }
 
-    fn report_in(
-        &self,
-        rows: &dyn Rows,
-        request: &ReportRequest,
-        unit: Unit,
-        rows_max: usize,
-    ) -> Result<ReportPage, ApplyError> {
-        let (found, next) = self.rollups_between(rows, request, unit, rows_max)?;
+    fn report_in(&self, rows: &dyn Rows, unit: Unit, rows_max: usize) -> Result<ReportPage, ApplyError> {
+        let (request, now_ms) = (self.request, self.now_ms);
+        let (found, next) = self.rollups_between(rows, unit, rows_max)?;
         let requested_label =
             request.label.as_deref().map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) });
         let only = request.id.map(u128::from).or(requested_label);
@@ -95,9 +113,8 @@ impl Shard {
                 sum(unit.number(key.hour, quarter), key.id, &row.row.label, &|total| total.merge(metrics));
             }
         }
-        let now_ms = request.now_ms.max(self.work.clock_ms);
         let end = next.unwrap_or(request.end);
-        for (agent, agent_time) in self.agent_times_of(rows, request)? {
+        for (agent, agent_time) in self.current_agent_times(rows)? {
             let id = if request.kind == ReportKind::Agent { u128::from(agent.0) } else { 0 };
             let mut count = |at: u32, ms: u64| {
                 if (request.from..end).contains(&at) {
@@ -113,7 +130,7 @@ impl Shard {
                 }
             }
         }
-        for (id, clock) in self.open_breaches(rows, request, now_ms)? {
+        for (id, clock) in self.open_breaches(rows)? {
             let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
             if (request.from..end).contains(&at) {
                 sum(at, id, "", &|metrics| rollup::add(metrics, Tally::SlaBreached(clock.target)));
@@ -124,29 +141,25 @@ impl Shard {
     }
 
     /// Returns the overdue conversations, which no rollup includes yet, each with the ID that it counts toward.
-    fn open_breaches(
-        &self,
-        rows: &dyn Rows,
-        request: &ReportRequest,
-        now_ms: u64,
-    ) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
-        let id_of: fn(&InboxRow) -> Option<u128> = match request.kind {
+    fn open_breaches(&self, rows: &dyn Rows) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
+        let Some(inbox) = &self.inbox else { return Ok(Vec::new()) };
+        let id_of: fn(&InboxRow) -> Option<u128> = match self.request.kind {
             ReportKind::SiteSla => |_| Some(0),
             ReportKind::TeamSla => |row| Some(row.team.unwrap_or(ALL_AGENTS).0.into()),
             ReportKind::AgentSla => |row| row.agent.map(|agent| agent.0.into()),
             _ => return Ok(Vec::new()),
         };
-        let overdue = self.inbox_reader(request.site).in_sla_state(rows, (SlaState::Breached, now_ms))?;
+        let overdue = inbox.in_sla_state(rows, (SlaState::Breached, self.now_ms))?;
         Ok(overdue.into_iter().filter_map(|(_, row, clock)| Some((id_of(&row)?, clock))).collect())
     }
 
     fn rollups_between(
         &self,
         rows: &dyn Rows,
-        request: &ReportRequest,
         unit: Unit,
         rows_max: usize,
     ) -> Result<(BTreeMap<RollupKey, QuarterHoursRow>, Option<u32>), ApplyError> {
+        let request = self.request;
         let (from, end) = (request.from / unit.per_hour(), request.end.div_ceil(unit.per_hour()));
         let first = RollupKey { site: request.site, kind: request.kind, hour: from, id: 0 };
         let (mut found, mut next, mut failed, mut last) = (BTreeMap::new(), None, None, from);
@@ -167,8 +180,7 @@ impl Shard {
             return Err(error);
         }
         let end = next.unwrap_or(end);
-        let is_requested = |key: &RollupKey| (key.site, key.kind) == (request.site, request.kind) && key.hour < end;
-        for (key, row) in self.rollups.range(first).take_while(|(key, _)| is_requested(key)) {
+        for (key, row) in self.rollups.iter().filter(|(key, _)| (from..end).contains(&key.hour)) {
             match row {
                 Some(row) => drop(found.insert(*key, row.clone())),
                 None => drop(found.remove(key)),
@@ -179,11 +191,8 @@ impl Shard {
     }
 
     /// The current states of the site's agents in this shard, if the report needs them.
-    fn agent_times_of(
-        &self,
-        rows: &dyn Rows,
-        request: &ReportRequest,
-    ) -> Result<BTreeMap<AgentId, AgentTimeRow>, ApplyError> {
+    fn current_agent_times(&self, rows: &dyn Rows) -> Result<BTreeMap<AgentId, AgentTimeRow>, ApplyError> {
+        let request = self.request;
         let mut found = BTreeMap::new();
         if !matches!(request.kind, ReportKind::Site | ReportKind::Agent) {
             return Ok(found);
@@ -193,7 +202,7 @@ impl Shard {
             found.insert(AgentId(keys::last_number(key).unwrap_or(0)), row);
             Ok(())
         })?;
-        for (agent, agent_time) in self.agent_times.range(AgentId(0)) {
+        for (agent, agent_time) in &self.agent_times {
             match agent_time {
                 Some(agent_time) => drop(found.insert(*agent, *agent_time)),
                 None => drop(found.remove(agent)),

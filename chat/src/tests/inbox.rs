@@ -7,6 +7,7 @@ use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::{Act, Whose};
+use proto::peer::report::{ReportKind, ReportRequest};
 use proto::peer::search::{SaidBy, Standing};
 
 pub(super) const ALL: InboxFilter = InboxFilter {
@@ -286,6 +287,22 @@ fn reader_does_not_see_later_commands() {
     (0..2).for_each(|id| drop(world.apply(close(id, Party::System))));
     assert_eq!(reader.page(&world.rows, &ALL, InboxOrder::Activity, None, 10).unwrap().open, 2);
     assert!(world.shard.inbox_reader(SITE).counts(&world.rows).unwrap().is_empty());
+}
+
+#[test]
+fn report_reader_does_not_see_later_commands_or_checkpoints() {
+    let mut world = world();
+    send_messages(&mut world, 0, &["stored"]);
+    world.checkpoint_and_evict();
+    send_messages(&mut world, 1, &["in memory"]);
+    let (site, kind, starts, now_ms) = (SITE, ReportKind::Site, vec![0], world.now_ms);
+    let request = ReportRequest { site, kind, id: None, label: None, starts, end: 1, from: 0, now_ms };
+    let (reader, rows) = (world.shard.report_reader(&request), world.rows.clone());
+    send_messages(&mut world, 2, &["later"]);
+    world.checkpoint_and_evict();
+    assert_eq!(reader.by_hour(&rows, usize::MAX).unwrap().sums[0].metrics.from_visitors, 2);
+    let page = world.shard.report_reader(&request).by_hour(&world.rows, usize::MAX).unwrap();
+    assert_eq!(page.sums[0].metrics.from_visitors, 3);
 }
 
 proptest! {

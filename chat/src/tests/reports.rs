@@ -39,7 +39,7 @@ pub(crate) fn hourly_sums(world: &World, kind: ReportKind) -> Vec<ReportSum> {
     let end = hour_of(world.now_ms) + 1;
     let starts: Vec<u32> = (0..end).collect();
     let request = ReportRequest { site: SITE, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
-    world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums
+    world.shard.report_reader(&request).by_hour(&world.rows, usize::MAX).unwrap().sums
 }
 
 /// The statistics of a range of hours.
@@ -47,7 +47,7 @@ pub(super) fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u3
     let (starts, from, end) = (vec![hours.start], hours.start, hours.end);
     let (id, now_ms) = (Some(id), world.now_ms);
     let request = ReportRequest { site: SITE, kind, id, label: None, starts, end, from, now_ms };
-    let mut sums = world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums;
+    let mut sums = world.shard.report_reader(&request).by_hour(&world.rows, usize::MAX).unwrap().sums;
     sums.pop().map(|sum| sum.metrics).unwrap_or_default()
 }
 
@@ -67,7 +67,8 @@ fn label_metrics(world: &World, label: &str) -> Metrics {
         from,
         now_ms,
     };
-    world.shard.report(&world.rows, &request, usize::MAX).unwrap().sums.pop().map(|sum| sum.metrics).unwrap_or_default()
+    let mut sums = world.shard.report_reader(&request).by_hour(&world.rows, usize::MAX).unwrap().sums;
+    sums.pop().map(|sum| sum.metrics).unwrap_or_default()
 }
 
 /// Returns the count, sum and maximum.
@@ -316,7 +317,7 @@ fn day_can_start_at_any_quarter_hour_from_version_3() {
             let (site, kind, starts, end) = (SITE, ReportKind::Site, vec![0, 18 * 4 + 2], 19 * 4);
             let request =
                 ReportRequest { site, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
-            let sums = world.shard.report_by_quarter_hour(&world.rows, &request, usize::MAX).unwrap().sums;
+            let sums = world.shard.report_reader(&request).by_quarter_hour(&world.rows, usize::MAX).unwrap().sums;
             let day_summary =
                 |sum: &ReportSum| (sum.stretch, sum.metrics.from_visitors, sum.metrics.online_ms / MINUTE_MS);
             sums.iter().map(day_summary).collect::<Vec<_>>()
@@ -460,11 +461,11 @@ fn pages_of_a_report_add_up_to_the_whole() {
             let (site, kind, starts, end, now_ms) = (SITE, ReportKind::Agent, vec![9, 10, 11], 12, world.now_ms);
             ReportRequest { site, kind, id: None, label: None, starts, end, from, now_ms }
         };
-        let whole = world.shard.report(&world.rows, &request(9), usize::MAX).unwrap();
+        let whole = world.shard.report_reader(&request(9)).by_hour(&world.rows, usize::MAX).unwrap();
         assert_eq!((whole.next, whole.sums.len()), (None, 4));
         let (mut sums, mut from, mut pages) = (Vec::new(), Some(9), 0);
         while let Some(first) = from {
-            let page = world.shard.report(&world.rows, &request(first), 1).unwrap();
+            let page = world.shard.report_reader(&request(first)).by_hour(&world.rows, 1).unwrap();
             sums.extend(page.sums);
             (from, pages) = (page.next, pages + 1);
         }

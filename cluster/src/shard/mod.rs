@@ -169,12 +169,32 @@ impl Shard {
     /// # Errors
     /// A `ShardReply` for the caller when this node could not prove that it leads.
     pub async fn read<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> Result<T, ShardReply> {
+        self.confirm_leadership().await?;
+        Ok(self.peek(read))
+    }
+
+    /// Like [`Shard::read`], for a long scan. Only `copy` delays apply. `scan` gets the rows of the same moment.
+    /// # Errors
+    /// As for [`Shard::read`].
+    pub async fn read_detached<C, T>(
+        &self,
+        copy: impl FnOnce(&chat::Shard) -> C,
+        scan: impl FnOnce(C, &dyn chat::Rows) -> T,
+    ) -> Result<T, ShardReply> {
+        self.confirm_leadership().await?;
+        Ok(crate::blocking::in_place(|| {
+            let (copied, rows) = self.detach(copy);
+            scan(copied, &rows)
+        }))
+    }
+
+    async fn confirm_leadership(&self) -> Result<(), ShardReply> {
         let Some(epoch) = self.serving() else { return Err(self.not_leader()) };
         let has_quorum = Mutant::ReadWithoutBarrier.is_on() || self.reads.barrier().await;
         if !has_quorum || self.serving() != Some(epoch) {
             return Err(self.not_leader());
         }
-        Ok(self.peek(read))
+        Ok(())
     }
 
     /// Answers a call with a [`Shard::read`], or with [`Shard::halt`] if a row is unreadable. `reply` runs after the

@@ -13,8 +13,7 @@ use proto::peer::report::{ConversationTimes, ReportRequest};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The maximum number of rollups per response. Reading them takes a few milliseconds, during which the shard applies
-/// nothing.
+/// The maximum number of rollups per response. Reading them takes a few milliseconds.
 const ROLLUPS_MAX: usize = 2_000;
 /// The maximum number of periods that one call may request.
 pub const TIME_RANGES_MAX: usize = 1_000;
@@ -24,11 +23,18 @@ pub async fn report(shard: &Arc<Shard>, request: &ReportRequest, by_quarters: bo
     if request.starts.len() > TIME_RANGES_MAX || !request.starts.is_sorted() {
         return ShardReply::Unknown;
     }
-    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| match by_quarters {
-        true => state.report_by_quarter_hour(rows, request, ROLLUPS_MAX),
-        false => state.report(rows, request, ROLLUPS_MAX),
-    };
-    shard.read_or_halt(read, ShardReply::Report).await
+    let read = shard.read_detached(
+        |state| state.report_reader(request),
+        |reader, rows| match by_quarters {
+            true => reader.by_quarter_hour(rows, ROLLUPS_MAX),
+            false => reader.by_hour(rows, ROLLUPS_MAX),
+        },
+    );
+    match read.await {
+        Ok(Ok(page)) => ShardReply::Report(page),
+        Ok(Err(error)) => shard.halt(&error.to_string()),
+        Err(not_leader) => not_leader,
+    }
 }
 
 /// Sessions, and the times of their last conversations if those are known.
