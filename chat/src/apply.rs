@@ -22,6 +22,7 @@ use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
 use crate::state::erased::Erased;
 use crate::state::keys;
+use crate::state::read_cache::ReadCache;
 use crate::state::rows::{
     self, AgentTimeRow, AuditChainRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, TimerRow, VersionRow, WebhookRow,
 };
@@ -75,6 +76,7 @@ pub struct Shard {
     /// The seq of the last applied mail from each shard.
     pub(crate) inbox: BTreeMap<ShardId, u64>,
     pub(crate) work: Work,
+    pub(crate) read_cache: ReadCache,
     /// True while a checkpoint is being written.
     pub(crate) writing: bool,
 }
@@ -184,6 +186,7 @@ impl Shard {
                 first_new_hour: 0,
                 effects: Vec::new(),
             },
+            read_cache: ReadCache::default(),
             writing: false,
         })
     }

@@ -6,6 +6,7 @@
 pub(crate) mod index;
 /// Builds the summary that a list shows for a conversation.
 mod line;
+pub(crate) mod open_rows;
 mod sla;
 
 use crate::apply::Shard;
@@ -14,6 +15,7 @@ use crate::outcome::ApplyError;
 use crate::state::keys::{self, Dated};
 use crate::state::rows::{self, InboxRow, Rows, StatsRow};
 use crate::text::{folded_with_whole_numbers, is_same};
+use open_rows::OpenRows;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
 use proto::model::sla::SlaSchedule;
@@ -134,6 +136,7 @@ type UnflushedEntries = BTreeMap<SessionId, Option<InboxRow>>;
 /// the shard applies further commands.
 pub struct InboxReader {
     site: SiteId,
+    stored_open: OpenRows,
     conversations: UnflushedEntries,
     contacts: UnflushedEntries,
     sla: Option<SlaSchedule>,
@@ -158,22 +161,19 @@ impl Shard {
                 stats.insert(*id, *session.stats.row());
             }
         }
-        InboxReader { site, conversations, contacts, sla, stats }
+        InboxReader { site, stored_open: self.read_cache.open_rows.clone(), conversations, contacts, sla, stats }
     }
 }
 
 impl InboxReader {
     /// Visits every conversation of a site that is not closed.
     fn for_each_open(&self, rows: &dyn Rows, visit: &mut dyn FnMut(SessionId, &InboxRow)) -> Result<(), ApplyError> {
-        let (site, unwritten) = (self.site, &self.conversations);
-        let in_rows = |key: &[u8], row: InboxRow| {
-            let session = keys::last_session(key).ok_or_else(|| rows::corrupt("inbox", "its key is too short"))?;
+        let unwritten = &self.conversations;
+        self.stored_open.for_each(rows, self.site, |session, row| {
             if !unwritten.contains_key(&session) {
-                visit(session, &row);
+                visit(session, row);
             }
-            Ok(())
-        };
-        rows::each(rows, "inbox", &keys::inbox_open_all(site), usize::MAX, in_rows)?;
+        })?;
         for (session, row) in unwritten {
             if let Some(row) = row.as_ref().filter(|row| row.standing != Standing::Closed) {
                 visit(*session, row);

@@ -4,6 +4,7 @@
 
 use crate::apply::Shard;
 use crate::inbox::index;
+use crate::inbox::open_rows::OpenRows;
 use crate::reports::rollup;
 use crate::state::keys;
 use crate::state::rows::{self, Changes, HeaderRow, VersionRow};
@@ -18,6 +19,7 @@ impl Shard {
     pub fn begin_checkpoint(&mut self) -> Changes {
         assert!(!self.writing, "one checkpoint at a time");
         self.writing = true;
+        self.read_cache.open_rows = OpenRows::default();
         let mut out = Changes::new();
         self.inbox_index.begin_checkpoint();
         self.contact_index.begin_checkpoint();
@@ -89,6 +91,7 @@ impl Shard {
     pub fn end_checkpoint(&mut self, written: bool) {
         assert!(self.writing, "begin_checkpoint comes first");
         self.writing = false;
+        self.read_cache.open_rows = OpenRows::default();
         self.sessions.end_checkpoint(written, |session| session.saved(written));
         self.inbox_index.saved(written);
         self.contact_index.saved(written);
@@ -158,6 +161,7 @@ impl Shard {
 
     /// Evicts all objects that no command has used since the tick `last_used`. Changed objects are kept.
     pub fn evict_unused(&mut self, last_used: u64) {
+        self.read_cache.open_rows = OpenRows::default();
         self.sessions.drop_unused(last_used, |_| ());
         self.agents.drop_unused(last_used, |_| ());
         self.desks.drop_unused(last_used, |_| ());

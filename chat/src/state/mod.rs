@@ -6,6 +6,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod erased;
 pub(crate) mod keys;
 pub(crate) mod kinds;
+pub(crate) mod read_cache;
 pub(crate) mod reads;
 pub(crate) mod restore;
 pub(crate) mod rows;

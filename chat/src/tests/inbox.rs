@@ -290,6 +290,29 @@ fn reader_does_not_see_later_commands() {
 }
 
 #[test]
+fn open_rows_are_scanned_once_and_stay_right_around_a_checkpoint() {
+    let mut world = world();
+    (0..5).for_each(|id| send_messages(&mut world, id, &["hello"]));
+    world.checkpoint_and_evict();
+    let count = |world: &World, site: SiteId| {
+        let before = world.rows.reads.get();
+        let counts = world.shard.inbox_reader(site).counts(&world.rows).unwrap();
+        (counts.iter().map(|count| count.count).sum::<u64>(), world.rows.reads.get() - before)
+    };
+    assert_eq!([count(&world, SITE), count(&world, SITE)], [(5, 1), (5, 0)]);
+    assert!((2..40).all(|other| count(&world, SiteId(other)).0 == 0));
+    world.apply(close(0, Party::System));
+    assert_eq!(count(&world, SITE), (4, 0));
+    let changes = world.shard.begin_checkpoint();
+    world.apply(close(1, Party::System));
+    check(&world, 5);
+    world.rows.write(changes);
+    check(&world, 5);
+    world.shard.end_checkpoint(true);
+    assert_eq!([count(&world, SITE), count(&world, SITE)], [(3, 1), (3, 0)]);
+}
+
+#[test]
 fn report_reader_does_not_see_later_commands_or_checkpoints() {
     let mut world = world();
     send_messages(&mut world, 0, &["stored"]);

@@ -1,0 +1,9 @@
+//! Results that frequent reads share.
+//! Invariant: they are derived from the state and never stored, and no command's outcome depends on them.
+
+use crate::inbox::open_rows::OpenRows;
+
+#[derive(Default)]
+pub(crate) struct ReadCache {
+    pub open_rows: OpenRows,
+}
