@@ -51,6 +51,7 @@ pub use session::history::{HistoryPage, HistoryRange};
 pub use session::session_of;
 pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;
+pub use site::lists::list_digest;
 pub use site::personal::{check_personal_limits, resource_owner};
 pub use state::backup_rows::is_backed_up;
 pub use state::kinds::{Kind as RowKind, item_lifecycle};

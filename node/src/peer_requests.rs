@@ -44,6 +44,7 @@ use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
 use node_sockets::reads::customers::{self, CustomerRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
+use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest};
 use node_sockets::site::desk::{self, DeskRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
@@ -117,6 +118,8 @@ handlers! {
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
+    ListDigestRequest => |request| lists::digest(node, request).await,
+    BlockedNameRequest => |request| lists::blocked_name(node, request).await,
     LastAppearanceRequest => |request| read(node, move |node| last_known::on_this_node(node, request.site)).await,
     DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
     PictureRequest => |request| node_api::gateway::stored_picture(node, request.site, request.agent).await,

@@ -2,5 +2,6 @@
 
 pub(crate) mod audit;
 pub(crate) mod bots;
+pub(crate) mod lists;
 pub(crate) mod personal;
 pub(crate) mod resources;

@@ -121,6 +121,7 @@ impl Shard {
         if item.is_none() && item_lifecycle(kind).erase != Erase::Never {
             self.work.erased.add_site(site);
         }
+        self.read_cache.lists.update(site, kind, before.as_ref(), item.as_ref());
         self.store_item(key, item, usage);
         if kind == ItemKind::Knowledge {
             self.raise_revision(rows, site)?;

@@ -161,6 +161,7 @@ impl Shard {
 
     /// Evicts all objects that no command has used since the tick `last_used`. Changed objects are kept.
     pub fn evict_unused(&mut self, last_used: u64) {
+        self.read_cache.lists.evict_names();
         self.read_cache.open_rows = OpenRows::default();
         self.sessions.drop_unused(last_used, |_| ());
         self.agents.drop_unused(last_used, |_| ());

@@ -2,8 +2,10 @@
 //! Invariant: they are derived from the state and never stored, and no command's outcome depends on them.
 
 use crate::inbox::open_rows::OpenRows;
+use crate::site::lists::ListSummaries;
 
 #[derive(Default)]
 pub(crate) struct ReadCache {
     pub open_rows: OpenRows,
+    pub lists: ListSummaries,
 }

@@ -220,3 +220,41 @@ fn pictures_addresses_and_blocklists_fit_a_large_team_from_version_5() {
         assert_eq!(names(&world, SITE, kind).len() as u64, raised);
     }
 }
+
+#[test]
+fn list_digest_follows_changes_and_otherwise_reads_nothing() {
+    let (mut world, kind) = (World::single_shard(), ItemKind::Blocked);
+    let mut digests = vec![world.shard.list_digest(&world.rows, SITE, kind).unwrap()];
+    for (name, text) in [("a", Some("1")), ("a", Some("2")), ("b", Some("2")), ("a", None)] {
+        world.apply(put_resource(SITE, kind, name, text));
+        let digest = world.shard.list_digest(&world.rows, SITE, kind).unwrap();
+        assert_eq!(digest, crate::list_digest(&world.shard.items(&world.rows, SITE, kind).unwrap()));
+        assert!(!digests.contains(&digest));
+        digests.push(digest);
+        world.checkpoint_and_evict();
+        let reads = world.rows.reads.get();
+        assert_eq!(world.shard.list_digest(&world.rows, SITE, kind).unwrap(), digest);
+        assert_eq!(world.rows.reads.get(), reads);
+    }
+}
+
+#[test]
+fn blocked_names_are_found_in_any_case_with_one_scan() {
+    let mut world = World::single_shard();
+    world.apply(put_resource(SITE, ItemKind::Blocked, "Spam", Some("1")));
+    world.checkpoint_and_evict();
+    assert_eq!(world.shard.blocked_name(&world.rows, SITE, "SPAM").unwrap().as_deref(), Some("Spam"));
+    for (kind, name, text, asked, expected) in [
+        (ItemKind::Blocked, "spam", Some("2"), "spam", Some("spam")),
+        (ItemKind::Blocked, "Spam", Some("3"), "SPAM", Some("Spam")),
+        (ItemKind::Blocked, "Spam", None, "Spam", Some("spam")),
+        (ItemKind::Blocked, "Über", Some("4"), "üBER", Some("Über")),
+        (ItemKind::Macro, "spa", Some("5"), "spa", None),
+    ] {
+        assert_eq!(world.reply(put_resource(SITE, kind, name, text)), Reply::Done);
+        let reads = world.rows.reads.get();
+        assert_eq!(world.shard.blocked_name(&world.rows, SITE, asked).unwrap().as_deref(), expected, "{asked}");
+        assert_eq!(world.rows.reads.get(), reads);
+    }
+    assert_eq!(world.shard.blocked_name(&world.rows, SiteId(9), "spam").unwrap(), None);
+}

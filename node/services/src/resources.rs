@@ -4,8 +4,10 @@
 use crate::app::App;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_sockets::calls::ask::{ask_within, leader_of};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::{call_shard, done, resources_call};
+use node_sockets::reads::lists::{BlockedNameRequest, RESPONSE_TIMEOUT};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::bot::BOTS_SINCE;
@@ -80,6 +82,12 @@ pub async fn put<T: Serialize>(
     if kind.version() > app.cluster.version() {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
+    if kind == ItemKind::Blocked
+        && let Ok(stored) = blocked_name(app, site, &name).await
+    {
+        let name = stored.unwrap_or(name);
+        return write(app, site, kind, name.clone(), text).await.map(|()| name);
+    }
     let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, &name)).await?;
     let name =
         chat::text::find_name(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
@@ -88,6 +96,12 @@ pub async fn put<T: Serialize>(
         chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
     }
     write(app, site, kind, name.clone(), text).await.map(|()| name)
+}
+
+/// Finds an entry's stored name without reading the blocklist, which can be much longer than other lists.
+async fn blocked_name(app: &App, site: SiteId, name: &str) -> Result<Option<String>, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    ask_within(app, leader, &BlockedNameRequest { site, name: name.to_owned() }, RESPONSE_TIMEOUT).await
 }
 
 async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Option<String>) -> Result<(), Problem> {

@@ -107,7 +107,7 @@ async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visit
         code(visitor.client.send(session, "hello?").await).ok()
     });
     ensure!(silent.await? == ErrorCode::Forbidden);
-    desk.call_ok(&desk.owner, "DELETE", "/v1/blocklist/here", None).await?;
+    desk.call_ok(&desk.owner, "DELETE", "/v1/blocklist/HERE", None).await?;
     let accepted = wait::until("messages are accepted again", DEFAULT_TIMEOUT, async || {
         visitor.client.send(session, "hello!").await.ok()
     });

@@ -4,4 +4,5 @@ pub mod attachments;
 pub mod customers;
 pub mod desk;
 pub mod inbox;
+pub mod lists;
 pub mod reports;

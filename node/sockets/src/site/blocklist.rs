@@ -2,8 +2,9 @@
 //! Invariant: a visitor's socket is welcomed only after this node has loaded the site's list, or has failed to.
 
 use super::site_lists::SiteList;
+use crate::reads::lists::ListKind;
 use ipnet::IpNet;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::Item;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use unicode_segmentation::UnicodeSegmentation;
@@ -108,7 +109,7 @@ fn word_ends(text: &str) -> Vec<usize> {
 }
 
 impl SiteList for Blocklist {
-    const KIND: ItemKind = ItemKind::Blocked;
+    const KIND: ListKind = ListKind::Blocklist;
 
     fn of(items: Vec<Item>) -> Blocklist {
         // Entries that this build cannot read are left out.

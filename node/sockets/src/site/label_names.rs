@@ -2,11 +2,12 @@
 
 use super::site_lists::SiteList;
 use crate::push::Hub;
+use crate::reads::lists::ListKind;
 use cluster::shard::Shard;
 use proto::ids::SiteId;
 use proto::log::command::Command;
 use proto::model::action::Act;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::Item;
 use std::borrow::Cow;
 
 /// The names of a site's labels.
@@ -14,7 +15,7 @@ use std::borrow::Cow;
 pub struct LabelNames(Vec<String>);
 
 impl SiteList for LabelNames {
-    const KIND: ItemKind = ItemKind::Label;
+    const KIND: ListKind = ListKind::Labels;
 
     fn of(items: Vec<Item>) -> LabelNames {
         LabelNames(items.into_iter().map(|item| item.name).collect())

@@ -2,15 +2,16 @@
 //! site's desk.
 //! Invariant: a list stays cached while a socket holds it, and changes take effect within seconds.
 
+use crate::calls::ask::ask_node_within;
 use crate::push::Hub;
+use crate::reads::lists::{ListDigestRequest, ListKind, RESPONSE_TIMEOUT};
 use cluster::node::ClusterNode;
 use parking_lot::RwLock;
 use proto::ids::SiteId;
 use proto::log::command::Target;
-use proto::model::resources::{Item, ItemKind};
+use proto::model::resources::Item;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::HashMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -24,7 +25,7 @@ const SITES_MAX: usize = 10_000;
 
 /// A list that is built from a site's resources of one kind.
 pub trait SiteList {
-    const KIND: ItemKind;
+    const KIND: ListKind;
 
     fn of(items: Vec<Item>) -> Self;
 }
@@ -85,7 +86,7 @@ impl<T: SiteList> SiteLists<T> {
 
     /// Builds the list only if its items have changed, because that costs more than reading them.
     fn put(&self, site: SiteId, items: Vec<Item>) -> Arc<T> {
-        let digest = digest_of(&items);
+        let digest = chat::list_digest(&items);
         let same = self.sites.read().get(&site).filter(|known| known.digest == digest).map(|known| known.list.clone());
         if let Some(list) = same {
             return list;
@@ -104,36 +105,36 @@ impl<T: SiteList> SiteLists<T> {
         list
     }
 
-    /// Refreshes the lists that are held or were used recently, and evicts the others.
+    /// Reads the changed lists among those that are held or were used recently, and evicts the unused ones.
     async fn refresh(&self, node: &ClusterNode) {
-        let used: Vec<SiteId> = {
+        let used: Vec<(SiteId, u64)> = {
             let mut sites = self.sites.write();
             sites.retain(|_, known| known.is_needed());
-            sites.keys().copied().collect()
+            sites.iter().map(|(site, known)| (*site, known.digest)).collect()
         };
-        for site in used {
-            if let Some(items) = fetch(node, site, T::KIND).await {
+        for (site, digest) in used {
+            if current_digest(node, site, T::KIND).await != Some(digest)
+                && let Some(items) = fetch(node, site, T::KIND).await
+            {
                 self.put(site, items);
             }
         }
     }
 }
 
-fn digest_of(items: &[Item]) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    for item in items {
-        (&item.name, &item.text).hash(&mut hasher);
-    }
-    hasher.finish()
+/// Returns `None` if the desk's leader does not respond, or runs a version that does not know the request.
+async fn current_digest(node: &ClusterNode, site: SiteId, list: ListKind) -> Option<u64> {
+    let leader = node.leader_of(node.router.shard_of(Target::Desk(site))).filter(|_| !node.is_desk_down(site))?;
+    ask_node_within(node, leader, &ListDigestRequest { site, list }, RESPONSE_TIMEOUT).await
 }
 
-async fn fetch(node: &ClusterNode, site: SiteId, kind: ItemKind) -> Option<Vec<Item>> {
+async fn fetch(node: &ClusterNode, site: SiteId, list: ListKind) -> Option<Vec<Item>> {
     let shard = node.router.shard_of(Target::Desk(site));
     // A call to a shard without a quorum would only time out, and hold up visitors of shards that work.
     if node.is_desk_down(site) {
         return None;
     }
-    match node.router.call(shard, ShardCall::Resources { site, kind }).await {
+    match node.router.call(shard, ShardCall::Resources { site, kind: list.item_kind() }).await {
         ShardReply::Resources(items) => Some(items),
         _ => None,
     }
