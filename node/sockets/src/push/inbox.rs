@@ -3,7 +3,7 @@
 //! Invariant: a node polls once per site for all its agents. After a gap, sockets with lists must reload them.
 
 use super::hub::Hub;
-use super::inbox_filter::{EncodedChanges, LastPushed, ListFilter};
+use super::inbox_filter::{LastPushed, ListFilter};
 use crate::calls::ask::{members, request_from_node};
 use crate::connection::{Socket, Who};
 use crate::reads::inbox::{ChangesRequest, LINES_MAX};
@@ -102,12 +102,17 @@ impl Hub {
                 for site in sites {
                     let after = hub.inboxes.seen.lock().get(&site).map(Positions::heads).unwrap_or_default();
                     let (changes, has_gap) = hub.inbox_changes(ChangesRequest { site, after }).await;
-                    if changes.lines.is_empty() && changes.gone.is_empty() && !has_gap {
+                    let last = pushed.entry(site).or_default();
+                    if changes.lines.is_empty() && changes.gone.is_empty() && !has_gap && !last.has_delayed_frames() {
                         continue;
                     }
                     // Sockets may have subscribed, or changed their lists, while the changes were read.
                     let followers = hub.inboxes.of_site(site);
-                    send_changes(&followers, changes, pushed.entry(site).or_default());
+                    if has_gap {
+                        // A delayed ID may be outdated, and must not remove a conversation from a reloaded list.
+                        last.end_delays();
+                    }
+                    send_changes(&followers, changes, last);
                     if has_gap {
                         ask_to_reload(&followers);
                     }
@@ -156,19 +161,31 @@ fn send_changes(followers: &[Follower], Inbox { lines, mut gone }: Inbox, pushed
         lines.chunks(LINES_MAX).map(|chunk| Inbox { lines: chunk.to_vec(), gone: Vec::new() }).collect();
     match parts.first_mut() {
         Some(first) => first.gone = std::mem::take(&mut gone),
-        None if !gone.is_empty() => parts.push(Inbox { lines, gone }),
+        None if !gone.is_empty() || pushed.has_delayed_frames() => parts.push(Inbox { lines, gone }),
         None => {}
     }
+    let (mut unfiltered, mut filtered, mut filters) = (Vec::new(), Vec::new(), Vec::new());
+    for follower in followers {
+        let Some(socket) = follower.socket.upgrade() else { continue };
+        if let Some(lists) = follower.lists.as_deref() {
+            filters.push((socket.number, lists));
+            filtered.push(socket);
+        } else {
+            unfiltered.push(socket);
+        }
+    }
     for part in parts {
-        let filtered = EncodedChanges::new(&part, pushed);
-        let frame = ServerFrame { id: None, body: Reply::Inbox(part.clone()) };
-        let (mut json, mut protobuf) = (None, None);
-        for follower in followers {
-            let Some(socket) = follower.socket.upgrade() else { continue };
-            if let Some(lists) = &follower.lists {
-                socket.write_encoded(Encoded::Text(filtered.frame(lists)));
-                continue;
+        for (socket, frame) in filtered.iter().zip(pushed.frames(&part, &filters)) {
+            if let Some(frame) = frame {
+                socket.write_encoded(Encoded::Text(frame));
             }
+        }
+        if part.lines.is_empty() && part.gone.is_empty() {
+            continue;
+        }
+        let frame = ServerFrame { id: None, body: Reply::Inbox(part) };
+        let (mut json, mut protobuf) = (None, None);
+        for socket in &unfiltered {
             let format = socket.format();
             let encoded = if format == Format::Json { &mut json } else { &mut protobuf };
             socket.write_encoded(encoded.get_or_insert_with(|| frame.encode(format)).clone());
