@@ -293,3 +293,17 @@ async fn read_shard(
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn report_with_too_many_rows_is_refused_instead_of_truncated() {
+        let part =
+            |id: usize| ReportSum { stretch: 0, id: id as u128, label: String::new(), metrics: Metrics::default() };
+        let mut sums = Sums::new();
+        assert!((0..ROWS_MAX).chain([0]).all(|id| add(&mut sums, part(id)).is_ok()));
+        assert_eq!(add(&mut sums, part(ROWS_MAX)).unwrap_err().status, 400);
+    }
+}
