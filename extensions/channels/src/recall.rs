@@ -37,6 +37,7 @@ pub(crate) async fn recall(
         remember(host, session, DEVICE, &first).await?;
     }
     for number in 1..=FILES_MAX {
+        // A missing file may still be downloading or be delivered again, and a recall does not say how many there are.
         let target = part_cid(target, number);
         cancel(host, account, session, &target).await?;
         if host.find_message(session, &target).await?.earlier.is_some() {
