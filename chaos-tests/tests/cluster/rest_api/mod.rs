@@ -33,6 +33,8 @@ mod filters;
 mod guides;
 /// A mock IMAP server.
 mod imap;
+/// The set-up of tests that receive email.
+mod inbound_mail;
 /// Lists of conversations.
 mod inbox;
 /// Hostile texts in every field.

@@ -1,24 +1,17 @@
 //! Tests of the email channel, in which an email starts a conversation.
 
 use super::super::imap::ImapServer;
+use super::super::inbound_mail::{self, ACCOUNT, MAILBOX, add_mailbox};
 use super::replies::deliver;
 use super::*;
 use std::path::Path;
 
-const MAILBOX: &str = "support@shop.example";
-const ACCOUNT: &str = "/v1/channel-accounts/support";
 const LOOPBACK: [&str; 2] = ["--webhook-allow", "127.0.0.1/32"];
 
 fn email(from: &str, id: u32, text: &str) -> String {
     format!(
         "From: Ada <{from}>\r\nTo: {MAILBOX}\r\nSubject: Order 7\r\nMessage-ID: <{id}@example.org>\r\n\r\n{text}\r\n"
     )
-}
-
-/// Adds the channel, and returns the `Authorization` header for the mail server.
-async fn add_channel(mail: &MailSite, fields: Value) -> anyhow::Result<String> {
-    mail.call_ok("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
-    Ok(format!("Bearer {}", create_key(&mail.cluster.node(1).client, &mail.owner, "mail", &["mail:receive"]).await?))
 }
 
 async fn session_of(mail: &MailSite, bearer: &str, email: &str) -> anyhow::Result<SessionId> {
@@ -43,7 +36,7 @@ async fn first_email(server: &SmtpServer) -> anyhow::Result<Incoming> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     let mut mail = MailSite::start().await?;
-    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let first = email("ada@example.org", 1, "Where is my parcel?");
     let session = session_of(&mail, &bearer, &first).await?;
     mail.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
@@ -77,7 +70,7 @@ async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     ensure!(mail.call_ok("GET", "/v1/mailboxes", None).await?["mailboxes"][0]["address"] == MAILBOX);
     let open = async |subject: &str| -> anyhow::Result<SessionId> {
         let body = json!({ "to": " Ada@Example.org ", "subject": subject });
@@ -105,7 +98,7 @@ async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forged_sender_cannot_join_a_web_session() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let (web, _, _visitor) = mail.visitor("ada@example.org").await?;
     let forged = email("ada@example.org", 1, "Send it to my new address");
     let session = session_of(&mail, &bearer, &forged).await?;
@@ -120,7 +113,7 @@ async fn forged_sender_cannot_join_a_web_session() -> anyhow::Result<()> {
 async fn reply_is_sent_through_the_smtp_server_of_the_account() -> anyhow::Result<()> {
     let (mail, own) = (MailSite::with_flags(1, &LOOPBACK).await?, SmtpServer::start().await?);
     let fields = json!({ "address": MAILBOX, "smtp_server": own.address.to_string(), "password": "open sesame" });
-    let bearer = add_channel(&mail, fields).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     own.refuse(Some(("AUTH", "535 open sesame is wrong")));
     let refused = test_connection(&mail.cluster, &mail.owner).await?.to_string();
     ensure!(refused.contains("535") && !refused.contains("sesame"), "{refused}");
@@ -154,7 +147,7 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
     let imap = ImapServer::start().await?;
     let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
-    let bearer = add_channel(&mail, fields).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     imap.state().refused = Some(1);
     imap.receive(&[email("ada@example.org", 1, "the first email"), email("ada@example.org", 2, "the second email")])?;
     let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
@@ -171,7 +164,7 @@ async fn imap_emails_from_groups_and_forms_and_forwards_reach_their_customer() -
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
     let imap = ImapServer::start().await?;
     let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
-    let bearer = add_channel(&mail, fields).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let group = "Precedence: list\r\nX-Original-Sender: ada@example.org\r\n";
     let form = "Auto-Submitted: auto-generated\r\nReply-To: ada@example.org\r\n";
     let forward = "FYI\r\n\r\n---------- Forwarded message ---------\r\nFrom: <ada@example.org>\r\n\r\nby forward";
@@ -220,10 +213,8 @@ async fn dovecot_emails_are_stored_once_across_restart_and_renumbering() -> anyh
     }
     // Post an email that will also arrive in the mailbox. The response names the session.
     let key = format!("Bearer {}", create_key(&cluster.node(1).client, &owner, "mail", &["mail:receive"]).await?);
-    let mut connection = chaos_tests::http::Connection::open(&cluster.node(1).client).await?;
     let twice = email("ada@example.org", 2, "the first email");
-    let response =
-        connection.request("POST", "/v1/mail/inbound/mime", &[("Authorization", &key)], twice.as_bytes()).await?;
+    let response = inbound_mail::deliver(&cluster, &key, &twice).await?;
     let session = json_of(&response)?["session"].as_str().context("no session")?.to_owned();
     let until = async |cluster: &Cluster, text: &str| {
         let find = async || history(cluster, &owner, &session).await.ok().filter(|events| events.contains(text));

@@ -1,27 +1,11 @@
 //! Tests of visitors who reply to emails, with a mail server that retries each reply until a node accepts it.
 
+use super::super::inbound_mail;
 use super::*;
-use chaos_tests::http::Connection;
 use everdesk_client::encryption::{KeyringApi, SigningKey, Suite, VisitorSession, site_key};
 
-const PATH: &str = "/v1/mail/inbound/mime";
-
-/// Delivers an email to each node in turn, until one accepts or refuses it.
 pub(super) async fn deliver(mail: &MailSite, authorization: &str, email: &str) -> anyhow::Result<Answer> {
-    let headers = [("Connection", "close"), ("Authorization", authorization), ("Content-Type", "message/rfc822")];
-    let delivered = wait::until("a node responds to the email", EMAIL_TIMEOUT, async || {
-        for node in mail.cluster.members() {
-            let Ok(mut connection) = Connection::open(&node.client).await else { continue };
-            let result = connection.request("POST", PATH, &headers, email.as_bytes()).await;
-            if let Ok(response) = result
-                && response.status != 503
-            {
-                return Some(response);
-            }
-        }
-        None
-    });
-    delivered.await
+    inbound_mail::deliver(&mail.cluster, authorization, email).await
 }
 
 /// Returns a reply with a file, as Gmail writes it.
