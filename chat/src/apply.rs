@@ -455,6 +455,7 @@ impl Shard {
             Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
             Mail::Erased { session, is_urgent, .. } => self.work.erased.add_session(session, is_urgent),
+            Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

@@ -59,5 +59,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
         crate::session::encrypted::EncryptedSessionRow,
         crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,
+        crate::session::inherited::InheritedRow,
     )
 }

@@ -48,6 +48,7 @@ pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::customer::Customer;
 pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
+pub use session::inherited::inherited_sources;
 pub use session::session_of;
 pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;

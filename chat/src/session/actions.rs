@@ -15,7 +15,7 @@ use crate::session::{Session, encrypted};
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Mail, Party};
+use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -255,6 +255,9 @@ impl Session {
     }
 
     pub(crate) fn set_attribute(&mut self, whose: Whose, name: String, value: Option<String>) {
+        if whose == Whose::Visitor {
+            self.claim_details(|known| matches!(known, DetailName::Attribute(known) if *known == name));
+        }
         let at = self.attributes.binary_search_by(|row| (row.whose, row.name.as_str()).cmp(&(whose, name.as_str())));
         match (at, value) {
             (Ok(at), Some(value)) => self.attributes[at].value = value,

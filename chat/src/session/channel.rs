@@ -15,7 +15,7 @@ use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{Event, EventBody, Party};
+use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
     ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend, FailureReason,
@@ -277,6 +277,7 @@ impl Shard {
             is_usable.then(|| session.about.facts.clone())
         })?;
         let Some(known) = known.unwrap_or(Some(Vec::new())) else { return Ok(Reply::Rejected(Rejection::NotYours)) };
+        let reported: Vec<DetailName> = facts.iter().map(|(name, _)| DetailName::Fact(name.clone())).collect();
         let facts: BTreeMap<String, String> = known.into_iter().chain(facts).collect();
         let about = About { team: None, facts: facts.into_iter().collect(), channel };
         if channel.is_visitor_selectable() || !is_well_formed(&about) {
@@ -286,6 +287,9 @@ impl Shard {
         let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, self.work.tick, new)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
+        if guard.inherited.contains(|name| reported.contains(name)) {
+            guard.change().claim_details(|name| reported.contains(name));
+        }
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
             let session = guard.change();
             session.about = about;

@@ -9,7 +9,7 @@ use crate::session::merge::EMAIL;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{DetailName, EventBody, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
@@ -85,6 +85,10 @@ impl Shard {
         for (name, value) in values {
             let is_set = guard.attribute(&name) == value.as_deref();
             if is_set && (value.is_some() || guard.detail(&name).is_none()) {
+                let attribute = DetailName::Attribute(name);
+                if guard.inherited.contains(|known| *known == attribute) {
+                    guard.change().claim_details(|known| *known == attribute);
+                }
                 continue;
             }
             let session = guard.change();

@@ -9,6 +9,7 @@ use crate::limits::ERASE_EVENTS_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session;
 use crate::session::history::{self, HistoryRange};
+use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId};
@@ -36,8 +37,19 @@ impl Shard {
         upto: u64,
         forget: bool,
     ) -> Result<Reply, ApplyError> {
+        let mail = match forget && self.work.version >= INHERITED_SINCE {
+            true => self.with_session(rows, id, |session| session.erasure_mail(id))?.flatten(),
+            false => None,
+        };
         let reply = self.erase_content(rows, id, upto, forget)?;
         if forget && matches!(reply, Reply::Sent { .. }) {
+            // Expiry keeps this row, like the links between merged sessions.
+            if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
+                session.change().inherited.forget();
+            }
+            if let Some(mail) = mail {
+                self.work.mail(mail);
+            }
             self.mark_details_erased(rows, id, true)?;
         }
         Ok(reply)
@@ -60,6 +72,7 @@ impl Shard {
 
     /// Repeats the scrub when the desk acknowledges an erasure. While the desk's shard is unavailable, the routing
     /// requests with the visitor's details stay in the outbox, so the first scrub may have missed them.
+    /// The same holds for the mails to the session that the visitor was merged into.
     pub(crate) fn mark_delivered_erasures(
         &mut self,
         rows: &dyn Rows,
@@ -69,6 +82,8 @@ impl Shard {
         for (_, mail) in self.work.outbox.stored(rows, to, upto)? {
             if let Mail::Erased { session, is_urgent, .. } = mail {
                 self.work.erased.add_session(session, is_urgent);
+            } else if let Mail::MergeErased { from, .. } = mail {
+                self.work.erased.add_session(from, true);
             }
         }
         Ok(())

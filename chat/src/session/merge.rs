@@ -7,11 +7,12 @@ use crate::apply::{Shard, Work};
 use crate::delivery::email_keys::KEYS_SINCE;
 use crate::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::inherited::INHERITED_SINCE;
 use crate::session::{self, Session};
 use crate::state::rows::{AttributeRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{EventBody, Mail, MergedData, Party, TokenHash};
+use proto::log::command::{DetailName, EventBody, Mail, MergedData, Party, TokenHash};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
 
@@ -160,22 +161,28 @@ impl Shard {
 
 impl Session {
     fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), carried: MergedData) {
-        if self.merged.len() >= MERGED_MAX {
-            self.merged.remove(0);
-        }
-        self.merged.push(from);
+        let mut copied = Vec::new();
         for (name, value) in carried.attributes {
             let known = |row: &AttributeRow| (row.whose, row.name.as_str()).cmp(&(Whose::Visitor, name.as_str()));
             // Attributes of the verified identity take precedence over those of the anonymous visitor.
             if let Err(at) = self.attributes.binary_search_by(known)
                 && self.attributes.iter().filter(|row| row.whose == Whose::Visitor).count() < ATTRIBUTES_MAX
             {
+                copied.push(DetailName::Attribute(name.clone()));
                 self.attributes.insert(at, AttributeRow { whose: Whose::Visitor, name, value });
             }
         }
         if self.about == About::default() {
             self.about = carried.about;
+            copied.extend(self.fact_names());
         }
+        if work.version >= INHERITED_SINCE {
+            self.inherit(from, copied);
+        }
+        if self.merged.len() >= MERGED_MAX {
+            self.merged.remove(0);
+        }
+        self.merged.push(from);
         let act = Act::Merge { session: from, upto };
         let (device, cid) = (DEVICE.into(), "".into());
         let event = self.log.append(work.clock_ms, EventBody::Act { from: Party::System, device, n: 0, cid, act });

@@ -14,6 +14,7 @@ pub(crate) mod experiments;
 pub(crate) mod expiry;
 pub(crate) mod history;
 pub(crate) mod identity;
+pub(crate) mod inherited;
 pub(crate) mod merge;
 pub(crate) mod message;
 pub(crate) mod notes;
@@ -38,6 +39,7 @@ use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
+use crate::session::inherited::Inherited;
 use crate::session::proactive::Outreach;
 use crate::state::cache::{EntryGuard, MemorySize};
 use crate::state::rows::{CursorRow, OpenRow, ProofRow, Rows, SessionRow};
@@ -65,6 +67,7 @@ pub(crate) struct Session {
     /// The link to a messaging platform.
     pub link: LinkState,
     pub identity: IdentityState,
+    pub inherited: Inherited,
     pub last_use: LastUse,
     /// True from the deletion of an empty session until a checkpoint has deleted its rows.
     pub is_deleted: bool,
@@ -109,6 +112,7 @@ impl MemorySize for Session {
             + self.experiments.bytes()
             + self.link.bytes()
             + self.identity.bytes()
+            + self.inherited.bytes()
             + self.log.bytes()
             + self.devices.bytes()
     }

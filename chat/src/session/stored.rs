@@ -12,6 +12,7 @@ use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
+use crate::session::inherited::Inherited;
 use crate::session::proactive::Outreach;
 use crate::session::{Session, SessionGuard};
 use crate::state::cache::Table;
@@ -60,6 +61,7 @@ impl Session {
             experiments: Experiments::default(),
             link: LinkState::default(),
             identity: IdentityState::default(),
+            inherited: Inherited::default(),
             last_use: LastUse::default(),
             is_deleted: false,
             indexed: Indexed::default(),
@@ -108,6 +110,7 @@ impl Session {
             experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
             identity: if row.proofs.is_empty() { IdentityState::default() } else { IdentityState::load(rows, id)? },
+            inherited: if row.merged.is_empty() { Inherited::default() } else { Inherited::load(rows, id)? },
             last_use: LastUse::default(),
             is_deleted: false,
             indexed: Indexed::default(),
@@ -129,6 +132,7 @@ impl Session {
         self.experiments.save(id, out);
         self.link.save(id, out);
         self.identity.save(id, out);
+        self.inherited.save(id, out);
         self.last_use.save(id, out);
         if self.is_deleted {
             return out.push((keys::session(id), None));
@@ -155,6 +159,7 @@ impl Session {
         self.experiments.saved(written);
         self.link.saved(written);
         self.identity.saved(written);
+        self.inherited.saved(written);
         self.last_use.saved(written);
         self.index_saved(written);
     }

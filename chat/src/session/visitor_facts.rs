@@ -8,7 +8,7 @@ use crate::session;
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::SessionId;
-use proto::log::command::Party;
+use proto::log::command::{DetailName, Party};
 use proto::model::desk::About;
 use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE};
 
@@ -49,6 +49,10 @@ impl Shard {
         }
         if work.version >= IDENTITY_SINCE && imitates_identity(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
+        }
+        let is_fact = |name: &DetailName| matches!(name, DetailName::Fact(_));
+        if session.inherited.contains(is_fact) {
+            session.change().claim_details(is_fact);
         }
         if session.about != about {
             work.journal.note_session(Note::About, id, &[about.facts.len() as u64]);

@@ -99,6 +99,11 @@ pub(crate) fn last_use(session: SessionId) -> Vec<u8> {
     key(Kind::LastUse, &[&session.0.to_be_bytes()])
 }
 
+/// The sources of the details that merges copied into a session: `InheritedRow`.
+pub(crate) fn inherited(session: SessionId) -> Vec<u8> {
+    key(Kind::Inherited, &[&session.0.to_be_bytes()])
+}
+
 /// A visitor's verified identity: `IdentityRow`.
 pub(crate) fn identity(session: SessionId) -> Vec<u8> {
     key(Kind::Identity, &[&session.0.to_be_bytes()])

@@ -13,6 +13,8 @@ crate::row_kinds! {
 
     Session = b'S': erase Session, expire Inactivity, export Yes, restore Copied;
     Identity = b'w': erase Session, expire Inactivity, export Yes, restore Copied;
+    /// Names the details that merges copied. It has no values, and outlasts them so that an erasure can be passed on.
+    Inherited = b'j': erase Session, expire Never, export No, restore Copied;
     LastUse = b'u': erase Session, expire Inactivity, export No, restore Copied;
     Block = b'E': erase Session, expire Retention, export Yes, restore Copied;
     Inbox = b'i': erase Copy, expire Inactivity, export No, restore Copied;

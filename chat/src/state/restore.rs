@@ -374,6 +374,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Routed { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
+        // These are delivered before the shards are reconciled.
+        Mail::MergeErased { .. } => {}
     }
 }
 

@@ -207,9 +207,8 @@ impl Journal {
             | Mail::Review { .. }
             | Mail::Routed { .. }
             | Mail::Erased { .. }
-            | Mail::Encrypted { .. } => {
-                self.visitor_mail(mail);
-            }
+            | Mail::MergeErased { .. }
+            | Mail::Encrypted { .. } => self.visitor_mail(mail),
             Mail::AssignmentRejected { .. }
             | Mail::Requeued { .. }
             | Mail::Transferred { .. }
@@ -236,7 +235,11 @@ impl Journal {
                 self.text(trigger.as_bytes());
                 self.bytes.push(u8::from(*answered));
             }
-            Mail::Review { .. } | Mail::Routed { .. } | Mail::Encrypted { .. } | Mail::Erased { .. } => {
+            Mail::Review { .. }
+            | Mail::Routed { .. }
+            | Mail::Encrypted { .. }
+            | Mail::Erased { .. }
+            | Mail::MergeErased { .. } => {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));
             }

@@ -15,13 +15,13 @@ fn world(version: u16) -> World {
     world
 }
 
-fn set(id: u128, values: &[(&str, Option<&str>)]) -> Command {
+pub(super) fn set(id: u128, values: &[(&str, Option<&str>)]) -> Command {
     let values = values.iter().map(|(name, value)| ((*name).to_owned(), value.map(str::to_owned))).collect();
     let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(VisitorId(id)), values });
     Command::Customer { session: session(id), site: SITE, change }
 }
 
-fn merge(id: u128, into: u128) -> Command {
+pub(super) fn merge(id: u128, into: u128) -> Command {
     Command::Customer {
         session: session(id),
         site: SITE,

@@ -205,6 +205,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain([("encrypted session", proto::codec::encode(&EncryptedSessionRow { session: session_row() }))])
         .chain(super::expiry::golden_lines())
         .chain(super::identity::golden_lines())
+        .chain(super::inherited::golden_lines())
 }
 
 #[test]

@@ -25,6 +25,7 @@ mod golden;
 mod golden_side;
 mod identity;
 mod inbox;
+mod inherited;
 mod mails;
 mod merge;
 mod messages;

@@ -7,6 +7,7 @@
 
 mod archive_objects;
 mod best_replicas;
+mod merged_erasures;
 mod new_cluster;
 mod revocations;
 mod shard_builder;

@@ -16,7 +16,7 @@ use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
 use proto::peer::MetaReply;
 use proto::peer::{AppliedRow, LogPoint, MembershipRow, VoteRow};
 use proto::version::VERSION_MIN;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 use storage::{
@@ -43,6 +43,8 @@ pub struct ClusterBuilder {
     replicas: BTreeMap<ShardId, ReplicaId>,
     revokes_credentials: bool,
     filled: BTreeMap<ShardId, (Arc<StateTable>, LogPoint)>,
+    /// The sessions whose erasure was repeated.
+    erased: BTreeSet<SessionId>,
 }
 
 /// The result of a restore or recovery.
@@ -98,6 +100,7 @@ impl ClusterBuilder {
             replicas,
             revokes_credentials: params.revokes_credentials,
             filled: BTreeMap::new(),
+            erased: BTreeSet::new(),
         })
     }
 
@@ -120,6 +123,7 @@ impl ClusterBuilder {
     /// `Storage`, `Shard`.
     pub fn filled(&mut self, mut shard: ShardBuilder, at: Option<LogPoint>) -> Result<(), OfflineError> {
         shard.flush()?;
+        self.erased.extend(&shard.erased);
         self.filled.insert(shard.id, (shard.table, at.unwrap_or(EMPTY_SHARD_POSITION)));
         Ok(())
     }
@@ -129,12 +133,15 @@ impl ClusterBuilder {
     /// `Storage`, `Shard`.
     pub fn merge(&mut self, pairs: &[(SessionId, SessionId)]) -> Result<Vec<MergeOutcome>, OfflineError> {
         self.check_filled()?;
-        let tables = self.filled.iter().map(|(id, (table, _))| ShardBuilder::new(*id, self.shards, table.clone()));
-        let mut builders: Vec<ShardBuilder> = tables.collect();
+        let mut builders = self.reopen();
         let outcomes = pairs.iter().map(|pair| revocations::merge(&mut builders, *pair, self.at_ms));
         let outcomes = outcomes.collect::<Result<Vec<_>, _>>()?;
         builders.iter_mut().try_for_each(ShardBuilder::flush)?;
         Ok(outcomes)
+    }
+
+    fn reopen(&self) -> Vec<ShardBuilder> {
+        self.filled.iter().map(|(id, (table, _))| ShardBuilder::new(*id, self.shards, table.clone())).collect()
     }
 
     fn check_filled(&self) -> Result<(), OfflineError> {
@@ -149,6 +156,8 @@ impl ClusterBuilder {
     /// `Shard` when a shard was not filled or cannot be read; `Storage`, `Identity`.
     pub fn finish(mut self) -> Result<RestoreSummary, OfflineError> {
         self.check_filled()?;
+        let is_listed = |id: SessionId| self.erased.contains(&id) || self.meta.erasures.contains_key(&id);
+        super::merged_erasures::complete(&mut self.reopen(), is_listed, self.at_ms)?;
         let (reconciled, unknown_agents) = self.reconcile()?;
         let without_identity_keys = self.meta.without_identity_keys();
         let mut revoked = RevokedCredentials::default();

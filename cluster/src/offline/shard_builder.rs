@@ -45,6 +45,8 @@ pub enum ErasureOutcome {
 pub struct ShardBuilder {
     pub id: ShardId,
     pub(super) table: Arc<StateTable>,
+    /// The sessions whose erasure was repeated.
+    pub(super) erased: Vec<SessionId>,
     shards: u32,
     rows: RowChanges,
     bytes: usize,
@@ -53,7 +55,7 @@ pub struct ShardBuilder {
 
 impl ShardBuilder {
     pub(super) fn new(id: ShardId, shards: u32, table: Arc<StateTable>) -> ShardBuilder {
-        ShardBuilder { id, table, shards, rows: Vec::new(), bytes: 0, state: None }
+        ShardBuilder { id, table, erased: Vec::new(), shards, rows: Vec::new(), bytes: 0, state: None }
     }
 
     /// Adds one row unchanged.
@@ -83,6 +85,7 @@ impl ShardBuilder {
     /// # Errors
     /// `Shard` if a row cannot be decoded.
     pub fn erase(&mut self, session: SessionId, erasure: Erasure, now_ms: u64) -> Result<ErasureOutcome, OfflineError> {
+        self.erased.push(session);
         self.write_rows()?;
         let (id, rows) = (self.id, TableRows(&self.table));
         let failed = |error: chat::ApplyError| OfflineError::of(id, error);

@@ -39,6 +39,37 @@ fn restore(is_applied: bool, erasure: Erasure) -> (ErasureOutcome, String) {
 }
 
 #[test]
+fn details_of_an_erased_session_are_removed_without_its_link() {
+    use proto::log::command::{Mail, MergedData};
+    for (is_listed, kept) in [(false, 1), (true, 0)] {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
+        let (table, _) = StateTable::open(engine, ReplicaId(1)).unwrap();
+        let (mut draft, site) = (ShardBuilder::new(ShardId(1), 1, table), SiteId(1));
+        let carried = Box::new(MergedData {
+            attributes: vec![("name".into(), "Mia".into())],
+            about: proto::model::desk::About::default(),
+            agent: None,
+            is_open: false,
+            blocked_ms: None,
+            unsubscribed: false,
+        });
+        // The backup has the merge only in the surviving session.
+        let message = Mail::Merged { session: SESSION, from: SessionId(2), site, upto: 1, carried };
+        let commands = vec![
+            Command::SetShardVersion { version: 5 },
+            Command::OpenSession { session: SESSION, site, visitor: VisitorId(1), token: [7; 32] },
+            Command::DeliverMail { from: ShardId(1), seq: 1, message },
+        ];
+        draft.replay(&codec::encode(&Batch { now_ms: 100, commands })).unwrap();
+        draft.flush().unwrap();
+        crate::offline::merged_erasures::complete(std::slice::from_mut(&mut draft), |_| is_listed, 200).unwrap();
+        let view = draft.with_state(|state, rows| state.session(rows, SESSION)).unwrap().unwrap();
+        assert_eq!(view.attributes.len(), kept);
+    }
+}
+
+#[test]
 fn erasure_is_reapplied_only_up_to_its_timestamp() {
     use ErasureOutcome::{Erased, Kept};
     for (is_applied, erasure, outcome, left) in [

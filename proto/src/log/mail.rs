@@ -61,6 +61,8 @@ pub enum Mail {
     /// Session to desk: the visitor's details were erased, so the routing requests that carried them must leave the
     /// desk's log. `is_urgent` is false if they have expired. Since version 5.
     Erased { site: SiteId, session: SessionId, is_urgent: bool },
+    /// Session to the one that it was merged into: remove these details if the merge copied them. Since version 5.
+    MergeErased { session: SessionId, from: SessionId, erased: Box<ErasedDetails> },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -77,6 +79,22 @@ pub struct MergedData {
     pub blocked_ms: Option<u64>,
     /// The visitor has unsubscribed from e-mails.
     pub unsubscribed: bool,
+}
+
+/// The details that a merged session has lost through an erasure.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ErasedDetails {
+    /// True if the session itself was erased. False if it has only lost these details, which an earlier merge copied.
+    pub is_complete: bool,
+    /// Each name comes with the XXH3 hash of the session's value, if it had one.
+    pub hashes: Vec<(DetailName, Option<u64>)>,
+}
+
+/// Names one of the values that a merge can copy.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum DetailName {
+    Attribute(String),
+    Fact(String),
 }
 
 impl Mail {
@@ -99,6 +117,7 @@ impl Mail {
             | Mail::AgentBarred { session, .. }
             | Mail::Routed { session, .. }
             | Mail::Encrypted { session, .. }
+            | Mail::MergeErased { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }

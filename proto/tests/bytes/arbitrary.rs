@@ -147,6 +147,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         bots::mail(),
         report::mail(),
         Just(super::end_to_end::mail_sample().1),
+        Just(super::visitors::merge_erased()),
         (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {
             site,
             session,

@@ -235,6 +235,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         report::mail_sample(),
         super::end_to_end::mail_sample(),
         ("erased", Mail::Erased { site, session, is_urgent: true }),
+        ("merge erased", visitors::merge_erased()),
     ]
 }
 

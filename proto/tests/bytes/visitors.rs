@@ -6,7 +6,7 @@ use super::samples::{AGENT, HASH, NOW_MS, SESSION, SITE};
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{SessionId, TeamId, VisitorId};
-use proto::log::command::{Command, Mail, MergedData, Party};
+use proto::log::command::{Command, DetailName, ErasedDetails, Mail, MergedData, Party};
 use proto::model::action::{Prompt, RepeatPolicy};
 use proto::model::desk::{About, Channel};
 use proto::peer::Refused;
@@ -50,6 +50,12 @@ pub fn merged() -> Mail {
     let (agent, blocked_ms, unsubscribed) = (Some(AGENT), Some(NOW_MS), true);
     let carried = Box::new(MergedData { attributes, about, agent, is_open: true, blocked_ms, unsubscribed });
     Mail::Merged { session: SESSION, from: SessionId(u128::MAX), site: SITE, upto: 251, carried }
+}
+
+pub fn merge_erased() -> Mail {
+    let hashes = vec![(DetailName::Attribute("plan".into()), Some(251)), (DetailName::Fact("page".into()), None)];
+    let erased = Box::new(ErasedDetails { is_complete: true, hashes });
+    Mail::MergeErased { session: SESSION, from: SessionId(u128::MAX), erased }
 }
 
 pub fn command() -> impl Strategy<Value = Command> {

@@ -85,11 +85,14 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   const [removed, kept] = pair
   const blocker = mergeBlocker(removed)
   const merge = async () => {
-    const merged = await desk.api.write<Customer>('POST', `customers/${removed.session}/merge`, { into: kept.session })
-    // A node copies stored details, but not always those that the visitor has only entered in a form.
-    const missing = CONTACT_FIELDS.filter(field => removed[field] && !merged[field])
+    // A node copies stored details, but not always those that the visitor has only entered in a form. They are stored
+    // before the merge, so that erasing the removed customer also removes their copies.
+    const missing = CONTACT_FIELDS.filter(field => removed[field] && !removed.stored[field] && !kept[field])
     const details = Object.fromEntries(missing.map(field => [field, removed[field]]))
-    if (missing.length > 0) await desk.api.write('PUT', `customers/${merged.session}`, details)
+    if (missing.length > 0) await desk.api.write('PUT', `customers/${removed.session}`, details)
+    // After a lost response, a second attempt would otherwise set them on the remaining customer.
+    Object.assign(removed.stored, details)
+    await desk.api.write('POST', `customers/${removed.session}/merge`, { into: kept.session })
     await Promise.all(pair.map(({ session }) => desk.conversation(session).refresh()))
   }
   const row = (title: string, read: (customer: Customer) => string | null | undefined, stored?: string) =>

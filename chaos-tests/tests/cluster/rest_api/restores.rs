@@ -1,5 +1,6 @@
 //! Tests which changes from after a backup a restore replays, and that it deletes nothing else.
 
+use super::inbound_mail::{MAILBOX, add_mailbox, deliver};
 use super::password_links::{create_link, use_link};
 use super::visitors::token;
 use super::*;
@@ -41,6 +42,13 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
     Ok((cluster, printed))
 }
 
+/// Starts one node. Returns it with the token of the site's owner.
+async fn start() -> anyhow::Result<(Cluster, String)> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    Ok((cluster, owner))
+}
+
 /// Identifies a visitor with a new proof, and sends a message.
 async fn write(cluster: &Cluster, key: &[u8], user: &str, text: &str) -> anyhow::Result<VisitorCreated> {
     let body = json!({ "identity": { "token": token(key, user, &format!("{user} {text}")) } });
@@ -53,8 +61,7 @@ async fn write(cluster: &Cluster, key: &[u8], user: &str, text: &str) -> anyhow:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
-    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (cluster, owner) = start().await?;
     let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
     let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
     let erase = async |visitor: &VisitorCreated| {
@@ -109,19 +116,14 @@ async fn restore_replays_an_erasure_from_just_before_a_stop() -> anyhow::Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restored_mailbox_lists_no_erased_sender_and_lacks_no_secret() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
-    let ((_, owner), node) = (add_account(&cluster, SITE, "olga", "owner").await?, &cluster.node(1).client);
-    let mailbox = json!({ "platform": "email", "fields": { "address": "support@shop.example" } });
-    call_ok(&cluster, &owner, "PUT", "/v1/channel-accounts/support", Some(mailbox)).await?;
-    let bearer = format!("Bearer {}", create_key(node, &owner, "mail", &["mail:receive"]).await?);
-    let headers = [("Connection", "close"), ("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
+    let (cluster, owner) = start().await?;
+    let bearer = add_mailbox(&cluster, &owner, json!({ "address": MAILBOX })).await?;
     for name in ["ada", "eve"] {
         let email = format!(
-            "From: {name}@example.org\r\nTo: support@shop.example\r\nAuto-Submitted: auto-replied\r\n\
+            "From: {name}@example.org\r\nTo: {MAILBOX}\r\nAuto-Submitted: auto-replied\r\n\
             Subject: Away\r\nMessage-ID: <{name}@example.org>\r\n\r\nI am away.\r\n"
         );
-        let mut connection = chaos_tests::http::Connection::open(node).await?;
-        connection.request("POST", "/v1/mail/inbound/mime", &headers, email.as_bytes()).await?;
+        deliver(&cluster, &bearer, &email).await?;
     }
     let accounts = call_ok(&cluster, &owner, "GET", "/v1/channel-accounts", None).await?;
     let sender = |at: usize| accounts["accounts"][0]["left_out"][at]["session"].as_str().context("not listed");
@@ -136,6 +138,35 @@ async fn restored_mailbox_lists_no_erased_sender_and_lacks_no_secret() -> anyhow
     ensure!(!printed.contains("secrets of the channel"), "{printed}");
     let listed = call_ok(&new, &owner, "GET", "/v1/channel-accounts", None).await?.to_string();
     ensure!(listed.contains(kept) && !listed.contains(erased), "{listed}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erasing_a_merged_id_removes_its_details_also_after_a_restore() -> anyhow::Result<()> {
+    let (cluster, owner) = start().await?;
+    let add = async |body: Value| call_ok(&cluster, &owner, "POST", "/v1/customers", Some(body)).await;
+    let old = add(json!({ "name": "Copied", "email": "old@home.example" })).await?;
+    let mut last = old.clone();
+    for email in ["middle@home.example", "own@home.example"] {
+        let next = add(json!({ "email": email })).await?;
+        let path = format!("/v1/customers/{}/merge", last["session"].as_str().context("no session")?);
+        let merged = call_ok(&cluster, &owner, "POST", &path, Some(json!({ "into": next["session"] }))).await?;
+        ensure!(merged["name"] == "Copied", "{merged}");
+        last = next;
+    }
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+    let path = format!("/v1/visitors/{}", old["visitor"].as_str().context("no visitor")?);
+    call_ok(&cluster, &owner, "DELETE", &path, None).await?;
+    wait_for_list(&cluster, &owner).await?;
+
+    let (restored, _) = restore(&cluster, &["--keep-credentials"]).await?;
+    for cluster in [&cluster, &restored] {
+        let is_removed = async || {
+            let listed = call_ok(cluster, &owner, "GET", "/v1/customers", None).await.ok()?.to_string();
+            (listed.contains("own@home.example") && !listed.contains("Copied")).then_some(())
+        };
+        wait::until("the customer has only their own details", DEFAULT_TIMEOUT, is_removed).await?;
+    }
     Ok(())
 }
 
@@ -158,8 +189,7 @@ async fn merge(cluster: &Cluster, (owner, key): (&str, &[u8]), was: &VisitorCrea
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
-    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (cluster, owner) = start().await?;
     let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
     let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
     // The last two users first sign in after the backup.
@@ -231,8 +261,7 @@ async fn a_new_leader_records_a_recall_that_has_no_record() -> anyhow::Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_invalidates_links_and_keeps_lowered_roles() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
-    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (cluster, owner) = start().await?;
     let (linked, _) = add_account(&cluster, SITE, "linked", "admin").await?;
     let (lowered, _) = add_account(&cluster, SITE, "lowered", "admin").await?;
     let link = create_link(&cluster, &owner, linked).await?;

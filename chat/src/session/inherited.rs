@@ -1,0 +1,251 @@
+//! Tracks the attributes and facts that merges copied into a session, and removes them when their source is erased.
+//! Invariant: a value that the session had before the merge, or that was set in it afterwards, is never removed.
+//!
+//! Merges from before version 5 have no record. Their values are found by comparison with the erased session's.
+
+use crate::apply::Shard;
+use crate::limits::ERASE_EVENTS_MAX;
+use crate::outcome::ApplyError;
+use crate::session::history::{self, HistoryRange};
+use crate::session::merge::EMAIL;
+use crate::session::{self, Session};
+use crate::state::cache::DirtyState;
+use crate::state::keys;
+use crate::state::kinds::Kind;
+use crate::state::rows::{self, Changes, Rows};
+use crate::state::state_hash::Note;
+use bincode::{Decode, Encode};
+use proto::ids::SessionId;
+use proto::log::command::{DetailName, ErasedDetails, EventBody, Mail};
+use proto::model::action::{Act, Whose};
+use std::collections::BTreeSet;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The first version with `InheritedRow` and `Mail::MergeErased`.
+pub(super) const INHERITED_SINCE: u16 = 5;
+
+/// Added in version 5. It holds names, and no values.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct InheritedRow {
+    /// The sessions that were merged into this one before version 5.
+    pub unrecorded: Vec<SessionId>,
+    /// At most one for each name, so a mail cannot circle among sessions that were merged into each other.
+    pub details: Vec<InheritedDetail>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct InheritedDetail {
+    pub name: DetailName,
+    pub from: SessionId,
+    /// False if the value was replaced or removed here after a further merge had passed it on.
+    pub is_current: bool,
+}
+
+proto::frozen!(InheritedRow = 186,);
+
+/// The sources of a session's copied details, in a separate row.
+#[derive(Default)]
+pub(crate) struct Inherited {
+    /// Boxed and optional, because most sessions have none.
+    row: Option<Box<InheritedRow>>,
+    mark: DirtyState,
+}
+
+impl Inherited {
+    pub(crate) fn load(rows: &dyn Rows, id: SessionId) -> Result<Inherited, ApplyError> {
+        let row: Option<InheritedRow> = rows::read(rows, "inherited details", &keys::inherited(id))?;
+        Ok(Inherited { row: row.map(Box::new), mark: DirtyState::Clean })
+    }
+
+    pub(crate) fn save(&mut self, id: SessionId, out: &mut Changes) {
+        if self.mark.begin() {
+            out.push((keys::inherited(id), self.row.as_deref().map(proto::codec::encode)));
+        }
+    }
+
+    pub(crate) fn saved(&mut self, written: bool) {
+        self.mark.end(written);
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.row.as_ref().map_or(0, |row| 48 + 16 * row.unrecorded.len() + 96 * row.details.len())
+    }
+
+    pub(crate) fn forget(&mut self) {
+        if self.row.take().is_some() {
+            self.mark.touch();
+        }
+    }
+
+    /// Whether a merge supplied the current value of a matching detail.
+    pub(crate) fn contains(&self, matches: impl Fn(&DetailName) -> bool) -> bool {
+        self.details().any(|detail| detail.is_current && matches(&detail.name))
+    }
+
+    fn details(&self) -> impl Iterator<Item = &InheritedDetail> {
+        self.row.iter().flat_map(|row| &row.details)
+    }
+}
+
+impl Shard {
+    /// Applies `Mail::MergeErased`, and passes it on if this session was merged too. Repeating it changes nothing.
+    pub(crate) fn erase_inherited(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        from: SessionId,
+        erased: &ErasedDetails,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
+        let is_erased = |name: &DetailName| erased.is_complete || erased.hashes.iter().any(|(known, _)| known == name);
+        let recorded = guard.inherited.details().filter(|detail| detail.from == from && is_erased(&detail.name));
+        let mut copied: Vec<(DetailName, bool)> =
+            recorded.map(|detail| (detail.name.clone(), detail.is_current)).collect();
+        copied.extend(guard.find_unrecorded(rows, id, from, erased)?.into_iter().map(|name| (name, true)));
+        copied.retain(|(name, _)| !guard.is_signed(name));
+        let address = guard.detail(EMAIL);
+        let hashes: Vec<_> = copied.iter().map(|(name, _)| (name.clone(), guard.hash_of(name))).collect();
+        for (name, _) in copied.iter().filter(|(_, is_current)| *is_current) {
+            guard.change().remove_detail(name);
+        }
+        work.journal.note_session(Note::Erase, id, &[hashes.len() as u64]);
+        if let Some(into) = guard.merged_into.filter(|_| !hashes.is_empty()) {
+            let erased = Box::new(ErasedDetails { is_complete: false, hashes });
+            work.mail(Mail::MergeErased { session: into, from: id, erased });
+        }
+        let is_address_removed = guard.detail(EMAIL) != address;
+        drop(guard);
+        if is_address_removed {
+            self.revoke_email_keys(rows, id)?;
+        }
+        // The log has all the values that the merge carried, also if none of them was copied.
+        self.mark_details_erased(rows, id, true)
+    }
+}
+
+/// Returns each stored session that has copied details, paired with each of their sources.
+/// # Errors
+/// `ApplyError` when rows cannot be read.
+pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, SessionId)>, ApplyError> {
+    let mut pairs = BTreeSet::new();
+    rows::each(rows, "inherited details", &[Kind::Inherited as u8], usize::MAX, |key, row: InheritedRow| {
+        let id = keys::last_session(key).ok_or_else(|| rows::corrupt("inherited details", "its key is too short"))?;
+        pairs.extend(row.details.iter().map(|detail| (id, detail.from)));
+        Ok(())
+    })?;
+    Ok(pairs)
+}
+
+impl Session {
+    /// Records the details that a merge has copied. Call it before `from` is added to `merged`.
+    pub(super) fn inherit(&mut self, from: SessionId, names: Vec<DetailName>) {
+        let new = || Box::new(InheritedRow { unrecorded: self.row.merged.clone(), details: Vec::new() });
+        let mut row = self.inherited.row.take().unwrap_or_else(new);
+        // Expired values leave their entries behind.
+        let is_needed = |name: &DetailName| self.merged_into.is_some() || self.value_of(name).is_some();
+        row.details.retain(|detail| !names.contains(&detail.name) && is_needed(&detail.name));
+        row.details.extend(names.into_iter().map(|name| InheritedDetail { name, from, is_current: true }));
+        self.inherited.row = Some(row);
+        self.inherited.mark.touch();
+    }
+
+    /// Records that the matching details were set or removed in this session, so they no longer belong to a merge.
+    pub(super) fn claim_details(&mut self, matches: impl Fn(&DetailName) -> bool) {
+        if !self.inherited.contains(&matches) {
+            return;
+        }
+        let is_passed_on = self.merged_into.is_some();
+        let Some(row) = &mut self.inherited.row else { return };
+        row.details.iter_mut().filter(|detail| matches(&detail.name)).for_each(|detail| detail.is_current = false);
+        row.details.retain(|detail| detail.is_current || is_passed_on);
+        self.inherited.mark.touch();
+    }
+
+    /// The mail that this session must send when it is erased, if it was merged into another one.
+    pub(super) fn erasure_mail(&self, id: SessionId) -> Option<Mail> {
+        let into = self.merged_into?;
+        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        let names = own.map(|row| DetailName::Attribute(row.name.clone())).chain(self.fact_names());
+        let hashes = names.map(|name| (name.clone(), self.hash_of(&name))).collect();
+        let erased = Box::new(ErasedDetails { is_complete: true, hashes });
+        Some(Mail::MergeErased { session: into, from: id, erased })
+    }
+
+    pub(super) fn fact_names(&self) -> Vec<DetailName> {
+        self.about.facts.iter().map(|(name, _)| DetailName::Fact(name.clone())).collect()
+    }
+
+    /// Finds the details that a merge from before version 5 has copied.
+    fn find_unrecorded(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        from: SessionId,
+        erased: &ErasedDetails,
+    ) -> Result<Vec<DetailName>, ApplyError> {
+        if !self.inherited.row.as_ref().map_or(&self.merged, |row| &row.unrecorded).contains(&from) {
+            return Ok(Vec::new());
+        }
+        let equal = erased.hashes.iter().filter(|(name, hash)| hash.is_some() && self.hash_of(name) == *hash);
+        let mut names: Vec<DetailName> = equal.map(|(name, _)| name.clone()).collect();
+        names.retain(|name| !self.inherited.contains(|known| known == name));
+        // A merge copies facts only into a session without any, so one other fact shows that they were reported here.
+        let are_facts_copied = self.link.get().is_none() && self.fact_names().iter().all(|name| names.contains(name));
+        let own = self.attributes_set_here(rows, id)?;
+        names.retain(|name| match name {
+            DetailName::Attribute(name) => own.as_ref().is_some_and(|own| !own.contains(name)),
+            DetailName::Fact(_) => are_facts_copied,
+        });
+        Ok(names)
+    }
+
+    /// The attributes whose current value an event has set. A merge adds no such event. Returns `None` if some events
+    /// are erased or archived.
+    fn attributes_set_here(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<BTreeSet<String>>, ApplyError> {
+        if self.erased > 0 || self.log.archived.last() > 0 {
+            return Ok(None);
+        }
+        let (mut own, mut after) = (BTreeSet::new(), 0);
+        while after < self.log.head() {
+            let page = history::read(rows, id, &self.log, HistoryRange::After(after), ERASE_EVENTS_MAX, usize::MAX)?;
+            let Some(last) = page.events.last() else { return Ok(None) };
+            after = last.seq;
+            for event in &page.events {
+                if let EventBody::Act { act: Act::Attribute { whose: Whose::Visitor, name, value }, .. } = &event.body
+                    && self.attribute(name) == value.as_deref()
+                {
+                    own.insert(name.clone());
+                }
+            }
+        }
+        Ok(Some(own))
+    }
+
+    /// Whether the site has signed this attribute's value as a part of the visitor's identity.
+    fn is_signed(&self, name: &DetailName) -> bool {
+        let (DetailName::Attribute(name), Some(identity)) = (name, self.signed_identity()) else { return false };
+        self.attribute(name).is_some_and(|value| identity.values().any(|(_, signed)| signed == value))
+    }
+
+    fn value_of(&self, name: &DetailName) -> Option<&str> {
+        match name {
+            DetailName::Attribute(name) => self.attribute(name),
+            DetailName::Fact(name) => {
+                self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value.as_str())
+            }
+        }
+    }
+
+    fn hash_of(&self, name: &DetailName) -> Option<u64> {
+        self.value_of(name).map(|value| xxh3_64(value.as_bytes()))
+    }
+
+    fn remove_detail(&mut self, name: &DetailName) {
+        match name {
+            DetailName::Attribute(name) => self.set_attribute(Whose::Visitor, name.clone(), None),
+            DetailName::Fact(name) => self.about.facts.retain(|(fact, _)| fact != name),
+        }
+        self.claim_details(|known| known == name);
+    }
+}

@@ -1,0 +1,122 @@
+//! Tests that erasing a merged visitor removes the details that the merge copied, and no others.
+
+use super::customers::{merge, set};
+use super::world::*;
+use crate::Reply;
+use crate::session::inherited::{InheritedDetail, InheritedRow};
+use crate::state::keys;
+use crate::state::kinds::Kind;
+use proto::ids::SessionId;
+use proto::log::command::{Command, DetailName, Party};
+use proto::model::action::{Act, Whose};
+use proto::model::desk::About;
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let detail = InheritedDetail { name: DetailName::Fact("topic".into()), from: SessionId(7), is_current: true };
+    let row = InheritedRow { unrecorded: vec![SessionId(251)], details: vec![detail] };
+    vec![("inherited key", keys::inherited(SessionId(300))), ("inherited", proto::codec::encode(&row))]
+}
+
+/// Applies each command, delivers its mails and empties the cache.
+fn run(world: &mut World, commands: impl IntoIterator<Item = Command>) {
+    for command in commands {
+        let reply = world.reply(command);
+        assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
+        world.deliver_all();
+        world.checkpoint_and_evict();
+    }
+}
+
+fn version(version: u16) -> Command {
+    Command::SetShardVersion { version }
+}
+
+fn erase(id: u128) -> Command {
+    Command::Erase { session: session(id), upto: u64::MAX, forget: true }
+}
+
+fn report(id: u128, facts: &[(&str, &str)]) -> Command {
+    let facts = facts.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    Command::SetVisitorInfo { session: session(id), about: About { facts, ..About::default() } }
+}
+
+/// The values of the attributes, and then those of the facts.
+fn values(world: &World, id: u128) -> Vec<String> {
+    let view = world.shard.session(&world.rows, session(id)).unwrap().unwrap();
+    let facts = view.facts.into_iter().map(|(_, value)| value);
+    view.attributes.into_iter().map(|(_, _, value)| value).chain(facts).collect()
+}
+
+/// Session 1 was merged into 2 at this version. Both had the same name.
+fn merged_at(merge_version: u16) -> World {
+    let mut world = World::single_shard();
+    let old = set(1, &[("name", Some("Mia")), ("phone", Some("secret phone")), ("plan", Some("free"))]);
+    let facts = report(1, &[("topic", "secret topic")]);
+    run(&mut world, [version(merge_version), old, facts, set(2, &[("name", Some("Mia"))]), merge(1, 2)]);
+    assert_eq!(values(&world, 2), ["Mia", "secret phone", "free", "secret topic"]);
+    world
+}
+
+#[test]
+fn erasure_removes_copied_details_along_a_chain_of_merges() {
+    for (first, second) in [(4, 4), (4, 5), (5, 5)] {
+        let mut world = merged_at(first);
+        let (plan, city) = (set(2, &[("plan", Some("pro"))]), set(3, &[("city", Some("Oslo"))]));
+        run(&mut world, [plan, version(second), city, merge(2, 3), version(5)]);
+        world.apply(erase(1));
+        // Another replica takes over before the mail is delivered.
+        world.checkpoint();
+        world.shard = crate::Shard::open(ONE, 1, &world.rows).unwrap();
+        world.deliver_all();
+        let changes = world.shard.begin_checkpoint();
+        let urgent = world.shard.erased_prefixes(true);
+        world.rows.write(changes);
+        world.shard.end_checkpoint(true);
+        for key in [keys::session(session(2)), keys::session(session(3)), vec![Kind::Inbox as u8]] {
+            assert!(urgent.iter().any(|prefix| key.starts_with(prefix)), "{key:?} is not scrubbed");
+        }
+        assert_eq!(values(&world, 2), ["Mia", "pro"]);
+        assert_eq!(values(&world, 3), ["Oslo", "Mia", "pro"]);
+        assert!(!world.rows.map.values().any(|row| row.windows(6).any(|window| window == b"secret")));
+        run(&mut world, [erase(2)]);
+        assert_eq!(values(&world, 3), ["Oslo"]);
+        run(&mut world, [erase(3)]);
+        assert_eq!(world.rows.count(Kind::Inherited as u8), 0);
+    }
+}
+
+#[test]
+fn details_that_were_set_again_after_the_merge_are_kept() {
+    let mut world = merged_at(5);
+    run(&mut world, [set(2, &[("plan", Some("free"))]), report(2, &[("topic", "secret topic")]), erase(1)]);
+    assert_eq!(values(&world, 2), ["Mia", "free", "secret topic"]);
+}
+
+#[test]
+fn copied_details_are_removed_after_their_sources_have_changed() {
+    let mut world = merged_at(5);
+    let change = |id| {
+        let act = Act::Attribute { whose: Whose::Visitor, name: "phone".into(), value: Some("new".into()) };
+        let (site, from, device, cid) = (Some(SITE), Party::System, "d".into(), "c".into());
+        Command::Act { session: session(id), site, from, device, n: 0, cid, act }
+    };
+    run(&mut world, [set(3, &[("city", Some("Oslo"))]), merge(2, 3), change(1), change(2), report(1, &[]), erase(1)]);
+    assert_eq!(values(&world, 2), ["Mia", "new"]);
+    assert_eq!(values(&world, 3), ["Oslo", "Mia"]);
+}
+
+#[test]
+fn unrecorded_merge_keeps_details_that_may_be_the_survivors_own() {
+    let mut world = merged_at(4);
+    let expire = Command::Erase { session: session(2), upto: 1, forget: false };
+    run(&mut world, [report(2, &[("page", "/"), ("topic", "secret topic")]), expire, version(5), erase(1)]);
+    assert_eq!(values(&world, 2), ["Mia", "secret phone", "free", "/", "secret topic"]);
+}
+
+#[test]
+fn erasure_sends_no_new_mail_before_version_5() {
+    let mut world = merged_at(4);
+    world.apply(erase(1));
+    assert!(waiting_mails(&world, ONE).is_empty());
+    assert_eq!(world.rows.count(Kind::Inherited as u8), 0);
+}
