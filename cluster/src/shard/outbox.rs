@@ -10,7 +10,7 @@ use proto::log::command::{Command, Mail};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -20,6 +20,8 @@ use tokio_util::task::TaskTracker;
 const WINDOW: usize = 64;
 /// Pause after a failed delivery.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
+/// The shortest time between two acknowledgments for one target. Each takes a log entry, and no delivery waits for it.
+const ACK_INTERVAL: Duration = Duration::from_secs(1);
 /// For a mutant in tests: after this time a mail is sent a second time.
 const DUPLICATE_AFTER: Duration = Duration::from_millis(400);
 
@@ -48,14 +50,23 @@ impl Outbox {
 
 /// Delivers to each target independently: a target without a leader does not delay the others.
 async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
-    let mut in_flight = FuturesUnordered::new();
-    let mut busy = BTreeSet::new();
+    let (mut deliveries, mut acks) = (FuturesUnordered::new(), FuturesUnordered::new());
+    let (mut busy, mut acking) = (BTreeSet::new(), BTreeSet::new());
+    // The last mail that each target has applied. Without an entry, all stored mails are sent again.
+    let mut delivered = BTreeMap::<ShardId, u64>::new();
     let mut last_epoch = 0;
     loop {
         tokio::select! {
             () = wake.notified() => {}
-            Some(target) = in_flight.next() => {
+            Some((target, upto)) = deliveries.next() => {
                 busy.remove(&target);
+                match upto {
+                    Some(upto) => delivered.insert(target, upto),
+                    None => delivered.remove(&target),
+                };
+            }
+            Some(target) = acks.next() => {
+                acking.remove(&target);
             }
         }
         let (Some(shard), Some(router)) = (shard.upgrade(), router.upgrade()) else { return };
@@ -67,26 +78,42 @@ async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
         }
         for (target, lowest, head) in shard.peek(|state, _| state.outbox_targets()) {
             tracing::debug!(shard = %shard.id, %target, lowest, head, busy = busy.contains(&target), "mail is pending");
-            if lowest <= head && busy.insert(target) {
+            let next = delivered.get(&target).map_or(lowest, |upto| lowest.max(upto + 1));
+            if next > lowest && acking.insert(target) {
+                acks.push(acknowledge(shard.id, router.clone(), target, next - 1));
+            }
+            if next <= head && busy.insert(target) {
                 let (shard, router) = (shard.clone(), router.clone());
-                in_flight.push(async move {
-                    if !deliver_to(&shard, &router, target, lowest).await {
+                deliveries.push(async move {
+                    let upto = deliver_to(&shard, &router, target, next).await;
+                    if upto.is_none() {
                         tokio::time::sleep(RETRY_AFTER).await;
                     }
-                    target
+                    (target, upto)
                 });
             }
         }
     }
 }
 
-/// Sends up to `WINDOW` mails to one target. Returns whether the target acknowledged any.
-async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowest: u64) -> bool {
+/// Deletes the rows of delivered mails. Returns `to` when its next acknowledgment may follow, which also repeats a
+/// failed one.
+async fn acknowledge(shard: ShardId, router: Arc<Router>, to: ShardId, upto: u64) -> ShardId {
+    FailPoint::BeforeMailAcked.pass();
+    router.call(shard, ShardCall::Propose(Command::OutboxAcked { to, upto })).await;
+    FailPoint::AfterMailAcked.pass();
+    drop(router);
+    tokio::time::sleep(ACK_INTERVAL).await;
+    to
+}
+
+/// Sends up to `WINDOW` mails to one target, starting at `lowest`. Returns the last one that the target has applied.
+async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowest: u64) -> Option<u64> {
     let mails: Vec<(u64, Mail)> = match shard.peek(|state, rows| state.outbox(rows, to, lowest - 1, WINDOW)) {
         Ok(mails) => mails,
         Err(error) => {
             shard.halt(&error.to_string());
-            return false;
+            return None;
         }
     };
     FailPoint::BeforeMail.pass();
@@ -115,13 +142,9 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
         }
     }
     tracing::debug!(shard = %shard.id, %to, upto, "mail delivered");
-    let Some(upto) = upto else { return false };
-    FailPoint::BeforeMailAcked.pass();
-    let acked = router.call(shard.id, ShardCall::Propose(Command::OutboxAcked { to, upto })).await == ShardReply::Done;
-    FailPoint::AfterMailAcked.pass();
-    if let Some((seq, message)) = duplicate {
+    if let Some((seq, message)) = duplicate.filter(|_| upto.is_some()) {
         tokio::time::sleep(DUPLICATE_AFTER).await;
         router.call(to, ShardCall::Propose(Command::DeliverMail { from: shard.id, seq, message })).await;
     }
-    acked
+    upto
 }
