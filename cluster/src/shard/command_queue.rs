@@ -11,6 +11,8 @@ use std::time::Instant;
 pub(super) struct Waiting {
     pub reply: ReplyTo,
     pub since: Instant,
+    /// False if the command may wait briefly to share an entry with a later one.
+    pub is_urgent: bool,
     /// The length of the encoded command.
     bytes: usize,
 }
@@ -32,10 +34,15 @@ impl CommandQueue {
         self.waiting.is_empty()
     }
 
+    pub(super) fn has_urgent(&self) -> bool {
+        self.waiting.iter().any(|waiting| waiting.is_urgent)
+    }
+
     pub(super) fn push(&mut self, command: &Command, reply: ReplyTo) {
+        let is_urgent = !matches!(command, Command::Cursor { .. } | Command::OutboxAcked { .. });
         let before = self.encoded.len();
         encode_command(command, &mut self.encoded);
-        self.waiting.push_back(Waiting { reply, since: Instant::now(), bytes: self.encoded.len() - before });
+        self.waiting.push_back(Waiting { reply, since: Instant::now(), is_urgent, bytes: self.encoded.len() - before });
     }
 
     /// Removes and returns the body of the next entry and its callers. An entry has at least one command, and is
@@ -93,6 +100,17 @@ mod tests {
         let counts: Vec<usize> = std::iter::from_fn(|| take(&mut queue)).map(|commands| commands.len()).collect();
         assert_eq!(counts, [BATCH_COMMANDS_MAX, 3, 1, 1, 1]);
         assert!(queue.encoded.capacity() <= BATCH_BYTES_MAX, "the memory of a long queue is released");
+    }
+
+    #[test]
+    fn receipts_wait_for_an_urgent_command_and_stay_before_it() {
+        let receipt = Command::Cursor { session: SessionId(1), party: Party::Visitor, received: 1, read: 1 };
+        let mut queue = CommandQueue::default();
+        queue.push(&receipt, ReplyTo::Nobody);
+        assert!(!queue.has_urgent());
+        queue.push(&command(0, 1), ReplyTo::Nobody);
+        assert!(queue.has_urgent());
+        assert!(take(&mut queue).unwrap() == [receipt, command(0, 1)]);
     }
 
     #[test]

@@ -13,6 +13,8 @@ use tokio::time::Instant;
 const STEP: Duration = Duration::from_millis(2);
 /// A burst ends after this long without an entry.
 const BURST_TIMEOUT: Duration = Duration::from_millis(50);
+/// During a burst, receipts wait this long for an entry that they can share.
+const RECEIPT_WAIT_MAX: Duration = Duration::from_millis(25);
 /// Longest wait for the entries of other shards. One of them may have lost its quorum.
 const ROUND_WAIT_MAX: Duration = Duration::from_millis(8);
 /// Entries with this many commands take part in rounds. Larger ones gain nothing from sharing a frame and a sync.
@@ -41,6 +43,15 @@ impl BatchPacer {
     /// True while entries with several commands follow each other.
     pub fn is_busy(&self) -> bool {
         self.last.is_some_and(|(commands, at)| !pause(commands, at.elapsed()).is_zero())
+    }
+
+    /// During a burst, waits briefly until an urgent command is queued.
+    pub async fn wait_for_urgent(&self, queued: impl Future<Output = ()>) {
+        if self.last.is_some_and(|(commands, at)| commands > 0 && at.elapsed() <= BURST_TIMEOUT) {
+            let limit = self.round.delay_max.lock().map_or(RECEIPT_WAIT_MAX, |limit| limit.min(RECEIPT_WAIT_MAX));
+            // An error only means that the timeout has elapsed.
+            let _ = tokio::time::timeout(limit, queued).await;
+        }
     }
 
     /// Waits until the next entry is due. All shards of a node propose at the same moments.
@@ -140,6 +151,18 @@ mod tests {
             let (_in_flight, began) = (pace.proposed(100), Instant::now());
             pace.next_entry().await;
             assert_eq!(began.elapsed(), limit);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn receipts_wait_only_during_a_burst_and_until_an_urgent_command_arrives() {
+        for (commands, ago, urgent_after, waited) in [(1, 0, 3, 3), (1, 0, 99, 25), (1, 60, 99, 0), (0, 0, 99, 0)] {
+            let mut pace = BatchPacer::new(Arc::default());
+            drop(pace.proposed(commands));
+            tokio::time::sleep(ms(ago)).await;
+            let began = Instant::now();
+            pace.wait_for_urgent(tokio::time::sleep(ms(urgent_after))).await;
+            assert_eq!(began.elapsed(), ms(waited));
         }
     }
 

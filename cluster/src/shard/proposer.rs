@@ -24,6 +24,9 @@ use std::sync::{Arc, Weak};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::{Notify, Semaphore};
 
+/// For pacing, this many commands that are not urgent count as one. A few of them do not make a shard busy.
+const RECEIPTS_PER_COMMAND: usize = 4;
+
 #[derive(Default)]
 struct Queue {
     /// Everything in `waiting` was pushed in this epoch.
@@ -101,6 +104,12 @@ impl Proposer {
         }
     }
 
+    async fn has_urgent_command(&self) {
+        while !self.queue.lock().waiting.has_urgent() {
+            self.wake.notified().await;
+        }
+    }
+
     /// Removes and returns the body of the next entry and its callers.
     fn take(&self) -> Option<(Epoch, Vec<u8>, Vec<Waiting>)> {
         let mut queue = self.queue.lock();
@@ -119,6 +128,7 @@ async fn run(proposer: Arc<Proposer>) {
     let batched = metrics::histogram!("chat_proposer_entry_commands");
     loop {
         proposer.has_commands().await;
+        pace.wait_for_urgent(proposer.has_urgent_command()).await;
         // A busy shard waits until its last entry is done. The callers that it answers then send again in time for the
         // next entry, which makes that one larger. This gave 5 to 10% more throughput than two entries in flight, with
         // 16 or more messages in flight.
@@ -128,9 +138,11 @@ async fn run(proposer: Arc<Proposer>) {
         pace.next_entry().await;
         // The epoch may have ended meanwhile, in which case these commands were already answered.
         let Some((epoch, body, taken)) = proposer.take() else { continue };
-        let in_round = pace.proposed(taken.len());
+        let urgent = taken.iter().filter(|waiting| waiting.is_urgent).count();
+        let in_round = pace.proposed(urgent + (taken.len() - urgent) / RECEIPTS_PER_COMMAND);
         let started = Instant::now();
-        let oldest = taken.first().map_or(started, |waiting| waiting.since);
+        // Load shedding follows this latency, so it leaves out the intended wait of receipts.
+        let oldest = taken.iter().find(|waiting| waiting.is_urgent).map_or(started, |waiting| waiting.since);
         let mut replies = Vec::with_capacity(taken.len());
         batched.record(taken.len() as f64);
         for waiting in taken {
