@@ -14,7 +14,7 @@ use crate::closed_loop::ClosedLoop;
 use crate::everdesk::{EverdeskWire, create_visitors, start_client};
 use crate::results::round;
 use crate::sustained::{TEXT_BYTES, connect_senders};
-use crate::target::{Target, TargetArgs, metric_sum};
+use crate::target::{Target, TargetArgs};
 use crate::texts::{TextKind, Texts};
 
 const SENDERS: usize = 128;
@@ -81,19 +81,21 @@ async fn measure_delay(args: &IndexingArgs, duration: Duration) -> anyhow::Resul
     load.finish().await.map(drop)
 }
 
-/// Returns the events per second by which the lag falls.
+/// Returns the events per second that become searchable.
 async fn measure_catch_up(target: &TargetArgs, build: &Path, duration: Duration) -> anyhow::Result<f64> {
     let cluster = Box::pin(target.start_build(build)).await?;
+    let token = add_administrator(&cluster, SITE).await?;
     let mut load = open_load(&cluster, None).await?;
     load.turn(FLOOD, false).await?;
     let messages: u64 = load.finish().await?.iter().map(|(_, count)| count).sum();
     wait::pause(LAG_INTERVAL).await;
-    let (started, before) = (Instant::now(), metric_sum(&cluster, "chat_search_behind").await?);
+    let before = unsearchable_events(&cluster, &token).await?;
+    let started = Instant::now();
     ensure!(before > 0.0, "{} has no backlog to catch up with", build.display());
     let mut lag = before;
     while lag > 0.0 && started.elapsed() < duration {
         wait::pause(LAG_INTERVAL).await;
-        lag = metric_sum(&cluster, "chat_search_behind").await?;
+        lag = unsearchable_events(&cluster, &token).await?;
     }
     let secs = started.elapsed().as_secs_f64();
     let rate = (before - lag) / secs;
@@ -102,6 +104,16 @@ async fn measure_catch_up(target: &TargetArgs, build: &Path, duration: Duration)
     });
     println!("{result}");
     Ok(rate)
+}
+
+/// The number of events that a search reports as not searchable yet.
+async fn unsearchable_events(cluster: &Cluster, token: &str) -> anyhow::Result<f64> {
+    let path = format!("/v1/search?limit=1&q={}", new_word());
+    wait::until("all shards answer a search", DELAY_MAX, async || {
+        let page = request(&cluster.node(1).client, token, "GET", &path, &Value::Null).await.ok()?;
+        page["behind"].as_f64().filter(|_| page["partial"] != true)
+    })
+    .await
 }
 
 async fn open_load(cluster: &Cluster, rate: Option<f64>) -> anyhow::Result<ClosedLoop<EverdeskWire>> {

@@ -42,7 +42,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{CHECK_INTERVAL, Throttle};
+use throttle::{CHECK_INTERVAL, LeadersFirst, Throttle};
 use tokio::sync::{Notify, Semaphore};
 
 /// Searches that run on one node at the same time. Each takes a thread.
@@ -113,6 +113,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
     let mut swept_at = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now(), cores));
+    let mut leaders_first = LeadersFirst::default();
     loop {
         if !is_busy {
             let _ = tokio::time::timeout(CHECK_INTERVAL, indexes.wake.notified()).await;
@@ -133,7 +134,10 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
         if worker.pace.is_paused() {
             continue;
         }
+        let followers_wait = leaders_first.begin_round();
+        is_busy = followers_wait;
         for shard in locals.iter().cloned() {
+            let is_leader = shard.serving().is_some();
             let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
             let index_dir = dir.join(shard.group.replica.to_string());
             let (id, replica) = (shard.id, shard.group.replica);
@@ -144,7 +148,8 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
             // Blocking threads take jobs in rotation. If idle indexes submitted jobs, the threads from the last peak
             // would never exit.
             // While indexing is shed, an index is still opened, so that it can be searched, and purged on time.
-            if indexer.is_idle() || is_shed(Work::Indexing) && indexer.can_wait(Instant::now()) {
+            let should_wait = is_shed(Work::Indexing) || followers_wait && !is_leader;
+            if indexer.is_idle() || should_wait && indexer.can_wait(Instant::now()) {
                 indexers.insert(id, indexer);
                 continue;
             }
@@ -158,6 +163,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
             match task.await {
                 Ok((indexer, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
+                    leaders_first.is_leader_behind |= is_leader && turn == Turn::Busy;
                     indexers.insert(id, indexer);
                     back_off(&indexes, &worker.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }

@@ -12,6 +12,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// A saturated node backs off this many times as long as it worked.
 const SATURATED_BACKOFF: u32 = 49;
+/// While a leader's index is behind, the followers' indexes get a turn in one of this many rounds.
+const FOLLOWER_ROUNDS: u32 = 20;
 
 /// The load of the node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -89,6 +91,23 @@ impl Throttle {
     }
 }
 
+/// Lets the indexes of leaders catch up first, because only they answer searches.
+#[derive(Default)]
+pub struct LeadersFirst {
+    /// Set this during a round in which a leader's index has more to do.
+    pub is_leader_behind: bool,
+    rounds_behind: u32,
+}
+
+impl LeadersFirst {
+    /// Returns whether the followers' indexes skip this round.
+    pub fn begin_round(&mut self) -> bool {
+        let is_behind = std::mem::take(&mut self.is_leader_behind);
+        self.rounds_behind = if is_behind { (self.rounds_behind + 1) % FOLLOWER_ROUNDS } else { 0 };
+        self.rounds_behind > 0
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -105,6 +124,17 @@ mod tests {
         });
         assert_eq!(backoffs, [Duration::ZERO, Duration::ZERO, WORK, WORK * 49]);
         assert_eq!(pace.backoff(3 * SECOND, false), BACKOFF_MAX);
+    }
+
+    #[test]
+    fn followers_wait_while_a_leader_is_behind_but_do_not_starve() {
+        let mut order = LeadersFirst::default();
+        let mut followers_wait = |is_leader_behind| {
+            order.is_leader_behind = is_leader_behind;
+            order.begin_round()
+        };
+        assert_eq!([false, true, false].map(&mut followers_wait), [false, true, false]);
+        assert_eq!((0..100).filter(|_| !followers_wait(true)).count(), 5);
     }
 
     #[test]

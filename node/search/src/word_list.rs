@@ -3,7 +3,6 @@
 //! Invariant: a word contains no line break.
 
 use super::words::Word;
-use std::str::SplitTerminator;
 use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
 
 /// The name in the schema of existing indexes. Any other name would rebuild them.
@@ -36,7 +35,7 @@ fn push_number(out: &mut String, number: usize) {
 pub struct WordList;
 
 pub struct Words<'a> {
-    lines: SplitTerminator<'a, char>,
+    lines: &'a str,
     token: Token,
 }
 
@@ -44,15 +43,18 @@ impl Tokenizer for WordList {
     type TokenStream<'a> = Words<'a>;
 
     fn token_stream<'a>(&'a mut self, text: &'a str) -> Words<'a> {
-        Words { lines: text.split_terminator('\n'), token: Token::default() }
+        Words { lines: text, token: Token::default() }
     }
 }
 
 impl TokenStream for Words<'_> {
     fn advance(&mut self) -> bool {
-        let Some((position, word)) = self.lines.next().and_then(|line| line.split_once(' ')) else { return false };
-        self.token.position = position.parse().expect("`encode` begins each line with a number");
-        word.clone_into(&mut self.token.text);
+        // The lines are so short that a plain loop is faster than the searches of `str`.
+        let find = |wanted: u8| self.lines.bytes().position(|byte| byte == wanted);
+        let Some((space, end)) = find(b' ').zip(find(b'\n')) else { return false };
+        self.token.position = self.lines[..space].parse().expect("`encode` begins each line with a number");
+        self.lines[space + 1..end].clone_into(&mut self.token.text);
+        self.lines = &self.lines[end + 1..];
         true
     }
 
