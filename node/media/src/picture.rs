@@ -5,11 +5,11 @@
 use super::{color, name, shrink, strip_gps};
 use crate::file_type;
 use image::codecs::gif::{GifDecoder, GifEncoder, Repeat};
-use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngDecoder;
 use image::codecs::webp::WebPDecoder;
 use image::metadata::Orientation;
-use image::{AnimationDecoder, DynamicImage, ExtendedColorType, ImageDecoder, ImageFormat, ImageReader, Limits};
+use image::{AnimationDecoder, DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits};
+use jpeg_encoder::{ColorType, SamplingFactor};
 use node_base::shedding::{self, Work};
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use std::io::Cursor;
@@ -182,7 +182,7 @@ fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     let (width, height) = (image.width(), image.height());
     let is_large = width.max(height) > THUMBNAIL_PIXELS_MAX;
     let thumbnail =
-        if is_large && !shedding::is_shed(Work::Thumbnails) { thumbnail(&image, media)? } else { Vec::new() };
+        if is_large && !shedding::is_shed(Work::Thumbnails) { thumbnail(image, media)? } else { Vec::new() };
     let name = name::with_extension(name, extension);
     Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
 }
@@ -214,12 +214,14 @@ pub fn png(image: &DynamicImage) -> Option<Vec<u8>> {
 
 pub fn jpeg(image: &DynamicImage, quality: u8) -> Option<Vec<u8>> {
     let mut out = Vec::new();
-    let mut encoder = JpegEncoder::new_with_quality(&mut out, quality);
-    let (width, height) = (image.width(), image.height());
+    let mut encoder = jpeg_encoder::Encoder::new(&mut out, quality);
+    // Subsampling would blur colored text in screenshots.
+    encoder.set_sampling_factor(SamplingFactor::F_1_1);
+    let (width, height) = (image.width().try_into().ok()?, image.height().try_into().ok()?);
     match image {
-        DynamicImage::ImageRgb8(pixels) => encoder.encode(pixels, width, height, ExtendedColorType::Rgb8),
-        DynamicImage::ImageLuma8(pixels) => encoder.encode(pixels, width, height, ExtendedColorType::L8),
-        other => encoder.encode(&other.to_rgb8(), width, height, ExtendedColorType::Rgb8),
+        DynamicImage::ImageRgb8(pixels) => encoder.encode(pixels, width, height, ColorType::Rgb),
+        DynamicImage::ImageLuma8(pixels) => encoder.encode(pixels, width, height, ColorType::Luma),
+        other => encoder.encode(&other.to_rgb8(), width, height, ColorType::Rgb),
     }
     .ok()?;
     Some(out)
@@ -230,8 +232,8 @@ pub fn thumbnail_media(media: &str) -> &'static str {
     if media == "image/jpeg" { "image/jpeg" } else { "image/png" }
 }
 
-fn thumbnail(image: &DynamicImage, media: &str) -> Option<Vec<u8>> {
-    let small = image.thumbnail(THUMBNAIL_PIXELS_MAX, THUMBNAIL_PIXELS_MAX);
+fn thumbnail(image: DynamicImage, media: &str) -> Option<Vec<u8>> {
+    let small = shrink::fit(image, PIXELS_MAX, THUMBNAIL_PIXELS_MAX);
     if thumbnail_media(media) == "image/png" { png(&small) } else { jpeg(&small, THUMBNAIL_QUALITY) }
 }
 

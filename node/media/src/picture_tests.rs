@@ -1,7 +1,8 @@
 //! Tests of detecting file types and re-encoding images: hidden data, size limits, and images that cannot be decoded.
 
 use super::*;
-use image::{Frame, ImageEncoder, Rgb, RgbImage, Rgba, RgbaImage};
+use image::codecs::jpeg::JpegEncoder;
+use image::{ExtendedColorType, Frame, ImageEncoder, Rgb, RgbImage, Rgba, RgbaImage};
 
 /// Decodes an image in the format detected from its content.
 fn decoded(bytes: &[u8]) -> DynamicImage {

@@ -1,4 +1,4 @@
-//! Scales large images down. Invariant: apart from the image and the result, only two rows are in memory.
+//! Scales large images down. Invariant: apart from the image and the result, memory grows only with the width.
 
 use image::{DynamicImage, ImageBuffer, Pixel};
 
@@ -34,19 +34,21 @@ fn downscale<P: Pixel<Subpixel = u8>>(
     let area = (across * down) as f32;
     let mut out: ImageBuffer<P, Vec<u8>> = ImageBuffer::new(width, height);
     let mut sums = vec![0.0_f32; row_len];
+    let columns: Vec<Vec<_>> = (0..width as usize).map(|x| covered(x, across, image.width()).collect()).collect();
     for (y, out_row) in out.chunks_exact_mut(width as usize * channels).enumerate() {
         sums.fill(0.0);
         for (row, weight) in covered(y, down, image.height()) {
             let row = &image.as_raw()[row * row_len..][..row_len];
             sums.iter_mut().zip(row).for_each(|(sum, value)| *sum += weight * f32::from(*value));
         }
-        for (x, pixel) in out_row.chunks_exact_mut(channels).enumerate() {
+        for (pixel, covered) in out_row.chunks_exact_mut(channels).zip(&columns) {
             let mut total = [0.0_f32; 4];
-            for (column, weight) in covered(x, across, image.width()) {
+            for (column, weight) in covered {
                 let sums = &sums[column * channels..][..channels];
                 total.iter_mut().zip(sums).for_each(|(total, sum)| *total += weight * sum);
             }
-            pixel.iter_mut().zip(total).for_each(|(value, total)| *value = (total / area).round() as u8);
+            // `round` would be a function call for each value.
+            pixel.iter_mut().zip(total).for_each(|(value, total)| *value = (total / area + 0.5) as u8);
         }
     }
     out
