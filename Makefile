@@ -336,8 +336,8 @@ bench-heal: build ## add, restart and replace the nodes of a 6 GB shard under lo
 	@'$(EVERDESK_BENCH_BIN)' heal $(ARGS)
 
 .PHONY: bench-erasure
-bench-erasure: setup-build ## measure the bytes and seconds that 1 and 1,000 erasures take on the disk (ARGS: GiB of rows, default 3)
-	@$(CARGO) build $(CARGO_FLAGS) --example erasure
+bench-erasure: build-tests ## measure the bytes and seconds that 1 and 1,000 erasures take on the disk (ARGS: GiB of rows, default 3)
+	@$(CARGO) build $(TEST_FLAGS) --example erasure
 	@TMPDIR='$(CARGO_TARGET_DIR)' '$(CARGO_TARGET_DIR)/release/examples/erasure' $(ARGS)
 
 .PHONY: soak

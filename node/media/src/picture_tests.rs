@@ -1,7 +1,6 @@
 //! Tests of detecting file types and re-encoding images: hidden data, size limits, and images that cannot be decoded.
 
 use super::*;
-use image::codecs::jpeg::JpegEncoder;
 use image::{ExtendedColorType, Frame, ImageEncoder, Rgb, RgbImage, Rgba, RgbaImage};
 
 /// Decodes an image in the format detected from its content.
