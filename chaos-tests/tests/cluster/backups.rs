@@ -1,7 +1,7 @@
 //! Tests of backups: they are created under load, verified, damaged, and restored into clusters of other sizes.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::requests::call;
 use anyhow::{Context, ensure};
@@ -17,6 +17,8 @@ const REPLICATION_TIMEOUT: Duration = Duration::from_secs(90);
 /// The number of long messages in one session. They give its shard more than one chunk, as a chunk holds at most 2 MiB.
 const LONG_COUNT: usize = 300;
 const LONG_BYTES: usize = 8_000;
+/// Shards acknowledge their mail up to a second after its delivery, so a shorter pause does not show that they are done.
+const QUIET_PERIOD: Duration = Duration::from_secs(2);
 
 fn shape() -> Shape {
     Shape { visitors: 40, agents: 4, answer_every: 3, close_after: 25, ..Shape::default() }
@@ -160,6 +162,20 @@ async fn backup_under_load_restores_each_acked_message_exactly_once() -> anyhow:
     Ok(())
 }
 
+/// Waits until no data shard has applied an entry for `QUIET_PERIOD`.
+async fn wait_until_quiet(cluster: &Cluster) -> anyhow::Result<()> {
+    let (mut last, mut since) = (Vec::new(), Instant::now());
+    let is_quiet = async || {
+        let status = cluster.status(1).await.ok()?;
+        let applied: Vec<Option<u64>> = status.data_shards().map(|shard| shard.applied).collect();
+        if applied != last {
+            (last, since) = (applied, Instant::now());
+        }
+        (since.elapsed() >= QUIET_PERIOD).then_some(())
+    };
+    wait::until("the shards stop changing", LOAD_TIMEOUT, is_quiet).await
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
@@ -170,6 +186,7 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     let mut load = Workload::start(&cluster, &Shape { agents: 0, ..shape() }).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
+    wait_until_quiet(&cluster).await?;
     let first = create(&cluster, &location, &[]).await?;
     // Each group has at least one chunk, and the resending visitor's shard has two.
     let groups = cluster.status(1).await?.shards.len();

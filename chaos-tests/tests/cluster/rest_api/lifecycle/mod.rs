@@ -82,7 +82,7 @@ const MATRIX: [(&str, &str); 31] = [
 
 /// The kinds of rows that can be erased, but need not be in the backup of the filled site. Every other such kind must
 /// have a row there, so a new kind needs a marker. The unit tests of `chat` fill and erase these:
-/// - The outbox is empty unless another shard is unavailable.
+/// - A mail leaves the outbox about a second after its delivery.
 /// - The others hold only times, numbers, and the names of the site's triggers and labels.
 const NOT_FILLED: [RowKind; 4] = [RowKind::Outbox, RowKind::Outreach, RowKind::Experiments, RowKind::LastUse];
 
