@@ -11,13 +11,12 @@ pub fn fit(image: DynamicImage, pixels_max: u64, side_pixels_max: u32) -> Dynami
     }
     let scaled = |side: f64| (side * scale).round().max(1.0) as u32;
     let (width, height) = (scaled(width), scaled(height));
-    match image {
-        DynamicImage::ImageLuma8(image) => DynamicImage::ImageLuma8(downscale(&image, width, height)),
-        DynamicImage::ImageRgb8(image) => DynamicImage::ImageRgb8(downscale(&image, width, height)),
-        DynamicImage::ImageRgba8(image) => DynamicImage::ImageRgba8(downscale(&image, width, height)),
-        // Stored images have 8 bits per color.
-        other if other.color().has_alpha() => DynamicImage::ImageRgba8(downscale(&other.into_rgba8(), width, height)),
-        other => DynamicImage::ImageRgb8(downscale(&other.into_rgb8(), width, height)),
+    // Stored images have 8 bits per color. Gray stays gray, because a PNG in color would be about twice as large.
+    match (image.color().has_color(), image.color().has_alpha()) {
+        (false, false) => DynamicImage::ImageLuma8(downscale(&image.into_luma8(), width, height)),
+        (false, true) => DynamicImage::ImageLumaA8(downscale(&image.into_luma_alpha8(), width, height)),
+        (true, false) => DynamicImage::ImageRgb8(downscale(&image.into_rgb8(), width, height)),
+        (true, true) => DynamicImage::ImageRgba8(downscale(&image.into_rgba8(), width, height)),
     }
 }
 
@@ -68,7 +67,7 @@ fn covered(at: usize, step: f64, count: u32) -> impl Iterator<Item = (usize, f32
 #[cfg(test)]
 mod tests {
     use super::*;
-    use image::{GrayImage, RgbImage};
+    use image::{ColorType, GrayImage, RgbImage};
 
     #[test]
     fn output_pixel_is_the_mean_of_the_covered_area() {
@@ -77,6 +76,20 @@ mod tests {
         assert_eq!(downscale(&row(&[0, 90, 180]), 2, 1).into_raw(), [30, 150], "the middle belongs to both");
         let column = RgbImage::from_raw(1, 3, vec![0, 3, 6, 90, 3, 6, 180, 3, 6]).unwrap();
         assert_eq!(downscale(&column, 1, 2).into_raw(), [30, 3, 6, 150, 3, 6]);
+    }
+
+    #[test]
+    fn scaled_image_keeps_its_channels_with_8_bits_each() {
+        for (source, expected) in [
+            (ColorType::L8, ColorType::L8),
+            (ColorType::L16, ColorType::L8),
+            (ColorType::La8, ColorType::La8),
+            (ColorType::La16, ColorType::La8),
+            (ColorType::Rgb16, ColorType::Rgb8),
+            (ColorType::Rgba16, ColorType::Rgba8),
+        ] {
+            assert_eq!(fit(DynamicImage::new(4, 4, source), 16, 2).color(), expected, "{source:?}");
+        }
     }
 
     #[test]
