@@ -164,8 +164,10 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     if let Some(leader) = leaders.max_by_key(|state| state.epoch).filter(|state| state.epoch >= shard.epoch) {
         apply_leader(shard, leader);
     }
-    // Only the leader itself knows that a majority has stopped responding to it.
-    if answers.iter().any(|(node, own)| shard.leader == Some(*node) && own.leader == Some(*node) && !own.is_led) {
+    // Only the leader itself knows that a majority has stopped responding to it, or that a restart has ended its term.
+    // Its followers keep naming it until the next election, which a copied data directory can delay indefinitely.
+    let is_led = |node: NodeId, own: &ReplicaState| own.is_led && (own.leader == Some(node) || own.epoch > shard.epoch);
+    if answers.iter().any(|(node, own)| shard.leader == Some(*node) && !is_led(*node, own)) {
         shard.leader = None;
     }
     for replica in &mut shard.replicas {
@@ -236,6 +238,33 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn view(leader: Option<NodeId>, epoch: u64) -> ShardView {
+        let replicas = (1..=3).map(|id| ReplicaView::new(ReplicaId(id), NodeId(id), None)).collect();
+        let (applied, state_hash, voter_sets) = Default::default();
+        ShardView { shard: ShardId(1), leader, epoch, applied, state_hash, serving: false, replicas, voter_sets }
+    }
+
+    #[test]
+    fn a_remembered_leader_counts_only_if_it_does_not_deny_it() {
+        // This node remembers n1 as the leader of epoch 2. The arguments are what n1 reports.
+        let has_leader = |leader: Option<&str>, epoch: u64, is_led: bool| {
+            let reported = json!({
+                "shard": "g1", "leader": leader, "epoch": epoch, "serving": false, "is_led": is_led,
+                "bytes": [0, 0], "lags": [],
+            });
+            let own: ReplicaState = serde_json::from_value(reported).unwrap();
+            let mut shard = view(Some(NodeId(1)), 2);
+            merge(&mut shard, &[(NodeId(1), &own)]);
+            shard.leader.is_some()
+        };
+        assert!(has_leader(Some("n1"), 2, true));
+        assert!(has_leader(Some("n3"), 3, true), "it has a reachable successor");
+        assert!(!has_leader(Some("n1"), 2, false), "it has lost its majority");
+        assert!(!has_leader(None, 2, false), "it has restarted");
+        assert!(!has_leader(Some("n3"), 3, false), "its successor is down");
+        assert!(!has_leader(Some("n2"), 1, true), "it runs from a copy that is older than its term");
+    }
+
     #[test]
     fn lag_decides_caught_up_when_the_leader_is_an_older_build() {
         let state = |serving: bool| -> ReplicaState {
@@ -244,18 +273,7 @@ mod tests {
                 json!({ "shard": "g1", "leader": "n1", "epoch": 2, "serving": serving, "bytes": [0, 0], "lags": lags });
             serde_json::from_value(reported).unwrap()
         };
-        let replicas = (1..=3).map(|id| ReplicaView::new(ReplicaId(id), NodeId(id), None)).collect();
-        let (leader, applied, state_hash, voter_sets) = Default::default();
-        let mut shard = ShardView {
-            shard: ShardId(1),
-            leader,
-            epoch: 0,
-            applied,
-            state_hash,
-            serving: false,
-            replicas,
-            voter_sets,
-        };
+        let mut shard = view(None, 0);
         let (leader, follower) = (state(true), state(false));
         merge(&mut shard, &[(NodeId(1), &leader), (NodeId(2), &follower), (NodeId(3), &follower)]);
         assert_eq!(shard.replicas.iter().map(|replica| replica.caught_up).collect::<Vec<_>>(), [true, true, false]);
