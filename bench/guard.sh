@@ -6,7 +6,7 @@ set -euo pipefail
 # Move this only to a build that is faster at every level, so that small losses cannot add up.
 baseline=130bfd1d
 # The same for real work, which `--work` measures.
-work_baseline=4f4803e1
+work_baseline=7bf60333
 
 case " ${*:2} " in *" --work "*) baseline=$work_baseline ;; esac
 
