@@ -1,6 +1,9 @@
 //! An entry of the knowledge base, and its limits.
+//! Invariant: a field that is not in `RELEASED_FIELDS` is omitted from the JSON while it has its default value, because
+//! nodes of format version 4 drop an entry with an unknown field.
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 /// Maximum number of entries per site.
@@ -21,6 +24,14 @@ const LABEL_BYTES_MAX: usize = 64;
 const REASON_BYTES_MAX: usize = 256;
 /// Maximum length of a bot's name, in bytes of UTF-8.
 const BOT_NAME_BYTES_MAX: usize = 64;
+/// Maximum length of a page's address or a file's name in [`Origin`], in bytes of UTF-8.
+pub const PAGE_BYTES_MAX: usize = 512;
+/// Maximum length of a source's name, in bytes of UTF-8.
+const SOURCE_NAME_BYTES_MAX: usize = 64;
+/// The format version from which entries can have fields besides `RELEASED_FIELDS`.
+pub const NEW_FIELDS_SINCE: u16 = 5;
+/// The fields of format version 4.
+const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
 /// An answer, and the questions that it answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -45,6 +56,24 @@ pub struct Entry {
     /// Whether bots use the entry. Default: true.
     #[serde(default = "on_by_default")]
     pub on: bool,
+    /// Where the entry was imported from. If omitted, the stored value stays. Null detaches the entry from its source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<Origin>,
+}
+
+/// The page or file that an entry was imported from.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schema(as = EntrySource)]
+pub struct Origin {
+    /// The name of the knowledge source. Empty for an uploaded file.
+    pub name: String,
+    /// The page's address, or the file's name.
+    pub page: String,
+    /// Hashes of the imported content, by which the next import recognizes your edits. Send them back unchanged.
+    pub hashes: Vec<u32>,
+    /// Whether the entry was turned off because the source no longer has it.
+    pub gone: bool,
 }
 
 /// An action that a bot runs after it answers with an entry.
@@ -69,11 +98,42 @@ pub enum Action {
 
 impl Default for Entry {
     fn default() -> Self {
-        Self { questions: Vec::new(), answer: String::new(), actions: Vec::new(), bots: Vec::new(), on: true }
+        Self {
+            questions: Vec::new(),
+            answer: String::new(),
+            actions: Vec::new(),
+            bots: Vec::new(),
+            on: true,
+            source: None,
+        }
     }
 }
 
 impl Entry {
+    /// Returns the name of a field in use that needs [`NEW_FIELDS_SINCE`].
+    pub fn new_field(&self) -> Option<String> {
+        self.new_fields().next().map(|(name, _)| name)
+    }
+
+    /// Adds this entry's new fields to a request that omits them, so that a program that does not know them keeps them.
+    pub fn keep_new_fields(&self, request: &mut Map<String, Value>) {
+        for (name, value) in self.new_fields() {
+            request.entry(name).or_insert(value);
+        }
+    }
+
+    fn new_fields(&self) -> impl Iterator<Item = (String, Value)> {
+        self.fields().into_iter().filter(|(name, _)| !RELEASED_FIELDS.contains(&name.as_str()))
+    }
+
+    /// The entry as it is stored.
+    pub(crate) fn fields(&self) -> Map<String, Value> {
+        match serde_json::to_value(self) {
+            Ok(Value::Object(fields)) => fields,
+            _ => unreachable!("an entry is a struct of plain data"),
+        }
+    }
+
     /// Checks the entry against the limits. The error is a message for the user.
     pub fn validate(&self) -> Result<(), String> {
         if self.questions.len() > QUESTIONS_MAX {
@@ -93,6 +153,14 @@ impl Entry {
         }
         if !self.bots.iter().all(|bot| is_line(bot, BOT_NAME_BYTES_MAX)) {
             return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
+        }
+        if let Some(Origin { name, page, .. }) = &self.source {
+            let fits = |text: &str, bytes_max| text.is_empty() || is_line(text, bytes_max);
+            if !fits(name, SOURCE_NAME_BYTES_MAX) || !fits(page, PAGE_BYTES_MAX) {
+                return Err(format!(
+                    "a source's name must be at most {SOURCE_NAME_BYTES_MAX} bytes long, and its page {PAGE_BYTES_MAX}"
+                ));
+            }
         }
         match json_bytes(self) {
             0..=ENTRY_BYTES_MAX => Ok(()),
@@ -158,7 +226,7 @@ fn on_by_default() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::{Value, from_value, json};
+    use serde_json::{from_value, json};
 
     #[test]
     fn json_has_defaults_and_rejects_unknown_fields() {
@@ -171,6 +239,26 @@ mod tests {
         assert!(from_value::<Entry>(json!({"answer": "Yes", "question": "Open?"})).is_err());
         assert!(from_value::<Entry>(json!({})).is_err());
         assert_eq!([Entry::name(), Action::name()], ["KnowledgeEntry", "EntryAction"]);
+    }
+
+    #[test]
+    fn an_entry_without_new_fields_is_stored_as_in_version_4() {
+        let stored = r#"{"questions":[],"answer":"","actions":[],"bots":[],"on":true}"#;
+        assert_eq!(serde_json::to_string(&Entry::default()).unwrap(), stored);
+        assert_eq!(Entry::default().new_field(), None);
+    }
+
+    #[test]
+    fn a_request_keeps_the_new_fields_that_it_omits() {
+        let stored = Entry { source: Some(Origin::default()), on: false, ..Entry::default() };
+        assert_eq!(stored.new_field().as_deref(), Some("source"));
+        let after = |request: Value| {
+            let mut request = from_value(request).unwrap();
+            stored.keep_new_fields(&mut request);
+            from_value::<Entry>(Value::Object(request)).map(|entry| (entry.source.is_some(), entry.on)).unwrap()
+        };
+        assert_eq!(after(json!({"answer": "Yes"})), (true, true));
+        assert_eq!(after(json!({"answer": "Yes", "source": null})), (false, true));
     }
 
     #[test]

@@ -10,8 +10,8 @@ pub mod markdown;
 
 pub use detect::{Pattern, SmallTalk};
 pub use entry::{
-    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX,
-    check_name,
+    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
+    QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name,
 };
 pub use import::{CSV_DELIMITERS, CsvField, FILE_BYTES_MAX, ImportError, Imported, csv_fields, decode_text, import};
 

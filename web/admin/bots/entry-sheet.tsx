@@ -45,7 +45,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
   const questions = uniquePhrasings(draft.questions.split('\n'))
   const body = { questions, answer: draft.answer, actions: draft.actions.map(actionOf), bots: draft.bots, on: draft.on }
   const save = async () => {
-    const saved = await saveEntry(site, { name, ...body }, isNew ? null : entry.name)
+    const saved = await saveEntry(site, { ...(!isNew && entryOf(entry)), name, ...body }, isNew ? null : entry.name)
     if (saved) onSaved(saved)
     else setTakenName(name)
     return saved !== null

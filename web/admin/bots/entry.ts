@@ -18,15 +18,11 @@ export function pagePath(limit: number, query = '', after: string | null = null)
   return `knowledge?${new URLSearchParams({ limit: String(limit), ...(query && { q: query }), ...(after && { after }) })}`
 }
 
-/** Drops the usage counts that list responses add to an entry. */
-export const entryOf = ({ name, questions, answer, actions, bots, on }: Entry): Entry => ({
-  name,
-  questions,
-  answer,
-  actions,
-  bots,
-  on,
-})
+/** Drops the fields that responses add to an entry. */
+export function entryOf(response: Entry & { answered?: number; handed_off?: number; similar?: unknown }): Entry {
+  const { answered, handed_off, similar, ...entry } = response
+  return entry
+}
 
 /** Puts each phrasing on one line, and drops empty ones and those that differ only in case or spacing. */
 export function uniquePhrasings(phrasings: readonly string[]): string[] {

@@ -8,6 +8,7 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use bots::KnowledgeBase;
 use chat::limits::KNOWLEDGE_MAX;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use knowledge::Entry;
 use matcher::normalize;
 use node_base::http::problem::Problem;
@@ -15,10 +16,12 @@ use node_base::util::background;
 use node_services::app::App;
 use node_services::bots::Bots;
 use node_services::http::extractors::Answer;
+use node_services::http::json_errors;
 use node_services::resources::write_many;
 use proto::ids::SiteId;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
 const PAGE_DEFAULT: u32 = 50;
@@ -137,12 +140,18 @@ pub async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Named(entry): Named<Entry>,
+    Named(mut body): Named<Value>,
 ) -> Answer<SavedEntry> {
-    entry.validate().map_err(Problem::refused)?;
     let base = current_base(&app, &bots, site).await?;
-    let name = stored_name(&base, &path.name)?;
-    let items = to_items(&base, [(&name, &entry)].into_iter())?;
+    let name = stored_name(&base, &path.name);
+    if let (Some(stored), Some(fields)) = (name.as_ref().ok().and_then(|it| base.entries.get(it)), body.as_object_mut())
+    {
+        stored.keep_new_fields(fields);
+    }
+    let entry: Entry = json_errors::from_value(&body)?;
+    entry.validate().map_err(Problem::refused)?;
+    let name = name?;
+    let items = to_items(app.cluster.version(), &base, [(&name, &entry)].into_iter())?;
     store(&app, &bots, site, items).await?;
     let (entry_name, questions) = (name.clone(), entry.questions.clone());
     let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;
@@ -162,14 +171,21 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Builds the resources for new and changed entries. Fails unless all of them fit in the knowledge base.
+/// Builds the resources for new and changed entries. Fails unless all of them fit in the knowledge base, and every
+/// node of the cluster's format `version` can read them.
 pub(super) fn to_items<'a>(
+    version: u16,
     base: &KnowledgeBase,
     entries: impl Iterator<Item = (&'a String, &'a Entry)>,
 ) -> Result<Vec<(String, Option<String>)>, Problem> {
     let json = |entry: &Entry| serde_json::to_string(entry).expect("entries are plain data");
     let (mut items, mut count, mut bytes) = (Vec::new(), base.entries.len(), base.bytes);
     for (name, entry) in entries {
+        if version < knowledge::NEW_FIELDS_SINCE
+            && let Some(field) = entry.new_field()
+        {
+            return Err(Problem::refused(format!("{name}: {field}: {UPGRADE_PENDING_TEXT}")));
+        }
         let (text, old) = (json(entry), base.entries.get(name).map(json));
         count += usize::from(old.is_none());
         bytes = (bytes + name.len() + text.len()).saturating_sub(old.as_ref().map_or(0, |old| name.len() + old.len()));
@@ -194,4 +210,17 @@ pub(super) async fn store(
 ) -> Result<(), Problem> {
     write_many(app, site, ItemKind::Knowledge, items).await?;
     current_base(app, bots, site).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_fields_are_refused_until_the_upgrade_is_finalized() {
+        let (base, name) = (KnowledgeBase::default(), "Gifts".to_owned());
+        let fits = |version, entry: &Entry| to_items(version, &base, [(&name, entry)].into_iter()).is_ok();
+        let imported = Entry { source: Some(knowledge::Origin::default()), ..Entry::default() };
+        assert_eq!([fits(4, &Entry::default()), fits(4, &imported), fits(5, &imported)], [true, false, true]);
+    }
 }

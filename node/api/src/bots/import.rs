@@ -60,6 +60,7 @@ pub async fn import(
     let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
     let knowledge::Imported { mut entries, warnings } =
         document_parser::parse(&file.unwrap_or_default(), &bytes).await?;
+    let version = app.cluster.version();
     let prepare = move || {
         let stored: HashMap<String, &String> = base.entries.keys().map(|name| (name.to_lowercase(), name)).collect();
         for (name, entry) in &mut entries {
@@ -71,7 +72,7 @@ pub async fn import(
                 entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
             }
         }
-        let items = to_items(&base, entries.iter().map(|(name, entry)| (name, entry)))?;
+        let items = to_items(version, &base, entries.iter().map(|(name, entry)| (name, entry)))?;
         let changed = items.iter().filter(|(name, _)| base.entries.contains_key(name)).count();
         let (count, added) = (entries.len(), items.len() - changed);
         let preview = entries.into_iter().take(PREVIEW_MAX).map(|(name, entry)| EntryView { name, entry }).collect();

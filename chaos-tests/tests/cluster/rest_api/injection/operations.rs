@@ -364,6 +364,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "knowledge_set" => vec![
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "bots": ["custom"],
                 "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
+            json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md" } }),
             json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),
         ],
         "plugins_set" => vec![
