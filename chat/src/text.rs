@@ -44,7 +44,12 @@ pub fn folded(text: &str) -> String {
 
 /// Compares two names or labels case-insensitively.
 pub fn is_same(one: &str, other: &str) -> bool {
-    one == other || one.chars().flat_map(char::to_lowercase).eq(other.chars().flat_map(char::to_lowercase))
+    one == other || caseless(one).eq(caseless(other))
+}
+
+/// Converts to lower case, with one form of the Greek sigma, so that the result does not depend on a letter's position.
+pub fn caseless(text: &str) -> impl Iterator<Item = char> + '_ {
+    text.chars().flat_map(char::to_lowercase).map(|c| if c == 'ς' { 'σ' } else { c })
 }
 
 /// Finds `name` in `names`, ignoring case. An exact match wins, because earlier releases allowed names that differ only
@@ -136,6 +141,7 @@ mod tests {
     #[test]
     fn names_compare_case_insensitively() {
         assert!(is_same("VIP", "vip") && is_same("Größe", "GRÖßE") && is_same("退款", "退款"));
+        assert!(is_same("οδος", "ΟΔΟΣ") && is_same("οδος", "οδοσ"));
         assert!(!is_same("vip", "vi") && !is_same("café", "cafe"));
     }
 

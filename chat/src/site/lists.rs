@@ -4,7 +4,7 @@
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::rows::Rows;
-use crate::text::find_name;
+use crate::text::{caseless, find_name};
 use proto::ids::SiteId;
 use proto::model::resources::{Item, ItemKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,7 +69,7 @@ impl Shard {
             }
             sites.insert(site, names);
         }
-        let wanted = lowercase(name);
+        let wanted: String = caseless(name).collect();
         let from_wanted = self.read_cache.lists.blocked_names[&site].range((wanted.clone(), String::new())..);
         let candidates = from_wanted.take_while(|(lower, _)| *lower == wanted).map(|(_, stored)| stored.as_str());
         Ok(find_name(candidates, name).map(str::to_owned))
@@ -77,10 +77,5 @@ impl Shard {
 }
 
 fn name_entry(item: &Item) -> (String, String) {
-    (lowercase(&item.name), item.name.clone())
-}
-
-/// Converts each character by itself, like `text::is_same`.
-fn lowercase(name: &str) -> String {
-    name.chars().flat_map(char::to_lowercase).collect()
+    (caseless(&item.name).collect(), item.name.clone())
 }

@@ -249,6 +249,7 @@ fn blocked_names_are_found_in_any_case_with_one_scan() {
         (ItemKind::Blocked, "Spam", Some("3"), "SPAM", Some("Spam")),
         (ItemKind::Blocked, "Spam", None, "Spam", Some("spam")),
         (ItemKind::Blocked, "Über", Some("4"), "üBER", Some("Über")),
+        (ItemKind::Blocked, "οδος", Some("6"), "ΟΔΟΣ", Some("οδος")),
         (ItemKind::Macro, "spa", Some("5"), "spa", None),
     ] {
         assert_eq!(world.reply(put_resource(SITE, kind, name, text)), Reply::Done);

@@ -92,7 +92,7 @@ impl Blocklist {
 /// `casino's`) become spaces.
 fn folded(text: &str) -> String {
     let joins = |c: char| matches!(c, '_' | '.' | ':' | '\'' | '\u{2019}' | '\u{2018}' | '\u{b7}' | '\u{2027}');
-    chat::text::normalized(text).to_lowercase().chars().map(|c| if joins(c) { ' ' } else { c }).collect()
+    chat::text::caseless(&chat::text::normalized(text)).map(|c| if joins(c) { ' ' } else { c }).collect()
 }
 
 /// Returns the word boundaries in ascending order. In scripts without spaces, every character is a word.
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn only_whole_words_match_in_scripts_with_spaces() {
-        let words = ["Casino", "赌博", "buy now!", "ставка", "tour", "カジノ", "การพนัน", "can't", "café"];
+        let words = ["Casino", "赌博", "buy now!", "ставка", "tour", "カジノ", "การพนัน", "can't", "café", "οδος"];
         let list = Blocklist::new(words.map(word).into_iter());
         for (text, has) in [
             ("the CASINO!", true),
@@ -150,6 +150,7 @@ mod tests {
             ("buy now", false),
             ("Cafe\u{301}!", true),
             ("cafe", false),
+            ("ΟΔΟΣ.COM", true),
             ("ＣＡＳＩＮＯ", true),
             ("ｶｼﾞﾉ", true),
             ("", false),
