@@ -24,8 +24,9 @@ use std::sync::{Arc, Weak};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::{Notify, Semaphore};
 
-/// For pacing, this many commands that are not urgent count as one. A few of them do not make a shard busy.
-const RECEIPTS_PER_COMMAND: usize = 4;
+/// For pacing, this many commands that are not urgent, such as receipts and mail acknowledgments, count as one. A few
+/// of them do not make a shard busy.
+const NON_URGENT_PER_COMMAND: usize = 4;
 
 #[derive(Default)]
 struct Queue {
@@ -139,7 +140,7 @@ async fn run(proposer: Arc<Proposer>) {
         // The epoch may have ended meanwhile, in which case these commands were already answered.
         let Some((epoch, body, taken)) = proposer.take() else { continue };
         let urgent = taken.iter().filter(|waiting| waiting.is_urgent).count();
-        let in_round = pace.proposed(urgent + (taken.len() - urgent) / RECEIPTS_PER_COMMAND);
+        let in_round = pace.proposed(urgent + (taken.len() - urgent) / NON_URGENT_PER_COMMAND);
         let started = Instant::now();
         // Load shedding follows this latency, so it leaves out the intended wait of receipts.
         let oldest = taken.iter().find(|waiting| waiting.is_urgent).map_or(started, |waiting| waiting.since);
