@@ -144,11 +144,19 @@ fn touches_state(batch: &Batch) -> bool {
 pub struct MemEngine {
     inner: Mutex<Inner>,
     file: MemFile,
+    scrub_bytes: Mutex<u64>,
+    fast_compression_changes: Mutex<Vec<bool>>,
 }
 
 impl Default for MemEngine {
     fn default() -> MemEngine {
-        MemEngine { inner: Mutex::default(), file: MemFile { bytes: Arc::default(), disk: Arc::default() } }
+        let file = MemFile { bytes: Arc::default(), disk: Arc::default() };
+        MemEngine {
+            inner: Mutex::default(),
+            file,
+            scrub_bytes: Mutex::new(0),
+            fast_compression_changes: Mutex::default(),
+        }
     }
 }
 
@@ -203,7 +211,18 @@ impl MemEngine {
         let next =
             Inner { live: Arc::new(durable.clone()), durable, tail: Vec::new(), capacity_bytes: inner.capacity_bytes };
         let file = MemFile { bytes: Arc::new(Mutex::new(self.file.read())), disk: Arc::default() };
-        Arc::new(MemEngine { inner: Mutex::new(next), file })
+        Arc::new(MemEngine { inner: Mutex::new(next), file, ..MemEngine::default() })
+    }
+
+    /// Sets the estimated size of every scrub.
+    pub fn set_scrub_bytes(&self, bytes: u64) {
+        *self.scrub_bytes.lock() = bytes;
+    }
+
+    /// The arguments of all calls of [`Engine::force_fast_compression`], oldest first.
+    #[must_use]
+    pub fn fast_compression_changes(&self) -> Vec<bool> {
+        self.fast_compression_changes.lock().clone()
     }
 
     /// Makes the next sync of the database or the watermark file fail. The data that it should have synced is lost in a
@@ -300,6 +319,15 @@ impl View for MemEngine {
 }
 
 impl Engine for MemEngine {
+    fn scrub_bytes(&self, _: &[Vec<u8>]) -> Result<u64, StorageError> {
+        Ok(*self.scrub_bytes.lock())
+    }
+
+    fn force_fast_compression(&self, is_on: bool) -> Result<(), StorageError> {
+        self.fast_compression_changes.lock().push(is_on);
+        Ok(())
+    }
+
     fn get_cached(&self, _: Family, _: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
         Err(NotCached)
     }

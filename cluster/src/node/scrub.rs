@@ -57,22 +57,27 @@ impl ClusterNode {
         let mut pacing = Pacing::new(Instant::now(), period);
         loop {
             tokio::time::sleep(period / CHECKS_PER_ROUND).await;
-            let (began, now_ms) = (Instant::now(), crate::shard::now_ms());
-            let late = if !can_wait && pacing.allows_early(began) { self.late_marks(now_ms).await } else { None };
-            let is_early = late.is_some();
-            let result = match late {
-                Some(marks) => self.scrub_marks(marks, now_ms).await,
-                None if pacing.allows_regular(began) => self.scrub_round(now_ms, can_wait).await,
-                None => continue,
-            };
-            match result {
-                Ok(false) => continue,
-                Ok(true) => {}
-                // This is not fatal, because a compaction needs more free space than messages do.
-                Err(error) => tracing::warn!(error, "failed to remove erased data from the disk"),
-            }
-            pacing.record(began, is_early);
+            self.scrub_if_due(&mut pacing, crate::shard::now_ms(), can_wait).await;
         }
+    }
+
+    /// Runs an early or a regular round, if there is work for it and `pacing` allows it.
+    async fn scrub_if_due(&self, pacing: &mut Pacing, now_ms: u64, can_wait: bool) {
+        let began = Instant::now();
+        let late = if !can_wait && pacing.allows_early(began) { self.late_marks(now_ms).await } else { None };
+        let is_early = late.is_some();
+        let result = match late {
+            Some(marks) => self.scrub_marks(marks, now_ms).await,
+            None if pacing.allows_regular(began) => self.scrub_round(now_ms, can_wait).await,
+            None => return,
+        };
+        match result {
+            Ok(false) => return,
+            Ok(true) => {}
+            // This is not fatal, because a compaction needs more free space than messages do.
+            Err(error) => tracing::warn!(error, "failed to remove erased data from the disk"),
+        }
+        pacing.record(began, is_early);
     }
 
     /// All urgent marks, if they are so much work that they cannot wait for a regular round.

@@ -32,10 +32,10 @@ impl ScrubRate {
         bytes >= LARGE_BYTES_MIN && waited + estimate * SAFETY_FACTOR >= period * 5 / 2
     }
 
-    /// Records a finished scrub. Fast compression takes about half the time.
+    /// Records a finished scrub. Fast compression saves about 15% of the time.
     pub(super) fn record(&self, bytes: u64, took: Duration, was_fast: bool) {
         if bytes >= LARGE_BYTES_MIN {
-            let secs = took.as_secs().max(1) * if was_fast { 2 } else { 1 };
+            let secs = took.as_secs().max(1) * 100 / if was_fast { 85 } else { 100 };
             self.0.store((bytes / secs).max(BYTES_PER_S_MIN), Ordering::Relaxed);
         }
     }
@@ -96,7 +96,7 @@ mod tests {
         rate.record(6_000 << 20, MINUTE, false);
         assert_eq!(late_from(&rate, 12_000), Some(46));
         rate.record(6_000 << 20, MINUTE, true);
-        assert_eq!(late_from(&rate, 12_000), Some(42));
+        assert_eq!(late_from(&rate, 60_000), Some(27), "at 70 s for 6,000 MiB, it takes 700 s");
         rate.record(6_000 << 20, MINUTE * 10_000, false);
         assert_eq!(late_from(&rate, 1_200), Some(30));
     }

@@ -142,6 +142,33 @@ async fn an_urgent_round_leaves_the_initial_scrub_to_the_other_loop() {
     expect_scrub(&cluster, 1, 25 * HOUR_MS, None).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_scrub_starts_early_and_uses_fast_compression() {
+    let mut cluster = TestCluster::start(1).await;
+    cluster.write(20).await;
+    let index = erase(&cluster, true, &[1]).await;
+    let (node, engine) = (cluster.node(1), cluster.machines[0].engine.clone());
+    let pacing = || Pacing::new(Instant::now(), Compaction::default().scrub_every());
+    node.scrub_if_due(&mut pacing(), crate::shard::now_ms(), false).await;
+    assert!(!marks(&cluster, 1).is_empty(), "a small scrub waits for more erasures");
+
+    engine.set_scrub_bytes(60 << 30);
+    let early_rounds = async {
+        loop {
+            let mut paced = pacing();
+            node.scrub_if_due(&mut paced, crate::shard::now_ms(), false).await;
+            if marks(&cluster, 1).is_empty() {
+                return paced;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    };
+    let paced = tokio::time::timeout(STEP_TIMEOUT, early_rounds).await.expect("the erasure is scrubbed at once");
+    assert!(cluster.group(1).unwrap().purged_index() >= index);
+    assert!(!paced.allows_early(Instant::now()));
+    assert!(engine.fast_compression_changes().ends_with(&[true, false]));
+}
+
 #[test]
 fn a_scrub_pauses_while_compactions_are_behind() {
     let (stop, checks) = (CancellationToken::new(), std::cell::Cell::new(0));
