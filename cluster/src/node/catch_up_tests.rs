@@ -171,6 +171,32 @@ async fn node_that_starts_isolated_has_not_caught_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_leader_does_not_count_until_it_leads_again() {
+    let mut cluster = TestCluster::start(3).await;
+    let (leader, _) = until("the shard has a leader", || cluster.leader(SHARD)).await;
+    let (follower, absent) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    for number in [absent, follower, leader] {
+        cluster.stop(number).await;
+    }
+    // These two reach each other, but elect nobody without the third.
+    cluster.from_snapshot = true;
+    for number in [follower, leader] {
+        cluster.run(number).await.unwrap();
+    }
+    let (node, remembered) = (cluster.node(follower), cluster.node(leader).me);
+    let is_misleading = || {
+        let is_silent = cluster.group(follower)?.core.catch_up.silent_for() > LAG_MAX;
+        (is_silent && node.can_reach_leader(SHARD, remembered)).then_some(())
+    };
+    until("the old leader is reachable and sends no appends", is_misleading).await;
+    assert!(!node.is_served_by(SHARD, remembered) && !node.can_reach_any_shard());
+    assert!(!node.status().shards[1].is_led);
+    cluster.from_snapshot = false;
+    cluster.run(absent).await.unwrap();
+    until("the follower is ready", || node.is_ready().then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn followers_keep_their_logs_when_reports_are_missed() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(100).await;

@@ -128,6 +128,7 @@ impl Inbound for NodeInbound {
                     Err(error) => tracing::error!(peer = %peer.node, %error, "failed to decode pushes"),
                 },
                 MessageKind::LeaderAnnouncement => {
+                    node.announcement_links.lock().insert((ShardId(message.group), peer.node), caller.link());
                     node.router.leader_announced(ShardId(message.group), peer.node, Epoch(message.call));
                 }
                 MessageKind::BackupCall => Self::backup_call(&node, caller, message),
@@ -144,6 +145,7 @@ impl Inbound for NodeInbound {
         let Some(node) = self.node.upgrade() else { return };
         if !up {
             node.feeds.lock().retain(|(feed_link, _), _| *feed_link != link);
+            node.announcement_links.lock().retain(|(_, leader), known| (*leader, *known) != (peer.node, link));
             node.on_leader_links_down(peer.node);
         }
         node.router.peer_changed(peer.node, up);

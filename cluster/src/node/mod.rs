@@ -129,6 +129,8 @@ pub struct ClusterNode {
     /// See [`ClusterNode::overdue_erasure_ms`]. 0 if there is none.
     overdue_erasure_ms: AtomicU64,
     scrub_rate: scrub_deadline::ScrubRate,
+    /// The open link on which a peer last announced that it leads a shard.
+    announcement_links: Mutex<BTreeMap<(ShardId, NodeId), u64>>,
     holds: log_retention::LogHolds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,

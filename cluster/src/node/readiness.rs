@@ -78,7 +78,9 @@ impl ClusterNode {
         let group = replica.and_then(|id| self.group_of(id));
         let progress = group.as_ref().map(|group| &group.core.catch_up);
         let is_silent = progress.is_none_or(|progress| progress.silent_for() > LAG_MAX);
-        progress.is_some_and(|progress| progress.was_current())
-            || has_stable_connection && is_silent && !self.is_available(shard)
+        // The meta leader makes no announcements, so a silent replica cannot confirm it, and must wait for it.
+        let is_reachable = |leader| shard == META_SHARD && self.can_reach_leader(shard, leader);
+        let has_leader = || self.is_available(shard) || self.leader_of(shard).is_some_and(is_reachable);
+        progress.is_some_and(|progress| progress.was_current()) || has_stable_connection && is_silent && !has_leader()
     }
 }

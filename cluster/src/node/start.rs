@@ -389,6 +389,7 @@ fn assemble(
             link_opened: Default::default(),
             overdue_erasure_ms: Default::default(),
             scrub_rate: Default::default(),
+            announcement_links: Default::default(),
             running: RwLock::default(),
             feeds: Mutex::default(),
             meta: RwLock::default(),

@@ -5,7 +5,7 @@ use super::{ClusterNode, Running};
 use crate::hooks::ReplicaReport;
 use crate::meta::{NodeRow, REPLICATION};
 use crate::node::reconciler::lags;
-use crate::raft::{CopyProgress, Group};
+use crate::raft::{CopyProgress, Group, LAG_MAX};
 use crate::transport::Peer;
 use proto::ids::{NodeId, ReplicaId, ShardId};
 use proto::log::command::{NodeAddress, NodeState};
@@ -139,13 +139,25 @@ impl ClusterNode {
         if 2 * (voters.len() - down.len()) > voters.len() { Vec::new() } else { down }
     }
 
+    /// Whether the node that this one remembers as a group's leader still leads. It is wrong for at most [`LAG_MAX`].
     pub(super) fn is_served_by(&self, shard: ShardId, leader: NodeId) -> bool {
         if leader != self.me {
-            // A leader that has lost its quorum does not announce that.
-            return self.transport.peer(leader).is_some_and(|peer| peer.is_up())
-                && self.nodes_missing_for_quorum(shard).is_empty();
+            return self.can_reach_leader(shard, leader) && self.is_confirmed(shard, leader);
         }
         self.running_of(shard).is_some_and(|running| running.group.has_recent_quorum(self.silence_max()))
+    }
+
+    /// Whether this node can reach a group's leader and a majority. A leader does not announce the loss of its quorum.
+    pub(super) fn can_reach_leader(&self, shard: ShardId, leader: NodeId) -> bool {
+        self.transport.peer(leader).is_some_and(|peer| peer.is_up() && peer.silent_for() < LAG_MAX)
+            && self.nodes_missing_for_quorum(shard).is_empty()
+    }
+
+    /// A restart ends a leader's term, but the others remember it until the next election. So it must have announced
+    /// itself on a link that is still open, or send appends to this node's replica.
+    fn is_confirmed(&self, shard: ShardId, leader: NodeId) -> bool {
+        let is_announced = self.announcement_links.lock().contains_key(&(shard, leader));
+        is_announced || self.running_of(shard).is_some_and(|own| own.group.core.catch_up.silent_for() <= LAG_MAX)
     }
 
     /// A leader without responses from a majority for this long counts as not serving. Another replica has had time to
