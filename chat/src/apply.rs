@@ -352,6 +352,7 @@ impl Shard {
             self.begin_contacts(rows)?;
         }
         self.retire_legacy_email_keys(rows, version)?;
+        self.begin_merge_scan(rows, version)?;
         self.work.version = self.work.version.max(version);
         self.work.journal.note(Note::Version, &[u64::from(self.work.version)]);
         Ok(Reply::Done)
@@ -456,6 +457,8 @@ impl Shard {
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
             Mail::Erased { session, is_urgent, .. } => self.work.erased.add_session(session, is_urgent),
             Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
+            Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
+            Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

@@ -1,10 +1,11 @@
 //! Tracks the attributes and facts that merges copied into a session, and removes them when their source is erased.
-//! Invariant: a value that the session had before the merge, or that was set in it afterwards, is never removed.
+//! Invariant: a value that is known to have been set in the session itself, before or after the merge, is kept.
 //!
 //! Merges from before version 5 have no record. Their values are found by comparison with the erased session's.
+//! There, an equal value whose origin cannot be known counts as copied.
 
 use crate::apply::Shard;
-use crate::limits::ERASE_EVENTS_MAX;
+use crate::limits::{ERASE_EVENTS_MAX, MERGED_MAX};
 use crate::outcome::ApplyError;
 use crate::session::history::{self, HistoryRange};
 use crate::session::merge::EMAIL;
@@ -16,7 +17,7 @@ use crate::state::rows::{self, Changes, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::SessionId;
-use proto::log::command::{DetailName, ErasedDetails, EventBody, Mail};
+use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, EventBody, Mail};
 use proto::model::action::{Act, Whose};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -184,32 +185,52 @@ impl Session {
         from: SessionId,
         erased: &ErasedDetails,
     ) -> Result<Vec<DetailName>, ApplyError> {
-        if !self.inherited.row.as_ref().map_or(&self.merged, |row| &row.unrecorded).contains(&from) {
+        // A full list has dropped its oldest sessions.
+        if !self.unrecorded().contains(&from) && self.unrecorded().len() < MERGED_MAX {
             return Ok(Vec::new());
         }
         let equal = erased.hashes.iter().filter(|(name, hash)| hash.is_some() && self.hash_of(name) == *hash);
         let mut names: Vec<DetailName> = equal.map(|(name, _)| name.clone()).collect();
         names.retain(|name| !self.inherited.contains(|known| known == name));
-        // A merge copies facts only into a session without any, so one other fact shows that they were reported here.
-        let are_facts_copied = self.link.get().is_none() && self.fact_names().iter().all(|name| names.contains(name));
         let own = self.attributes_set_here(rows, id)?;
         names.retain(|name| match name {
-            DetailName::Attribute(name) => own.as_ref().is_some_and(|own| !own.contains(name)),
-            DetailName::Fact(_) => are_facts_copied,
+            DetailName::Attribute(name) => !own.contains(name),
+            // A merge copies facts only into a session without any, and a channel reports its own from the start.
+            DetailName::Fact(_) => self.link.get().is_none(),
         });
         Ok(names)
     }
 
-    /// The attributes whose current value an event has set. A merge adds no such event. Returns `None` if some events
-    /// are erased or archived.
-    fn attributes_set_here(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<BTreeSet<String>>, ApplyError> {
-        if self.erased > 0 || self.log.archived.last() > 0 {
-            return Ok(None);
+    /// The details that only a merge from before version 5 can have supplied, with the sessions of those merges.
+    pub(super) fn unrecorded_copies(&self, rows: &dyn Rows, id: SessionId) -> Result<CopiedDetails, ApplyError> {
+        let (sources, mut names) = (self.unrecorded().to_vec(), Vec::new());
+        if !sources.is_empty() && !self.attributes.is_empty() && self.erased == 0 && self.log.archived.last() == 0 {
+            let own = self.attributes_set_here(rows, id)?;
+            let copied = self.attributes.iter().filter(|row| row.whose == Whose::Visitor && !own.contains(&row.name));
+            names.extend(copied.map(|row| DetailName::Attribute(row.name.clone())));
         }
-        let (mut own, mut after) = (BTreeSet::new(), 0);
+        // No event records who reported a fact, so facts count only if the visitor has not used this session.
+        let has_login = !self.tokens.is_empty() || !self.proofs.is_empty() || self.link.get().is_some();
+        if !has_login && self.conversations == 0 {
+            names.extend(self.fact_names());
+        }
+        names.retain(|name| !self.inherited.contains(|known| known == name));
+        let hashes = names.into_iter().map(|name| (name.clone(), self.hash_of(&name))).collect();
+        Ok(CopiedDetails { sources, erased: None, hashes })
+    }
+
+    /// The sessions that were merged into this one before version 5.
+    fn unrecorded(&self) -> &[SessionId] {
+        self.inherited.row.as_ref().map_or(self.merged.as_slice(), |row| row.unrecorded.as_slice())
+    }
+
+    /// The attributes whose current value an event has set. A merge adds no such event. Erased and archived events are
+    /// not read.
+    fn attributes_set_here(&self, rows: &dyn Rows, id: SessionId) -> Result<BTreeSet<String>, ApplyError> {
+        let (mut own, mut after) = (BTreeSet::new(), self.erased.max(self.log.archived.last()));
         while after < self.log.head() {
             let page = history::read(rows, id, &self.log, HistoryRange::After(after), ERASE_EVENTS_MAX, usize::MAX)?;
-            let Some(last) = page.events.last() else { return Ok(None) };
+            let Some(last) = page.events.last() else { break };
             after = last.seq;
             for event in &page.events {
                 if let EventBody::Act { act: Act::Attribute { whose: Whose::Visitor, name, value }, .. } = &event.body
@@ -219,7 +240,7 @@ impl Session {
                 }
             }
         }
-        Ok(Some(own))
+        Ok(own)
     }
 
     /// Whether the site has signed this attribute's value as a part of the visitor's identity.
@@ -237,7 +258,7 @@ impl Session {
         }
     }
 
-    fn hash_of(&self, name: &DetailName) -> Option<u64> {
+    pub(super) fn hash_of(&self, name: &DetailName) -> Option<u64> {
         self.value_of(name).map(|value| xxh3_64(value.as_bytes()))
     }
 

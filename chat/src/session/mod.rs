@@ -6,6 +6,7 @@ pub(crate) mod bot;
 pub(crate) mod channel;
 pub(crate) mod customer;
 pub(crate) mod dedup;
+pub(crate) mod earlier_erasures;
 pub(crate) mod encrypted;
 pub(crate) mod erase;
 pub(crate) mod event_log;

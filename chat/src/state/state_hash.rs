@@ -207,14 +207,14 @@ impl Journal {
             | Mail::Review { .. }
             | Mail::Routed { .. }
             | Mail::Erased { .. }
+            | Mail::ScanMerges { .. }
+            | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. }
             | Mail::Encrypted { .. } => self.visitor_mail(mail),
             Mail::AssignmentRejected { .. }
             | Mail::Requeued { .. }
             | Mail::Transferred { .. }
-            | Mail::OfflineTimeout { .. } => {
-                self.transfer_mail(mail);
-            }
+            | Mail::OfflineTimeout { .. } => self.transfer_mail(mail),
         }
     }
 
@@ -239,6 +239,8 @@ impl Journal {
             | Mail::Routed { .. }
             | Mail::Encrypted { .. }
             | Mail::Erased { .. }
+            | Mail::ScanMerges { .. }
+            | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. } => {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));

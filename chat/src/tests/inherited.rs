@@ -3,6 +3,7 @@
 use super::customers::{merge, set};
 use super::world::*;
 use crate::Reply;
+use crate::session::earlier_erasures::SESSIONS_PER_SCAN;
 use crate::session::inherited::{InheritedDetail, InheritedRow};
 use crate::state::keys;
 use crate::state::kinds::Kind;
@@ -106,11 +107,38 @@ fn copied_details_are_removed_after_their_sources_have_changed() {
 }
 
 #[test]
-fn unrecorded_merge_keeps_details_that_may_be_the_survivors_own() {
+fn unrecorded_merge_loses_equal_details_of_unknown_origin() {
     let mut world = merged_at(4);
     let expire = Command::Erase { session: session(2), upto: 1, forget: false };
-    run(&mut world, [report(2, &[("page", "/"), ("topic", "secret topic")]), expire, version(5), erase(1)]);
-    assert_eq!(values(&world, 2), ["Mia", "secret phone", "free", "/", "secret topic"]);
+    let (facts, plan) = (report(2, &[("page", "/"), ("topic", "secret topic")]), set(2, &[("plan", Some("pro"))]));
+    run(&mut world, [facts, plan, expire, version(5), erase(1)]);
+    assert_eq!(values(&world, 2), ["pro", "/"]);
+}
+
+#[test]
+fn finalization_removes_what_was_copied_from_an_erased_visitor() {
+    let mut world = merged_at(4);
+    let (city, team) = (set(3, &[("city", Some("Oslo"))]), set(4, &[("team", Some("blue"))]));
+    run(&mut world, [city, merge(3, 2), team, merge(2, 4), erase(1)]);
+    assert_eq!(values(&world, 4), ["Oslo", "Mia", "secret phone", "free", "blue", "secret topic"]);
+    run(&mut world, [version(5)]);
+    assert_eq!(values(&world, 2), ["Oslo", "Mia"]);
+    assert_eq!(values(&world, 4), ["Oslo", "Mia", "blue"]);
+    assert!(!world.rows.map.values().any(|row| row.windows(6).any(|window| window == b"secret")));
+}
+
+#[test]
+fn finalization_scans_all_sessions_and_keeps_unerased_merges() {
+    let mut world = merged_at(4);
+    let last = 2 * SESSIONS_PER_SCAN as u128 + 10;
+    for id in 3..=last {
+        world.apply(set(id, &[("name", Some("Ben"))]));
+    }
+    run(&mut world, [set(3, &[("phone", Some("1"))]), merge(3, last), erase(3)]);
+    assert_eq!(values(&world, last), ["Ben", "1"]);
+    run(&mut world, [version(5)]);
+    assert_eq!(values(&world, last), ["Ben"]);
+    assert_eq!(values(&world, 2), ["Mia", "secret phone", "free", "secret topic"]);
 }
 
 #[test]

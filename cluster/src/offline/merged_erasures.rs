@@ -70,7 +70,9 @@ fn read_outboxes(
                 let page = state.outbox(rows, to, *after, MAILS_PER_PAGE)?;
                 *after = page.last().map_or(head, |(seq, _)| *seq);
                 let mails = page.into_iter().map(|(_, mail)| mail);
-                found.extend(mails.filter(|mail| matches!(mail, Mail::MergeErased { .. })));
+                found.extend(mails.filter(|mail| {
+                    matches!(mail, Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. })
+                }));
             }
         }
         Ok(())

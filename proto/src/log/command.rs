@@ -25,7 +25,7 @@ use crate::version::VERSION_FIRST;
 use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
-pub use crate::log::mail::{DetailName, ErasedDetails, Mail, MergedData};
+pub use crate::log::mail::{CopiedDetails, DetailName, ErasedDetails, Mail, MergedData};
 pub use crate::log::meta::{
     AccountChange, AgentRole, ChangedBy, ConfigChange, IdempotencyState, IdempotentResponse, IdentityMode, MetaBatch,
     MetaCommand, NodeAddress, NodeState, Role, SiteChange,

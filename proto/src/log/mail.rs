@@ -63,6 +63,10 @@ pub enum Mail {
     Erased { site: SiteId, session: SessionId, is_urgent: bool },
     /// Session to the one that it was merged into: remove these details if the merge copied them. Since version 5.
     MergeErased { session: SessionId, from: SessionId, erased: Box<ErasedDetails> },
+    /// Shard to itself: continue the search for merges from before version 5 after this session. Since version 5.
+    ScanMerges { after: SessionId },
+    /// To a session that was merged into `into` before version 5: check whether it was erased. Since version 5.
+    CheckMerge { session: SessionId, into: SessionId, copied: Box<CopiedDetails> },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -87,6 +91,17 @@ pub struct ErasedDetails {
     /// True if the session itself was erased. False if it has only lost these details, which an earlier merge copied.
     pub is_complete: bool,
     /// Each name comes with the XXH3 hash of the session's value, if it had one.
+    pub hashes: Vec<(DetailName, Option<u64>)>,
+}
+
+/// The details that merges from before version 5 have copied, on their way through the sessions that were merged.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct CopiedDetails {
+    /// The merged sessions that are still to be checked.
+    pub sources: Vec<SessionId>,
+    /// A checked session that was erased.
+    pub erased: Option<SessionId>,
+    /// The details that no checked session has, as in [`ErasedDetails::hashes`].
     pub hashes: Vec<(DetailName, Option<u64>)>,
 }
 
@@ -118,6 +133,8 @@ impl Mail {
             | Mail::Routed { session, .. }
             | Mail::Encrypted { session, .. }
             | Mail::MergeErased { session, .. }
+            | Mail::ScanMerges { after: session }
+            | Mail::CheckMerge { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }

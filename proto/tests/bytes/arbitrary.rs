@@ -148,6 +148,8 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         report::mail(),
         Just(super::end_to_end::mail_sample().1),
         Just(super::visitors::merge_erased()),
+        Just(super::visitors::check_merge()),
+        session().prop_map(|after| Mail::ScanMerges { after }),
         (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {
             site,
             session,

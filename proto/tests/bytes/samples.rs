@@ -236,6 +236,8 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         super::end_to_end::mail_sample(),
         ("erased", Mail::Erased { site, session, is_urgent: true }),
         ("merge erased", visitors::merge_erased()),
+        ("scan merges", Mail::ScanMerges { after: session }),
+        ("check merge", visitors::check_merge()),
     ]
 }
 

@@ -6,7 +6,7 @@ use super::samples::{AGENT, HASH, NOW_MS, SESSION, SITE};
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{SessionId, TeamId, VisitorId};
-use proto::log::command::{Command, DetailName, ErasedDetails, Mail, MergedData, Party};
+use proto::log::command::{Command, CopiedDetails, DetailName, ErasedDetails, Mail, MergedData, Party};
 use proto::model::action::{Prompt, RepeatPolicy};
 use proto::model::desk::{About, Channel};
 use proto::peer::Refused;
@@ -56,6 +56,12 @@ pub fn merge_erased() -> Mail {
     let hashes = vec![(DetailName::Attribute("plan".into()), Some(251)), (DetailName::Fact("page".into()), None)];
     let erased = Box::new(ErasedDetails { is_complete: true, hashes });
     Mail::MergeErased { session: SESSION, from: SessionId(u128::MAX), erased }
+}
+
+pub fn check_merge() -> Mail {
+    let hashes = vec![(DetailName::Attribute("plan".into()), Some(251))];
+    let copied = Box::new(CopiedDetails { sources: vec![SessionId(251)], erased: Some(SessionId(7)), hashes });
+    Mail::CheckMerge { session: SESSION, into: SessionId(u128::MAX), copied }
 }
 
 pub fn command() -> impl Strategy<Value = Command> {
