@@ -79,6 +79,7 @@ impl<'a> Message<'a> {
             Command::EndVisitorLogins { .. } | Command::Agent { .. } | Command::Handoff { .. } => None,
             Command::PutResources { .. } | Command::CountTokens { .. } | Command::SetSla { .. } => None,
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
+            Command::Directory { .. } | Command::ReportIdentifiers { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } => None,
             #[cfg(feature = "next")]
             Command::Tally { .. } => None,

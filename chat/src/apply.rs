@@ -10,6 +10,7 @@ use crate::delivery::feed::Feed;
 use crate::delivery::outbox::Outbox;
 use crate::desk::queue::Queue;
 use crate::desk::{Desk, Requests};
+use crate::directory::store::Directory;
 use crate::inbox::index::{self, Index};
 use crate::limits::{SWEEPS_PER_COMMAND_MAX, TIMERS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
@@ -35,7 +36,6 @@ use proto::model::bot::HandoffReason;
 use proto::model::experiment::Opening;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
-use proto::testing::mutants::Mutant;
 use proto::version::{VERSION_FIRST, Versions};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,6 +50,7 @@ pub struct Shard {
     pub(crate) requests: Requests,
     /// Waiting conversations by lane and ticket.
     pub(crate) queue: Queue,
+    pub(crate) directory: Directory,
     /// The timers of the shard.
     pub(crate) timers: TimerQueue,
     /// The index that serves the inbox lists.
@@ -158,6 +159,7 @@ impl Shard {
             desks: Table::new(),
             requests: Table::new(),
             queue: Table::new(),
+            directory: Directory::new(),
             timers: TimerQueue::new(),
             inbox_index: Index::load(version >= index::VERSION),
             contact_index: Index::load(version >= index::CONTACTS_SINCE),
@@ -214,7 +216,11 @@ impl Shard {
         self.check_target(&command)?;
         self.begin(now_ms);
         self.record_implied_use(rows, &command)?;
+        let watched = self.watch_identifiers(rows, &command)?;
         let reply = self.dispatch(rows, command)?;
+        if let Some(watched) = watched {
+            self.report_changed(rows, watched, &reply)?;
+        }
         self.roll_up(rows)?;
         self.work.journal_refusal(&reply);
         self.work.journal.end();
@@ -284,6 +290,8 @@ impl Shard {
             Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
             Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
             Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms)?,
+            Command::Directory { site, change } => self.change_directory(rows, site, *change)?,
+            Command::ReportIdentifiers { sessions, next } => self.report_identifiers(rows, &sessions, next)?,
             Command::Merge { session, token, into } => self.merge(rows, session, token, into)?,
             Command::Prompt { session, site, prompt } => self.prompt(rows, session, site, *prompt)?,
             Command::Block { session, until_ms } => self.block(rows, session, until_ms)?,
@@ -412,80 +420,6 @@ impl Shard {
     /// Returns 0 until the first `Tick` has loaded the timers.
     pub fn next_due_ms(&self) -> Option<u64> {
         self.timers.next_ms()
-    }
-
-    /// Applies a mail from another actor exactly once, in the order of the sender's outbox.
-    fn receive(&mut self, rows: &dyn Rows, from: ShardId, seq: u64, mail: Mail) -> Result<Reply, ApplyError> {
-        let seen = self.inbox.entry(from).or_insert(0);
-        if seq <= *seen && !Mutant::OutboxTwice.is_on() {
-            return Ok(Reply::Done);
-        }
-        if seq > *seen + 1 {
-            return Ok(Reply::Rejected(Rejection::InboxGap { expected: *seen + 1 }));
-        }
-        *seen = seq.max(*seen);
-        self.work.journal.note(Note::Inbox, &[u64::from(from.0), seq]);
-        match mail {
-            Mail::RequestAssignment { site, session, conversation, request } => {
-                self.desk_request_assignment(rows, site, session, conversation, &request)?;
-            }
-            Mail::ConversationClosed { site, session, conversation, agent } => {
-                self.desk_conversation_closed(rows, site, session, conversation, agent)?;
-            }
-            Mail::Reassigned { site, session, conversation, part, agent } => {
-                self.desk_reassigned(rows, site, session, (conversation, part), agent)?;
-            }
-            Mail::AgentState { site, agent, state } => self.desk_agent_state(rows, site, agent, state)?,
-            Mail::ContinueMatching { site, urgency, lane } => self.desk_continue_matching(rows, site, urgency, lane)?,
-            Mail::Offered { agent, session, offer, until_ms } => {
-                self.agent_offered(rows, agent, session, offer, until_ms)?;
-            }
-            Mail::OfferWithdrawn { agent, session, offer, missed } => {
-                self.agent_withdrawn(rows, agent, session, offer, missed)?;
-            }
-            Mail::AssignmentRejected { site, session, turn } => {
-                self.desk_assignment_rejected(rows, site, session, turn)?
-            }
-            Mail::Requeued { site, session, conversation, part, request } => {
-                self.desk_requeued(rows, site, session, (conversation, part), &request)?;
-            }
-            Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
-            Mail::Review { site, session, question_seq, closed_seq } => {
-                self.add_review(rows, site, session, (question_seq, closed_seq))?;
-            }
-            Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
-            Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
-            Mail::Erased { session, is_urgent, .. } => self.work.erased.add_session(session, is_urgent),
-            Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
-            Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
-            Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
-            Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
-            Mail::Release { session, conversation, agent } => {
-                self.release_absent(rows, session, conversation, agent)?;
-            }
-            Mail::AgentBarred { session, conversation, agent } => {
-                self.release_after_access_loss(rows, session, conversation, agent)?;
-            }
-            Mail::Transferred { session, conversation, part, from, agent, turn } => {
-                self.assign(rows, session, (conversation, part), Some(from), (agent, turn, None))?;
-            }
-            Mail::Assign { session, conversation, part, agent, turn, team } => {
-                self.assign(rows, session, (conversation, part), None, (agent, turn, Some(team)))?;
-            }
-            Mail::Mentioned { agent, site, session, seq } => {
-                self.agent_mentioned(rows, agent, site, session, seq)?;
-            }
-            Mail::Merged { session, from, site, upto, carried } => {
-                self.merged(rows, session, (from, site, upto), *carried)?;
-            }
-            Mail::Assigned { agent, session, conversation } => {
-                self.agent_assigned(rows, agent, session, conversation, true)?;
-            }
-            Mail::Unassigned { agent, session, conversation } => {
-                self.agent_assigned(rows, agent, session, conversation, false)?;
-            }
-        }
-        Ok(Reply::Done)
     }
 }
 

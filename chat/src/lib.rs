@@ -10,6 +10,7 @@ mod archive;
 mod attachments;
 pub mod delivery;
 mod desk;
+mod directory;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod host_names;
@@ -38,6 +39,7 @@ pub use delivery::email::EmailProgress;
 pub use delivery::email_keys::{EMAIL_SIGNATURE_BYTES, EmailKey, EmailPreferences};
 pub use delivery::feed::{ShardEvent, ShardEvents};
 pub use desk::{DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
+pub use directory::identifier_hash;
 pub use inbox::index::IndexBackfill;
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};

@@ -282,3 +282,13 @@ pub const BOT_MODEL_PIECE_BYTES_MAX: usize = 256 << 10;
 pub const BOT_MODELS_BYTES_MAX: u64 = 130 << 20;
 /// A page of resources ends after this many bytes.
 pub const RESOURCE_PAGE_BYTES: usize = 256 << 10;
+/// Sessions of one customer, without their email threads.
+pub const CUSTOMER_MEMBERS_MAX: usize = 64;
+/// Links between a session and its customer's root, without that of a thread.
+pub const CUSTOMER_DEPTH_MAX: usize = 8;
+/// Sessions with the same identifier that are considered for matches and suggestions.
+pub const IDENTIFIER_HOLDERS_MAX: usize = 16;
+/// Entries in one query or answer of the directory.
+pub const DIRECTORY_PAGE_MAX: usize = 256;
+/// Sessions that report their identifiers in one command, after an upgrade or a restore.
+pub const REPORTS_PER_COMMAND_MAX: usize = 200;

@@ -4,5 +4,6 @@ pub(crate) mod email;
 pub(crate) mod email_keys;
 pub(crate) mod feed;
 pub(crate) mod outbox;
+mod receive;
 pub mod webhook_delivery;
 pub(crate) mod webhook_progress;

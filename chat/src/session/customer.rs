@@ -58,6 +58,16 @@ impl Shard {
         match change {
             CustomerChange::Set { by, create, values } => self.set_details(rows, (id, site), (by, create), values),
             CustomerChange::Merge { into } => self.merge_manually(rows, id, site, into),
+            CustomerChange::Tombstone => {
+                if self.with_session(rows, id, |_| ())?.is_none() {
+                    let owner = Some((site, VisitorId(0)));
+                    if let Some(mut new) = session::hold_or_create(&mut self.sessions, rows, id, self.work.tick, owner)?
+                    {
+                        new.change();
+                    }
+                }
+                Ok(Reply::Done)
+            }
         }
     }
 

@@ -42,6 +42,7 @@ impl Shard {
         self.queue.begin_checkpoint(|(site, lane, ticket), queued| {
             out.push((keys::queued(site, lane, ticket), queued.as_ref().map(proto::codec::encode)));
         });
+        self.directory.save(&mut out);
         self.timers.save(&mut out);
         self.webhooks.begin_checkpoint(|id, row| {
             out.push((keys::webhook(id), row.as_ref().map(proto::codec::encode)));
@@ -99,6 +100,7 @@ impl Shard {
         self.desks.end_checkpoint(written, |desk| desk.saved(written));
         self.requests.end_checkpoint(written, |_| ());
         self.queue.end_checkpoint(written, |_| ());
+        self.directory.table.end_checkpoint(written, |_| ());
         self.timers.saved(written);
         self.webhooks.end_checkpoint(written, |_| ());
         self.items.end_checkpoint(written, |_| ());
@@ -191,6 +193,7 @@ impl Shard {
         let desks = self.requests.dirty_bytes() + self.queue.dirty_bytes() + self.timers.dirty_bytes();
         tables
             + desks
+            + self.directory.table.dirty_bytes()
             + self.webhooks.dirty_bytes()
             + self.items.dirty_bytes()
             + self.resource_usage.dirty_bytes()
@@ -213,6 +216,7 @@ impl Shard {
             + self.requests.bytes()
             + self.queue.bytes()
             + self.timers.bytes()
+            + self.directory.table.bytes()
             + self.webhooks.bytes()
             + self.items.bytes()
             + self.resource_usage.bytes()
@@ -234,6 +238,7 @@ impl Shard {
             + self.requests.recount()
             + self.queue.recount()
             + self.timers.recount()
+            + self.directory.table.recount()
             + self.webhooks.recount()
             + self.items.recount()
             + self.resource_usage.recount()

@@ -47,6 +47,8 @@ crate::row_kinds! {
     Lane = b'L': erase Never, expire Automatic, export No, restore Adjusted;
     Queued = b'Q': erase Never, expire Automatic, export No, restore Rebuilt;
     Request = b'W': erase Never, expire Automatic, export No, restore Rebuilt;
+    /// Links and hashes. Those of an erased session are deleted, except for the pins of its emails.
+    Directory = b'r': erase Never, expire Inactivity, export No, restore Adjusted;
 
     /// See [`item_lifecycle`].
     Item = b'I': erase Site, expire Never, export No, restore Copied;

@@ -10,6 +10,7 @@
 use crate::agent;
 use crate::attachments::ATTACHMENT_SITE;
 use crate::desk::Desk;
+use crate::directory::restore::LiveSessions;
 use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -28,7 +29,7 @@ use proto::model::desk::{About, RoutingRequest};
 use proto::version::VERSION_FIRST;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The data collected from all shards. Its size grows with open conversations and agents, not with messages.
+/// The data collected from all shards. Its size grows with sessions and agents, not with messages.
 pub struct Reconciliation {
     shards: u32,
     /// Open conversations by site.
@@ -40,6 +41,7 @@ pub struct Reconciliation {
     /// requirements.
     requests: BTreeMap<(SiteId, SessionId, u64), (u64, u64, RequirementsRow)>,
     agents: BTreeSet<AgentId>,
+    live: LiveSessions,
     sessions: u64,
     /// Snoozed conversations.
     snoozed: Vec<Snoozed>,
@@ -99,6 +101,7 @@ impl Reconciliation {
             seat_max: 0,
             requests: BTreeMap::new(),
             agents: BTreeSet::new(),
+            live: LiveSessions::default(),
             sessions: 0,
             snoozed: Vec::new(),
             with_bots: Vec::new(),
@@ -120,8 +123,9 @@ impl Reconciliation {
         each(rows, keys::SESSIONS, &mut |key, value| {
             let row = Session::decode_row(value)?;
             self.sessions += 1;
-            let Some(open) = row.open else { return Ok(()) };
             let session = keys::last_session(key).ok_or_else(|| rows::corrupt("session", "its key is too short"))?;
+            self.live.add(session, &row);
+            let Some(open) = row.open else { return Ok(()) };
             if let Some(snoozed) = open.snoozed {
                 let wake = TimerRow::Wake { conversation: open.number, part: open.part };
                 let (site, agent, until_ms) = (row.site, snoozed.agent, snoozed.until_ms);
@@ -142,6 +146,7 @@ impl Reconciliation {
             }
             Ok(())
         })?;
+        self.live.sort();
         for (site, first_seq, active) in waiting {
             if BotState::load(rows, active.session)?.active().is_some() {
                 self.with_bots.push(active.session);
@@ -220,6 +225,7 @@ impl Reconciliation {
         for site in sites.into_iter().filter(|site| Target::Desk(*site).shard(self.shards) == shard) {
             self.rebuild_desk(site, rows, &mut out, &mut summary)?;
         }
+        out.extend(self.live.changes(rows)?);
         summary.logins = self.rebuild_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
             each(rows, keys::EMAIL_PREFERENCES, &mut |key, value| {
@@ -372,6 +378,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Review { .. } => {}
         // The session learns its team with the assignment.
         Mail::Routed { .. } => {}
+        // Every session reports its identifiers again, and the directory answers with its block.
+        Mail::Identifiers { .. } | Mail::Block { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

@@ -41,6 +41,7 @@ pub(crate) enum Note {
     Sla = 210,
     Departure = 211,
     Channel = 212,
+    Directory = 163,
     Expiry = 183,
     Identity = 184,
     #[cfg(feature = "next")]
@@ -203,6 +204,8 @@ impl Journal {
                 self.number(u64::from(site.0));
             }
             Mail::Merged { .. }
+            | Mail::Identifiers { .. }
+            | Mail::Block { .. }
             | Mail::Prompted { .. }
             | Mail::Review { .. }
             | Mail::Routed { .. }
@@ -238,6 +241,8 @@ impl Journal {
             Mail::Review { .. }
             | Mail::Routed { .. }
             | Mail::Encrypted { .. }
+            | Mail::Identifiers { .. }
+            | Mail::Block { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::CheckMerge { .. }

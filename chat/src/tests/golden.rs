@@ -206,6 +206,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::expiry::golden_lines())
         .chain(super::identity::golden_lines())
         .chain(super::inherited::golden_lines())
+        .chain(super::directory::golden_lines())
 }
 
 #[test]

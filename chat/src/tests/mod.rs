@@ -12,6 +12,7 @@ mod channels;
 mod checkpoints;
 mod customers;
 mod desk;
+mod directory;
 mod dry_run;
 mod emails;
 mod encrypted;

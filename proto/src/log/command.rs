@@ -11,6 +11,7 @@ use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
+use crate::model::directory::{DIRECTORY_SINCE, DirectoryChange};
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
@@ -254,6 +255,11 @@ pub enum Command {
     RecordUse { session: SessionId, at_ms: u64 },
     /// Erases one kind of data. Refused if the session was active at `before_ms` or later. Version 5.
     Expire { session: SessionId, kind: ExpiryKind, before_ms: u64 },
+    /// Changes a site's directory of customers and emails. Idempotent. Version 5.
+    Directory { site: SiteId, change: Box<DirectoryChange> },
+    /// Has these sessions of the shard mail their identifiers. `next`: the session after which the scan continues, or
+    /// `None` if it is complete. Idempotent. Version 5.
+    ReportIdentifiers { sessions: Vec<SessionId>, next: Option<SessionId> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -269,6 +275,8 @@ impl Command {
             Command::Tally { .. } => 6,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
+            Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
+            Command::Customer { change, .. } if **change == CustomerChange::Tombstone => DIRECTORY_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
@@ -346,6 +354,7 @@ impl Command {
             | Command::PutResources { site, .. }
             | Command::CountTokens { site, .. }
             | Command::Audit { site, .. }
+            | Command::Directory { site, .. }
             | Command::QueuedAudit { site, .. }
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
@@ -355,7 +364,7 @@ impl Command {
             Command::OutboxAcked { .. } | Command::SetShardVersion { .. } | Command::Tick | Command::Webhook { .. } => {
                 None
             }
-            Command::SetSla { .. } => None,
+            Command::SetSla { .. } | Command::ReportIdentifiers { .. } => None,
             Command::Email { change } => change.session().map(Target::Session),
             #[cfg(feature = "next")]
             Command::Tally { session } => Some(Target::Session(*session)),

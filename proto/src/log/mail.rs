@@ -3,6 +3,7 @@
 
 use crate::ids::{AgentId, SessionId, SiteId, TeamId};
 use crate::model::desk::{About, RoutingRequest, SeatState};
+use crate::model::directory::Identifiers;
 use crate::placement::Target;
 use bincode::{Decode, Encode};
 
@@ -67,6 +68,10 @@ pub enum Mail {
     ScanMerges { after: SessionId },
     /// To a session that was merged into `into` before version 5: check whether it was erased. Since version 5.
     CheckMerge { session: SessionId, into: SessionId, copied: Box<CopiedDetails> },
+    /// Session to desk: the session's identifiers have changed. Since version 5.
+    Identifiers { site: SiteId, session: SessionId, identifiers: Box<Identifiers> },
+    /// Desk to session: its customer is blocked until `until_ms`, or no longer. Since version 5.
+    Block { session: SessionId, until_ms: Option<u64> },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -123,6 +128,7 @@ impl Mail {
             | Mail::ContinueMatching { site, .. }
             | Mail::AssignmentRejected { site, .. }
             | Mail::Prompted { site, .. }
+            | Mail::Identifiers { site, .. }
             | Mail::Review { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
@@ -131,6 +137,7 @@ impl Mail {
             | Mail::Release { session, .. }
             | Mail::AgentBarred { session, .. }
             | Mail::Routed { session, .. }
+            | Mail::Block { session, .. }
             | Mail::Encrypted { session, .. }
             | Mail::MergeErased { session, .. }
             | Mail::ScanMerges { after: session }

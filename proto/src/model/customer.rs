@@ -13,4 +13,7 @@ pub enum CustomerChange {
     Set { by: Party, create: Option<VisitorId>, values: Vec<(String, Option<String>)> },
     /// Merges the customer into another one. Refused if they are verified or have an open conversation.
     Merge { into: SessionId },
+    /// Creates the session, if it is missing, for a visitor who cannot open it. An email that is on its way to an erased
+    /// thread is then refused. Version 5.
+    Tombstone,
 }

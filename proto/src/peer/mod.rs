@@ -15,6 +15,7 @@ use crate::model::attachment::{AttachmentState, Variant};
 use crate::model::audit::AuditPage;
 use crate::model::bot::{BotDesk, ResourcePage};
 use crate::model::desk::SeatState;
+use crate::model::directory::{DirectoryAnswer, DirectoryQuery};
 use crate::model::email::Email;
 use crate::model::resources::{Item, ItemKind};
 use crate::model::webhook::WebhookState;
@@ -267,6 +268,11 @@ pub enum ShardCall {
         kind: ItemKind,
         agent: Option<AgentId>,
     },
+    /// Reads a site's directory, in the shard of its desk. Since version 5.
+    Directory {
+        site: SiteId,
+        query: DirectoryQuery,
+    },
 }
 
 impl ShardCall {
@@ -408,6 +414,7 @@ pub enum ShardReply {
         dup: bool,
         text: String,
     },
+    Directory(DirectoryAnswer),
 }
 
 impl ShardReply {

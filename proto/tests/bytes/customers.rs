@@ -19,6 +19,7 @@ pub fn changes() -> Vec<(&'static str, CustomerChange)> {
     vec![
         ("set customer", CustomerChange::Set { by: ADA, create: Some(VisitorId(9)), values }),
         ("merge customer", CustomerChange::Merge { into: SessionId(9) }),
+        ("tombstone", CustomerChange::Tombstone),
     ]
 }
 

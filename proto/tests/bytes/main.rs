@@ -20,6 +20,7 @@ mod bots;
 mod channels;
 mod customers;
 mod desk;
+mod directory;
 mod emails;
 mod end_to_end;
 mod expiry;

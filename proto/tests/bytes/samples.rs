@@ -97,6 +97,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend([audit::queued_sample(), super::end_to_end::notice_sample()]);
     commands.extend(super::expiry::command_samples());
     commands.push(crate::archive::confirm_used_sample());
+    commands.extend(super::directory::command_samples());
     commands
 }
 
@@ -238,6 +239,8 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         ("merge erased", visitors::merge_erased()),
         ("scan merges", Mail::ScanMerges { after: session }),
         ("check merge", visitors::check_merge()),
+        super::directory::identifiers_mail(),
+        super::directory::block_mail(),
     ]
 }
 
@@ -365,6 +368,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.push(report::call_by_quarter_hour());
     calls.extend(bots::call_samples());
     calls.extend(resources::personal_calls());
+    calls.extend(super::directory::calls());
     calls
 }
 
@@ -446,6 +450,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
+    replies.extend(super::directory::replies());
     [replies, newest].concat()
 }
 

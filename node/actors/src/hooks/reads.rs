@@ -26,6 +26,9 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         ShardCall::BotDesk { site } => {
             shard.read_or_halt(|state, rows| state.bot_desk(rows, *site, now_ms()), ShardReply::BotDesk).await
         }
+        ShardCall::Directory { site, query } => {
+            shard.read_or_halt(|state, rows| state.query_directory(rows, *site, query), ShardReply::Directory).await
+        }
         ShardCall::Audit { site, after, limit } => desk::audit(shard, *site, *after, *limit).await,
         ShardCall::Webhook { webhook } => node_services::webhooks::state(shard, *webhook).await,
         ShardCall::Emails { site, limit } => node_services::email::waiting(shard, *site, *limit).await,

@@ -1,0 +1,104 @@
+//! Passes the mails from other actors to their rules.
+//! Invariant: each mail is applied exactly once, in the order of its sender's outbox.
+
+use crate::apply::Shard;
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::state::rows::Rows;
+use crate::state::state_hash::Note;
+use proto::ids::ShardId;
+use proto::log::command::Mail;
+use proto::testing::mutants::Mutant;
+
+impl Shard {
+    pub(crate) fn receive(
+        &mut self,
+        rows: &dyn Rows,
+        from: ShardId,
+        seq: u64,
+        mail: Mail,
+    ) -> Result<Reply, ApplyError> {
+        let seen = self.inbox.entry(from).or_insert(0);
+        if seq <= *seen && !Mutant::OutboxTwice.is_on() {
+            return Ok(Reply::Done);
+        }
+        if seq > *seen + 1 {
+            return Ok(Reply::Rejected(Rejection::InboxGap { expected: *seen + 1 }));
+        }
+        *seen = seq.max(*seen);
+        self.work.journal.note(Note::Inbox, &[u64::from(from.0), seq]);
+        self.dispatch_mail(rows, mail).map(|()| Reply::Done)
+    }
+
+    fn dispatch_mail(&mut self, rows: &dyn Rows, mail: Mail) -> Result<(), ApplyError> {
+        match mail {
+            Mail::RequestAssignment { site, session, conversation, request } => {
+                self.desk_request_assignment(rows, site, session, conversation, &request)?;
+            }
+            Mail::ConversationClosed { site, session, conversation, agent } => {
+                self.desk_conversation_closed(rows, site, session, conversation, agent)?;
+            }
+            Mail::Reassigned { site, session, conversation, part, agent } => {
+                self.desk_reassigned(rows, site, session, (conversation, part), agent)?;
+            }
+            Mail::AgentState { site, agent, state } => self.desk_agent_state(rows, site, agent, state)?,
+            Mail::ContinueMatching { site, urgency, lane } => self.desk_continue_matching(rows, site, urgency, lane)?,
+            Mail::Offered { agent, session, offer, until_ms } => {
+                self.agent_offered(rows, agent, session, offer, until_ms)?;
+            }
+            Mail::OfferWithdrawn { agent, session, offer, missed } => {
+                self.agent_withdrawn(rows, agent, session, offer, missed)?;
+            }
+            Mail::AssignmentRejected { site, session, turn } => {
+                self.desk_assignment_rejected(rows, site, session, turn)?
+            }
+            Mail::Requeued { site, session, conversation, part, request } => {
+                self.desk_requeued(rows, site, session, (conversation, part), &request)?;
+            }
+            Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
+            Mail::Review { site, session, question_seq, closed_seq } => {
+                self.add_review(rows, site, session, (question_seq, closed_seq))?;
+            }
+            Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
+            Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
+            Mail::Erased { site, session, is_urgent } => {
+                self.work.erased.add_session(session, is_urgent);
+                if is_urgent {
+                    self.edit_directory(rows, site, |editor| editor.forget(session))?;
+                }
+            }
+            Mail::Identifiers { site, session, identifiers } => {
+                self.edit_directory(rows, site, |editor| editor.report(session, *identifiers))?;
+            }
+            Mail::Block { session, until_ms } => _ = self.block(rows, session, until_ms)?,
+            Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
+            Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
+            Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
+            Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
+            Mail::Release { session, conversation, agent } => {
+                self.release_absent(rows, session, conversation, agent)?;
+            }
+            Mail::AgentBarred { session, conversation, agent } => {
+                self.release_after_access_loss(rows, session, conversation, agent)?;
+            }
+            Mail::Transferred { session, conversation, part, from, agent, turn } => {
+                self.assign(rows, session, (conversation, part), Some(from), (agent, turn, None))?;
+            }
+            Mail::Assign { session, conversation, part, agent, turn, team } => {
+                self.assign(rows, session, (conversation, part), None, (agent, turn, Some(team)))?;
+            }
+            Mail::Mentioned { agent, site, session, seq } => {
+                self.agent_mentioned(rows, agent, site, session, seq)?;
+            }
+            Mail::Merged { session, from, site, upto, carried } => {
+                self.merged(rows, session, (from, site, upto), *carried)?;
+            }
+            Mail::Assigned { agent, session, conversation } => {
+                self.agent_assigned(rows, agent, session, conversation, true)?;
+            }
+            Mail::Unassigned { agent, session, conversation } => {
+                self.agent_assigned(rows, agent, session, conversation, false)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,169 @@
+//! Derives a session's identifiers, and mails them to the directory when they change, so that chat never waits for it.
+//! Invariant: nothing that a visitor can type is reported as trusted.
+
+use super::store::{DirectoryRow, Key};
+use crate::apply::Shard;
+use crate::limits::REPORTS_PER_COMMAND_MAX;
+use crate::outcome::{ApplyError, Reply};
+use crate::session::Session;
+use crate::state::rows::Rows;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Command, Mail, Party};
+use proto::model::action::{Act, Whose};
+use proto::model::customer::CustomerChange;
+use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Identifiers, Source};
+use sha2::{Digest, Sha256};
+
+/// The names of the attributes and facts that hold identifiers.
+pub(super) const NAMES: [(IdentifierKind, &str); 3] =
+    [(IdentifierKind::User, "user"), (IdentifierKind::Email, "email"), (IdentifierKind::Phone, "phone")];
+
+/// The hash under which the directory knows an identifier, or `None` if the text cannot be one. It uses no Unicode
+/// tables, because they differ between builds.
+pub fn identifier_hash(site: SiteId, kind: IdentifierKind, value: &str) -> Option<u128> {
+    let digit = |one: char| match one {
+        '０'..='９' => char::from_digit(u32::from(one) - u32::from('０'), 10),
+        _ => one.is_ascii_digit().then_some(one),
+    };
+    let (name, value) = match kind {
+        IdentifierKind::User => ("user", Some(value.to_owned())),
+        IdentifierKind::Email => ("email", value.contains('@').then(|| value.trim_ascii().to_ascii_lowercase())),
+        IdentifierKind::Phone => ("phone", Some(value.chars().filter_map(digit).collect::<String>())),
+    };
+    let hash = Sha256::digest(format!("{site} {name} {}", value.filter(|value| !value.is_empty())?));
+    hash.first_chunk::<16>().map(|bytes| u128::from_be_bytes(*bytes))
+}
+
+impl Session {
+    /// `entered`: the identifiers that an agent or an import has just set.
+    fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
+        let is_channel = !self.about.channel.is_visitor_selectable() && self.link.get().is_some();
+        let signed = self.signed_identity();
+        // No visitor has used this session, so all its attributes come from the site.
+        let is_unused = self.tokens.is_empty() && self.about.facts.is_empty() && self.conversations == 0;
+        let mut list: Vec<Identifier> = Vec::new();
+        for (kind, name) in NAMES {
+            let fact = self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value.as_str());
+            let vouched = match (kind, self.about.channel.name()) {
+                (IdentifierKind::Email, "email") | (IdentifierKind::Phone, "whatsapp") if is_channel => fact,
+                _ => signed.as_ref().and_then(|signed| signed.get(name)),
+            };
+            let (attribute, is_user) = (self.attribute(name), kind == IdentifierKind::User);
+            let shown = if is_user { attribute.filter(|_| vouched.is_none()) } else { attribute.or(fact) };
+            let is_entered = attribute.is_some() && !is_channel && (is_unused || entered.contains(&kind));
+            for (value, is_trusted) in [(vouched, true), (shown, is_entered)] {
+                let Some(hash) = value.and_then(|value| identifier_hash(self.site, kind, value)) else { continue };
+                // An added customer's visitor ID is the hash of the identifier that they were added with.
+                let is_trusted = is_trusted || (hash == self.visitor.0 && !is_channel);
+                if (is_trusted || !is_user) && list.iter().all(|known| known.hash != hash) {
+                    list.push(Identifier { kind, hash, is_trusted });
+                }
+            }
+        }
+        let source = match () {
+            () if list.iter().any(|one| one.kind == IdentifierKind::User) => Source::User,
+            () if is_channel => Source::Channel,
+            () if list.iter().any(|one| is_unused || one.hash == self.visitor.0) => Source::Added,
+            () => Source::Anonymous,
+        };
+        Identifiers { source, list, merged_into: self.merged_into }
+    }
+}
+
+/// A session's identifiers before a command that may change them.
+pub(crate) struct Watched {
+    session: SessionId,
+    before: Identifiers,
+    entered: Vec<IdentifierKind>,
+}
+
+/// The session whose identifiers the command can change. Messages change none.
+fn affected_by(command: &Command) -> Option<SessionId> {
+    match command {
+        Command::Customer { session, .. }
+        | Command::Channel { session, .. }
+        | Command::SetIdentity { session, .. }
+        | Command::SetVisitorInfo { session, .. }
+        | Command::Act { session, act: Act::Attribute { whose: Whose::Visitor, .. }, .. }
+        | Command::BotAnswer { session, .. }
+        | Command::Merge { session, .. }
+        | Command::Erase { session, .. }
+        | Command::Expire { session, .. }
+        | Command::DeliverMail { message: Mail::Merged { session, .. } | Mail::MergeErased { session, .. }, .. } => {
+            Some(*session)
+        }
+        _ => None,
+    }
+}
+
+impl Shard {
+    pub(crate) fn watch_identifiers(&self, rows: &dyn Rows, command: &Command) -> Result<Option<Watched>, ApplyError> {
+        let Some(session) = affected_by(command).filter(|_| self.work.version >= DIRECTORY_SINCE) else {
+            return Ok(None);
+        };
+        let mut entered = Vec::new();
+        if let Command::Customer { change, .. } = command
+            && let CustomerChange::Set { by: Party::Agent(_) | Party::System, values, .. } = &**change
+        {
+            let is_set = |name: &str| values.iter().any(|(known, _)| known == name);
+            entered.extend(NAMES.into_iter().filter(|(_, name)| is_set(name)).map(|(kind, _)| kind));
+        }
+        let before = self.with_session(rows, session, |session| session.identifiers(&[]))?.unwrap_or_default();
+        Ok(Some(Watched { session, before, entered }))
+    }
+
+    /// Mails the identifiers if the command has changed them.
+    pub(crate) fn report_changed(
+        &mut self,
+        rows: &dyn Rows,
+        watched: Watched,
+        reply: &Reply,
+    ) -> Result<(), ApplyError> {
+        let entered = if *reply == Reply::Done { &watched.entered[..] } else { &[] };
+        self.report_unless(rows, watched.session, entered, &watched.before)
+    }
+
+    fn report_unless(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        entered: &[IdentifierKind],
+        known: &Identifiers,
+    ) -> Result<(), ApplyError> {
+        let now = self.with_session(rows, id, |session| (session.site, session.identifiers(entered)))?;
+        if let Some((site, identifiers)) = now.filter(|(_, identifiers)| identifiers != known) {
+            self.work.mail(Mail::Identifiers { site, session: id, identifiers: Box::new(identifiers) });
+        }
+        Ok(())
+    }
+
+    /// Applies `Command::ReportIdentifiers`.
+    pub(crate) fn report_identifiers(
+        &mut self,
+        rows: &dyn Rows,
+        sessions: &[SessionId],
+        next: Option<SessionId>,
+    ) -> Result<Reply, ApplyError> {
+        for id in sessions.iter().take(REPORTS_PER_COMMAND_MAX) {
+            self.report_unless(rows, *id, &[], &Identifiers::default())?;
+        }
+        self.directory.put(Key::SCAN, Some(DirectoryRow::Scan(next)));
+        Ok(Reply::Done)
+    }
+
+    /// The next command that enters the sessions from before an upgrade or a restore into their directories, or `None`
+    /// if there is nothing to do.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn next_identifier_report(&self, rows: &dyn Rows) -> Result<Option<Command>, ApplyError> {
+        let after = match self.directory.get(rows, Key::SCAN)? {
+            _ if self.work.version < DIRECTORY_SINCE => return Ok(None),
+            Some(DirectoryRow::Scan(None)) => return Ok(None),
+            Some(DirectoryRow::Scan(after)) => after,
+            _ => None,
+        };
+        let page = self.find_sessions(rows, after, REPORTS_PER_COMMAND_MAX, |_| true)?;
+        let sessions = page.sessions.iter().map(|summary| summary.session).collect();
+        Ok(Some(Command::ReportIdentifiers { sessions, next: page.next }))
+    }
+}

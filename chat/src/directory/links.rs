@@ -1,0 +1,248 @@
+//! The rules that join and separate the sessions of customers.
+//! Invariant: a link only ever puts one root under another, so there are no cycles. A sealed customer's links are fixed.
+
+use super::Refusal;
+use super::store::{DirectoryRow, Editor, Key, Node, Placed, Section};
+use crate::limits::{CUSTOMER_DEPTH_MAX, CUSTOMER_MEMBERS_MAX, IDENTIFIER_HOLDERS_MAX};
+use crate::outcome::{ApplyError, Rejection};
+use proto::ids::SessionId;
+use proto::log::command::Mail;
+use proto::model::directory::{Identifier, IdentifierKind, Identifiers, LinkKind, Source};
+
+impl Node {
+    pub(super) fn thread_of(&self) -> Option<SessionId> {
+        self.parent.filter(|(_, kind)| *kind == LinkKind::Thread).map(|(parent, _)| parent)
+    }
+
+    /// The lowest becomes the root.
+    fn rank(&self) -> (bool, Source) {
+        (self.identifiers.merged_into.is_some(), self.identifiers.source)
+    }
+}
+
+fn trusted(tree: &[Placed], kind: IdentifierKind) -> Vec<u128> {
+    let all = tree.iter().flat_map(|member| &member.node.identifiers.list);
+    all.filter(|one| one.is_trusted && one.kind == kind).map(|one| one.hash).collect()
+}
+
+/// Whether both customers have identifiers of this kind, and share none of them.
+fn differ_in(a: &[Placed], b: &[Placed], kind: IdentifierKind) -> bool {
+    let (a, b) = (trusted(a, kind), trusted(b, kind));
+    !a.is_empty() && !b.is_empty() && !a.iter().any(|hash| b.contains(hash))
+}
+
+/// Whether a supervisor has unlinked a member of one customer from a member of the other.
+pub(super) fn are_apart(a: &[Placed], b: &[Placed]) -> bool {
+    let avoids = |a: &[Placed], b: &[Placed]| {
+        a.iter().any(|member| b.iter().any(|other| member.node.apart.contains(&other.session)))
+    };
+    avoids(a, b) || avoids(b, a)
+}
+
+/// Combines a session's report with what the directory knows. A session cannot always tell how it began, or who entered
+/// a value that it already had.
+fn combined(known: &Identifiers, mut new: Identifiers) -> Identifiers {
+    let is_guess = |source| matches!(source, Source::Added | Source::Anonymous);
+    if is_guess(known.source) && is_guess(new.source) && !known.list.is_empty() && !new.list.is_empty() {
+        new.source = known.source;
+    }
+    for one in &mut new.list {
+        let was_trusted = known.list.contains(&Identifier { is_trusted: true, ..*one });
+        one.is_trusted = (one.is_trusted || was_trusted) && new.source != Source::Anonymous;
+    }
+    if new.merged_into.is_some() {
+        new.list.retain(|one| one.is_trusted);
+    }
+    new
+}
+
+impl Editor<'_> {
+    pub(super) fn link(&mut self, session: SessionId, parent: SessionId) -> Refusal {
+        let (lower, upper) = (self.read().tree(session)?, self.read().tree(parent)?);
+        self.join(&lower, &upper, LinkKind::Staff)
+    }
+
+    /// Puts the root of `lower` under that of `upper`, or the other way around if it ranks higher.
+    fn join(&mut self, lower: &[Placed], upper: &[Placed], kind: LinkKind) -> Refusal {
+        let (lower, upper) = if lower[0].node.rank() < upper[0].node.rank() { (upper, lower) } else { (lower, upper) };
+        let (child, root) = (lower[0].session, upper[0].session);
+        if child == root {
+            return Ok(None);
+        }
+        if self.read().is_sealed(child)? || self.read().is_sealed(root)? {
+            return Ok(Some(Rejection::Changed));
+        }
+        if differ_in(lower, upper, IdentifierKind::User) {
+            return Ok(Some(Rejection::TargetInvalid));
+        }
+        let is_too_deep = lower.iter().any(|member| member.depth >= CUSTOMER_DEPTH_MAX);
+        if is_too_deep || lower.len() + upper.len() > CUSTOMER_MEMBERS_MAX {
+            return Ok(Some(Rejection::LimitReached("sessions of a customer")));
+        }
+        self.change_node(child, |node| (node.parent, node.blocked_ms) = (Some((root, kind)), None))?;
+        if let Some(until_ms) = lower[0].node.blocked_ms.max(upper[0].node.blocked_ms).filter(|ms| *ms > self.now_ms) {
+            self.block(root, Some(until_ms))?;
+        }
+        Ok(None)
+    }
+
+    pub(super) fn unlink(&mut self, session: SessionId) -> Refusal {
+        let node = self.read().node(session)?;
+        if node.thread_of().is_some() || node.identifiers.merged_into.is_some() {
+            return Ok(Some(Rejection::TargetInvalid));
+        }
+        let Some((parent, _)) = node.parent else { return Ok(None) };
+        if self.read().is_sealed(self.read().root(parent)?)? {
+            return Ok(Some(Rejection::Changed));
+        }
+        self.detach(session)?;
+        let rest = self.read().tree(parent)?;
+        self.change_node(session, |node| {
+            node.apart.retain(|known| rest.iter().all(|member| member.session != *known));
+            node.apart.extend(rest.iter().map(|member| member.session));
+            node.apart.drain(..node.apart.len().saturating_sub(CUSTOMER_MEMBERS_MAX));
+        })?;
+        Ok(None)
+    }
+
+    fn detach(&mut self, session: SessionId) -> Result<(), ApplyError> {
+        self.change_node(session, |node| node.parent = None)
+    }
+
+    pub(super) fn block(&mut self, session: SessionId, until_ms: Option<u64>) -> Result<(), ApplyError> {
+        let tree = self.read().tree(session)?;
+        self.mails.extend(tree.iter().map(|member| Mail::Block { session: member.session, until_ms }));
+        self.change_node(tree[0].session, |node| node.blocked_ms = until_ms)
+    }
+
+    /// Applies `Mail::Identifiers`.
+    pub(crate) fn report(&mut self, session: SessionId, new: Identifiers) -> Result<(), ApplyError> {
+        let known = self.read().node(session)?;
+        if known.thread_of().is_some() {
+            return Ok(());
+        }
+        let (new, tree) = (combined(&known.identifiers, new), self.read().tree(session)?);
+        let merged_into = new.merged_into;
+        if merged_into.is_some() && new.list.is_empty() && tree.len() == 1 {
+            // Most visitors who log in leave nothing to find.
+            return self.change_node(session, |node| node.identifiers = Identifiers::default());
+        }
+        let is_corrected = known.identifiers.list.iter().any(|one| one.is_trusted && !new.list.contains(one));
+        let is_new_user = new.source == Source::User && known.identifiers.source != Source::User;
+        let is_new_merge = merged_into.is_some() && merged_into != known.identifiers.merged_into;
+        self.change_node(session, |node| node.identifiers = new)?;
+        // A user ID must not join a customer who has another one, even while they are being erased.
+        let former_parent = known.parent.filter(|_| is_new_user);
+        let is_sealed = self.read().is_sealed(tree[0].session)?;
+        if is_sealed && !(is_new_user && tree[0].node.identifiers.source == Source::User) {
+            return Ok(());
+        }
+        if former_parent.is_some() || is_new_merge {
+            self.detach(session)?;
+        }
+        if let Some((parent, kind)) = former_parent {
+            let (lower, upper) = (self.read().tree(parent)?, self.read().tree(session)?);
+            self.join(&lower, &upper, kind)?;
+        }
+        if let Some(into) = merged_into {
+            self.link(session, into)?;
+        }
+        match is_corrected {
+            true => self.rematch(&tree)?,
+            false => self.find_matches(session)?,
+        }
+        // A restore discards mail, and then has every session report again.
+        let blocked_ms = self.read().node(self.read().root(session)?)?.blocked_ms;
+        self.mails
+            .extend(blocked_ms.filter(|ms| *ms > self.now_ms).map(|ms| Mail::Block { session, until_ms: Some(ms) }));
+        Ok(())
+    }
+
+    /// Removes the matches of these sessions, and makes those that their identifiers still support.
+    fn rematch(&mut self, members: &[Placed]) -> Result<(), ApplyError> {
+        for member in members {
+            self.change_node(member.session, |node| {
+                node.parent = node.parent.filter(|link| link.1 != LinkKind::Match)
+            })?;
+        }
+        // The root comes last, so that it stays the root among equals.
+        members.iter().rev().try_for_each(|member| self.find_matches(member.session))
+    }
+
+    fn find_matches(&mut self, session: SessionId) -> Result<(), ApplyError> {
+        for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
+            let holders = self.read().list(Section::Trusted, one.hash, IDENTIFIER_HOLDERS_MAX)?;
+            for holder in holders.into_iter().filter(|holder| *holder != session) {
+                let (own, other) = (self.read().root(session)?, self.read().root(holder)?);
+                if own == other {
+                    continue;
+                }
+                let (own, other) = (self.read().subtree(own)?, self.read().subtree(other)?);
+                // A household or an office shares a phone.
+                let is_shared = one.kind == IdentifierKind::Phone && differ_in(&own, &other, IdentifierKind::Email);
+                if !is_shared && !are_apart(&own, &other) {
+                    // A refused match remains a suggestion.
+                    self.join(&own, &other, LinkKind::Match)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes an erased or missing session. The sessions that a supervisor linked through it stay together.
+    pub(crate) fn forget(&mut self, session: SessionId) -> Result<(), ApplyError> {
+        let (node, tree) = (self.read().node(session)?, self.read().tree(session)?);
+        if self.read().is_sealed(tree[0].session)? {
+            return self.change_node(session, |node| node.identifiers = Identifiers::default());
+        }
+        self.change_node(session, |node| *node = Node::default())?;
+        if node.thread_of().is_some() {
+            return Ok(());
+        }
+        let mut kept = node.parent.filter(|(_, kind)| *kind == LinkKind::Staff).map(|(parent, _)| parent);
+        for child in tree.iter().filter(|member| member.node.parent.is_some_and(|(parent, _)| parent == session)) {
+            self.detach(child.session)?;
+            if child.node.parent == Some((session, LinkKind::Staff)) {
+                let parent = *kept.get_or_insert(child.session);
+                self.link(child.session, parent)?;
+            }
+        }
+        self.rematch(&tree)
+    }
+
+    pub(super) fn seal(&mut self, root: SessionId) -> Refusal {
+        if self.read().node(root)?.parent.is_some() {
+            return Ok(Some(Rejection::Changed));
+        }
+        self.directory.put(Key::seal(root), Some(DirectoryRow::Seal(self.site)));
+        Ok(None)
+    }
+
+    /// Removes the links of erased sessions. Their own reports remove their identifiers, so a visitor who has already
+    /// come back keeps the new ones.
+    pub(super) fn erased(&mut self, root: SessionId, threads: &[SessionId]) -> Refusal {
+        if !self.read().is_sealed(root)? {
+            return Ok(None);
+        }
+        if !threads.is_empty() {
+            for &thread in threads {
+                if self.read().node(thread)?.thread_of().is_some() && self.read().root(thread)? == root {
+                    self.detach(thread)?;
+                }
+            }
+            return Ok(None);
+        }
+        let tree = self.read().subtree(root)?;
+        for member in &tree {
+            if !self.read().list(Section::Thread, member.session.0, 1)?.is_empty() {
+                return Ok(Some(Rejection::Changed));
+            }
+        }
+        for member in &tree {
+            let identifiers = member.node.identifiers.clone();
+            self.change_node(member.session, |node| *node = Node { identifiers, ..Node::default() })?;
+        }
+        self.directory.put(Key::seal(root), None);
+        self.rematch(&tree).map(|()| None)
+    }
+}

@@ -1,0 +1,58 @@
+//! A site's directory, which joins sessions into customers and remembers the thread of each email. It is in the desk's
+//! shard, so one log orders all links.
+//! Invariant: a session has one root, and a customer at most one user ID. A link changes nothing in a session except
+//! its block, so it never widens what a visitor can read.
+
+mod identifiers;
+mod links;
+mod pins;
+mod reads;
+pub(crate) mod restore;
+pub(crate) mod store;
+
+pub use identifiers::identifier_hash;
+
+use crate::apply::Shard;
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::state::rows::Rows;
+use crate::state::state_hash::Note;
+use proto::ids::SiteId;
+use proto::model::directory::DirectoryChange;
+use store::Editor;
+
+/// A rule's result: why it changed nothing, or `None` if it succeeded.
+type Refusal = Result<Option<Rejection>, ApplyError>;
+
+impl Shard {
+    pub(crate) fn change_directory(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        change: DirectoryChange,
+    ) -> Result<Reply, ApplyError> {
+        self.work.journal.note_bytes(Note::Directory, u64::from(site.0), &proto::codec::encode_bare(&change));
+        let refusal = self.edit_directory(rows, site, |editor| match change {
+            DirectoryChange::Pin(pin) => editor.pin(&pin),
+            DirectoryChange::Link { session, parent } => editor.link(session, parent),
+            DirectoryChange::Unlink { session } => editor.unlink(session),
+            DirectoryChange::Block { session, until_ms } => editor.block(session, until_ms).map(|()| None),
+            DirectoryChange::Seal { root } => editor.seal(root),
+            DirectoryChange::Erased { root, threads } => editor.erased(root, &threads),
+        })?;
+        Ok(refusal.map_or(Reply::Done, Reply::Rejected))
+    }
+
+    /// Changes a site's directory, and sends the mails that result.
+    pub(crate) fn edit_directory<T>(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        edit: impl FnOnce(&mut Editor<'_>) -> Result<T, ApplyError>,
+    ) -> Result<T, ApplyError> {
+        let now_ms = self.work.clock_ms;
+        let mut editor = Editor { directory: &mut self.directory, rows, site, now_ms, mails: Vec::new() };
+        let result = edit(&mut editor)?;
+        editor.mails.into_iter().for_each(|mail| self.work.mail(mail));
+        Ok(result)
+    }
+}

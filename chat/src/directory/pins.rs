@@ -1,0 +1,62 @@
+//! Records the thread of each email, and limits what one sender can send in all their threads.
+//! Invariant: a pin never changes, so every delivery of an email reaches the same thread.
+
+use super::Refusal;
+use super::store::{DirectoryRow, Editor, Node, Section, Usage};
+use crate::outcome::Rejection;
+use proto::model::directory::{LinkKind, Pin, SenderQuota};
+
+const HOUR_MS: u64 = 3_600_000;
+
+impl Editor<'_> {
+    pub(super) fn pin(&mut self, pin: &Pin) -> Refusal {
+        let reader = self.read();
+        if reader.get(Section::Pin, pin.email)?.is_some() {
+            return Ok(None);
+        }
+        let node = reader.node(pin.thread)?;
+        let mut parent = node.thread_of();
+        // A session that is a customer or has members, such as a sender's own session, does not become a thread.
+        if let Some(wanted) = pin.parent.filter(|_| node == Node::default())
+            && reader.list(Section::Child, pin.thread.0, 1)?.is_empty()
+        {
+            parent = Some(reader.node(wanted)?.thread_of().unwrap_or(wanted)).filter(|parent| *parent != pin.thread);
+        }
+        if reader.is_sealed(reader.root(parent.unwrap_or(pin.thread))?)? {
+            return Ok(Some(Rejection::Changed));
+        }
+        if let Some(quota) = pin.quota
+            && let Some(refusal) = self.count(quota)?
+        {
+            return Ok(Some(refusal));
+        }
+        for hash in std::iter::once(pin.email).chain(pin.message_id) {
+            if self.read().get(Section::Pin, hash)?.is_none() {
+                self.put(Section::Pin, (0, hash), Some(DirectoryRow::Pin(pin.thread)));
+            }
+        }
+        if let Some(parent) = parent {
+            self.change_node(pin.thread, |node| node.parent = Some((parent, LinkKind::Thread)))?;
+            self.change_node(parent, |node| node.last_thread = Some(pin.thread))?;
+        }
+        Ok(None)
+    }
+
+    fn count(&mut self, quota: SenderQuota) -> Refusal {
+        let known = match self.read().get(Section::Usage, quota.sender.0)? {
+            Some(DirectoryRow::Usage(usage)) => usage,
+            _ => Usage::default(),
+        };
+        let (hour, day) = (self.now_ms / HOUR_MS, self.now_ms / HOUR_MS / 24);
+        let emails = if known.hour == hour { known.emails.saturating_add(1) } else { 1 };
+        let bytes = quota.bytes.saturating_add(if known.day == day { known.bytes } else { 0 });
+        if emails > quota.emails_per_hour_max {
+            return Ok(Some(Rejection::TooOften));
+        }
+        if bytes > quota.bytes_per_day_max {
+            return Ok(Some(Rejection::DailyUploadLimit));
+        }
+        self.put(Section::Usage, (0, quota.sender.0), Some(DirectoryRow::Usage(Usage { hour, emails, day, bytes })));
+        Ok(None)
+    }
+}

@@ -1,0 +1,259 @@
+//! The rows of the directories. Only unwritten rows are in memory.
+//! Invariant: a read returns the same result before and after a checkpoint.
+
+use crate::limits::CUSTOMER_MEMBERS_MAX;
+use crate::outcome::ApplyError;
+use crate::state::cache::{MemorySize, Table};
+use crate::state::keys;
+use crate::state::kinds::Kind;
+use crate::state::rows::{self, Changes, Rows};
+use bincode::{Decode, Encode};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Mail;
+use proto::model::directory::{Identifier, Identifiers, LinkKind};
+
+/// The site of the rows that belong to the whole shard.
+pub(crate) const NO_SITE: SiteId = SiteId(0);
+/// The approximate size of a typical row in memory, in bytes.
+const ROW_BYTES: usize = 256;
+
+/// Each section's comment names the `first` and `last` parts of its keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Section {
+    /// 0 and a session.
+    Node = 1,
+    /// A parent and a child that is not a thread.
+    Child = 2,
+    /// A parent and a thread.
+    Thread = 3,
+    /// The hash of a trusted identifier and a session.
+    Trusted = 4,
+    /// The hash of a typed identifier and a session. They are apart, so that they cannot crowd out trusted ones.
+    Typed = 5,
+    /// 0 and the hash of an email or a Message-ID.
+    Pin = 6,
+    /// 0 and a sender's session.
+    Usage = 7,
+    /// 0 and the root of a customer who is being erased, under `NO_SITE`.
+    Seal = 8,
+    /// 0 and 0, under `NO_SITE`.
+    Scan = 9,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Key {
+    pub site: SiteId,
+    pub section: Section,
+    pub first: u128,
+    pub last: u128,
+}
+
+impl Key {
+    pub(crate) const SCAN: Key = Key { site: NO_SITE, section: Section::Scan, first: 0, last: 0 };
+
+    pub(crate) fn seal(root: SessionId) -> Key {
+        Key { site: NO_SITE, section: Section::Seal, first: 0, last: root.0 }
+    }
+
+    pub(crate) fn bytes(self) -> Vec<u8> {
+        let (site, first, last) = (self.site.0.to_be_bytes(), self.first.to_be_bytes(), self.last.to_be_bytes());
+        [&[Kind::Directory as u8, self.section as u8][..], &site, &first, &last].concat()
+    }
+}
+
+/// Added in version 5.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum DirectoryRow {
+    Node(Box<Node>),
+    /// The key says everything.
+    Mark,
+    Pin(SessionId),
+    Usage(Usage),
+    Seal(SiteId),
+    /// How far the shard's sessions have reported their identifiers. `None`: all have.
+    Scan(Option<SessionId>),
+}
+
+proto::frozen!(DirectoryRow = 163,);
+
+/// A session's place in its customer. A session without a row has the default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Node {
+    pub parent: Option<(SessionId, LinkKind)>,
+    pub identifiers: Identifiers,
+    /// The sessions that this one was unlinked from.
+    pub apart: Vec<SessionId>,
+    /// In a root: when the customer's block ends, in milliseconds since 1970.
+    pub blocked_ms: Option<u64>,
+    pub last_thread: Option<SessionId>,
+}
+
+/// A sender's emails in one hour and their bytes on one day. Both are counted from 1970.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Usage {
+    pub hour: u64,
+    pub emails: u32,
+    pub day: u64,
+    pub bytes: u64,
+}
+
+/// A changed row. `None` deletes it.
+pub(crate) struct Unwritten(Option<DirectoryRow>);
+
+impl MemorySize for Unwritten {
+    fn bytes(&self) -> usize {
+        ROW_BYTES
+    }
+
+    fn is_droppable(&self) -> bool {
+        true
+    }
+}
+
+pub(crate) struct Directory {
+    pub table: Table<Key, Unwritten>,
+}
+
+impl Directory {
+    pub(crate) fn new() -> Directory {
+        Directory { table: Table::new() }
+    }
+
+    pub(crate) fn save(&mut self, out: &mut Changes) {
+        self.table.begin_checkpoint(|key, row| out.push((key.bytes(), row.0.as_ref().map(proto::codec::encode))));
+    }
+
+    pub(crate) fn put(&mut self, key: Key, row: Option<DirectoryRow>) {
+        // The tick only serves eviction, which these values never wait for.
+        self.table.put(key, 0, Unwritten(row));
+    }
+
+    pub(crate) fn get(&self, rows: &dyn Rows, key: Key) -> Result<Option<DirectoryRow>, ApplyError> {
+        match self.table.peek(&key) {
+            Some(row) => Ok(row.0.clone()),
+            None => rows::read(rows, "directory", &key.bytes()),
+        }
+    }
+
+    /// The sessions at the end of up to `limit` keys, from `from` on, that differ from it only in that part.
+    pub(crate) fn scan(&self, rows: &dyn Rows, from: Key, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
+        let in_memory = self.table.range(from).take_while(|(key, _)| Key { last: from.last, ..**key } == from);
+        let in_memory = in_memory.filter(|(_, row)| row.0.is_some()).take(limit);
+        let mut found: Vec<SessionId> = in_memory.map(|(key, _)| SessionId(key.last)).collect();
+        let (start, enough) = (from.bytes(), found.len() + limit);
+        rows.scan(&start[..start.len() - size_of::<u128>()], Some(&start), false, &mut |key, _| {
+            found.extend(keys::last_session(key).filter(|id| self.table.peek(&Key { last: id.0, ..from }).is_none()));
+            found.len() < enough
+        })?;
+        found.sort_unstable();
+        found.truncate(limit);
+        Ok(found)
+    }
+}
+
+/// A member of a customer, and the number of links between it and the top of the tree.
+pub(crate) struct Placed {
+    pub session: SessionId,
+    pub node: Node,
+    pub depth: usize,
+}
+
+/// Reads one site's directory.
+#[derive(Clone, Copy)]
+pub(crate) struct Reader<'a> {
+    pub directory: &'a Directory,
+    pub rows: &'a dyn Rows,
+    pub site: SiteId,
+}
+
+impl Reader<'_> {
+    pub(crate) fn get(self, section: Section, last: u128) -> Result<Option<DirectoryRow>, ApplyError> {
+        self.directory.get(self.rows, Key { site: self.site, section, first: 0, last })
+    }
+
+    pub(crate) fn list(self, section: Section, first: u128, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
+        self.directory.scan(self.rows, Key { site: self.site, section, first, last: 0 }, limit)
+    }
+
+    pub(crate) fn node(self, session: SessionId) -> Result<Node, ApplyError> {
+        Ok(match self.get(Section::Node, session.0)? {
+            Some(DirectoryRow::Node(node)) => *node,
+            _ => Node::default(),
+        })
+    }
+
+    pub(crate) fn root(self, mut session: SessionId) -> Result<SessionId, ApplyError> {
+        for _ in 0..=CUSTOMER_MEMBERS_MAX {
+            let Some((parent, _)) = self.node(session)?.parent else { return Ok(session) };
+            session = parent;
+        }
+        Err(rows::corrupt("directory", "its links form a cycle"))
+    }
+
+    /// The session and its descendants, without threads. Each parent precedes its children.
+    pub(crate) fn subtree(self, top: SessionId) -> Result<Vec<Placed>, ApplyError> {
+        let mut members = vec![Placed { session: top, node: self.node(top)?, depth: 0 }];
+        let mut at = 0;
+        while let Some((parent, depth)) = members.get(at).map(|member| (member.session, member.depth + 1)) {
+            for session in self.list(Section::Child, parent.0, CUSTOMER_MEMBERS_MAX)? {
+                members.push(Placed { session, node: self.node(session)?, depth });
+            }
+            if members.len() > CUSTOMER_MEMBERS_MAX {
+                return Err(rows::corrupt("directory", "a customer has too many sessions"));
+            }
+            at += 1;
+        }
+        Ok(members)
+    }
+
+    /// The members of the session's customer.
+    pub(crate) fn tree(self, session: SessionId) -> Result<Vec<Placed>, ApplyError> {
+        self.subtree(self.root(session)?)
+    }
+
+    pub(crate) fn is_sealed(self, root: SessionId) -> Result<bool, ApplyError> {
+        Ok(self.directory.get(self.rows, Key::seal(root))? == Some(DirectoryRow::Seal(self.site)))
+    }
+}
+
+/// Changes one site's directory.
+pub(crate) struct Editor<'a> {
+    pub directory: &'a mut Directory,
+    pub rows: &'a dyn Rows,
+    pub site: SiteId,
+    pub now_ms: u64,
+    /// The mails that the caller must send.
+    pub mails: Vec<Mail>,
+}
+
+impl Editor<'_> {
+    pub(crate) fn read(&self) -> Reader<'_> {
+        Reader { directory: self.directory, rows: self.rows, site: self.site }
+    }
+
+    pub(crate) fn put(&mut self, section: Section, (first, last): (u128, u128), row: Option<DirectoryRow>) {
+        self.directory.put(Key { site: self.site, section, first, last }, row);
+    }
+
+    pub(crate) fn change_node(&mut self, session: SessionId, change: impl FnOnce(&mut Node)) -> Result<(), ApplyError> {
+        let before = self.read().node(session)?;
+        let mut node = before.clone();
+        change(&mut node);
+        if node == before {
+            return Ok(());
+        }
+        // The other sections are indexes of the nodes.
+        for (node, row) in [(&before, None), (&node, Some(DirectoryRow::Mark))] {
+            for Identifier { hash, is_trusted, .. } in &node.identifiers.list {
+                self.put(if *is_trusted { Section::Trusted } else { Section::Typed }, (*hash, session.0), row.clone());
+            }
+            if let Some((parent, kind)) = node.parent {
+                let section = if kind == LinkKind::Thread { Section::Thread } else { Section::Child };
+                self.put(section, (parent.0, session.0), row);
+            }
+        }
+        let row = (node != Node::default()).then(|| DirectoryRow::Node(Box::new(node)));
+        self.put(Section::Node, (0, session.0), row);
+        Ok(())
+    }
+}

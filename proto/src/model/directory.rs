@@ -1,0 +1,160 @@
+//! A site's directory, which joins sessions into customers and remembers the thread of each email. It is in the desk's
+//! shard.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::SessionId;
+use bincode::{Decode, Encode};
+
+/// The first format version with a directory.
+pub const DIRECTORY_SINCE: u16 = 5;
+
+/// A change of a site's directory. Each is idempotent.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum DirectoryChange {
+    Pin(Pin),
+    /// Joins the customers of two sessions. The root with the better [`Source`] stays a root, or else that of `parent`.
+    Link {
+        session: SessionId,
+        parent: SessionId,
+    },
+    /// Makes the session a root, and prevents new matches with the rest of its customer.
+    Unlink {
+        session: SessionId,
+    },
+    /// Blocks the session's customer until `until_ms`, in milliseconds since 1970. `None` unblocks them.
+    Block {
+        session: SessionId,
+        until_ms: Option<u64>,
+    },
+    /// Begins to erase the customer with this root. Until `Erased`, their links are fixed and they get no new pins.
+    Seal {
+        root: SessionId,
+    },
+    /// These threads of a sealed customer are erased. Without threads, the whole customer is.
+    Erased {
+        root: SessionId,
+        threads: Vec<SessionId>,
+    },
+}
+
+/// Records the thread of an email. If `email` is already pinned, nothing changes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Pin {
+    /// The hash that identifies the email.
+    pub email: u128,
+    /// The hash of its Message-ID. An earlier pin of the same ID is kept.
+    pub message_id: Option<u128>,
+    pub thread: SessionId,
+    /// The session to link a new thread to. A thread keeps its first parent.
+    pub parent: Option<SessionId>,
+    pub quota: Option<SenderQuota>,
+}
+
+/// Counts an email against the limits of its sender.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct SenderQuota {
+    pub sender: SessionId,
+    pub bytes: u64,
+    pub emails_per_hour_max: u32,
+    pub bytes_per_day_max: u64,
+}
+
+/// How a session came to be, in the order of precedence for becoming a customer's root.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum Source {
+    /// It has a user ID.
+    User,
+    /// An agent or an import added it.
+    Added,
+    /// It belongs to a messaging platform or a mailbox.
+    Channel,
+    #[default]
+    Anonymous,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum IdentifierKind {
+    User,
+    Email,
+    Phone,
+}
+
+/// A user ID, email address or phone number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Identifier {
+    pub kind: IdentifierKind,
+    /// See `chat::identifier_hash`.
+    pub hash: u128,
+    /// False if the visitor typed it. It then only leads to suggestions.
+    pub is_trusted: bool,
+}
+
+/// What a session reports to the directory.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Identifiers {
+    pub source: Source,
+    pub list: Vec<Identifier>,
+    pub merged_into: Option<SessionId>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum LinkKind {
+    /// An email thread of its parent.
+    Thread,
+    /// The sessions share an identifier.
+    Match,
+    /// A supervisor linked the sessions, or they were merged.
+    Staff,
+}
+
+/// A read of a site's directory. It includes everything that was acknowledged before the call.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum DirectoryQuery {
+    /// The threads with these pins.
+    Pins(Vec<u128>),
+    /// The customers of these sessions.
+    Trees(Vec<SessionId>),
+    /// A page of the threads of `parent`, in ascending order.
+    Threads { parent: SessionId, after: Option<SessionId> },
+    /// The sessions with these identifier hashes.
+    Holders { hashes: Vec<u128>, is_trusted_only: bool },
+    /// The roots of other customers who share an identifier with the session's customer.
+    Suggestions(SessionId),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum DirectoryAnswer {
+    /// In the order of the query.
+    Pins(Vec<Option<SessionId>>),
+    /// In the order of the query.
+    Trees(Vec<Tree>),
+    Sessions(Vec<SessionId>),
+}
+
+/// A customer's sessions, without their threads.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Tree {
+    /// Never empty. The root is first, and each parent precedes its children.
+    pub members: Vec<Member>,
+    /// The parent of the session in the query, if it is a thread.
+    pub thread_of: Option<SessionId>,
+    /// When the customer's block ends, in milliseconds since 1970.
+    pub blocked_until_ms: Option<u64>,
+    /// Whether the customer is being erased.
+    pub is_sealed: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Member {
+    pub session: SessionId,
+    pub parent: Option<(SessionId, LinkKind)>,
+    pub identifiers: Identifiers,
+    /// The thread of the member's latest email.
+    pub last_thread: Option<SessionId>,
+}
+
+impl Tree {
+    pub fn root(&self) -> SessionId {
+        self.members[0].session
+    }
+}
