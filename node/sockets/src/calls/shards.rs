@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 /// Sends a call to the leader of a shard, wherever that is.
 pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall) -> ShardReply {
-    let router = client.cluster.router.clone();
-    client.on_cluster_runtime(async move { router.call(shard, call).await }).await.unwrap_or(ShardReply::Unknown)
+    // The router accepts calls from any thread, so this needs no task on the cluster's runtime.
+    client.cluster.router.call(shard, call).await
 }
 
 /// The call that reads a site's shared resources of one kind and those of `agent`. The reply can also have other
