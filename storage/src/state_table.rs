@@ -168,10 +168,12 @@ impl StateTable {
     /// Those of [`StateTable::checkpoint`].
     pub fn checkpoint_erasing(
         &self,
-        rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+        mut rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,
         header: Vec<u8>,
         erasures: &[(Erasure, Vec<Vec<u8>>)],
     ) -> Result<(), StorageError> {
+        // RocksDB inserts ascending keys with fewer cache misses. The sort is stable, so a key's last change wins.
+        rows.sort_by(|(one, _), (other, _)| one.cmp(other));
         let generation = self.generation.read();
         let key_bytes: usize = rows.iter().map(|(key, _)| STATE_PREFIX_LEN + key.len()).sum();
         let mut batch = Batch::with_capacity(rows.len() + 2, STATE_PREFIX_LEN + 16 + key_bytes);

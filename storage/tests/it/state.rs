@@ -65,6 +65,19 @@ fn rows_are_found_by_key_and_by_prefix_in_both_directions() {
 }
 
 #[test]
+fn last_change_of_a_key_wins_within_a_checkpoint() {
+    for (name, node, _dir) in both() {
+        let (table, _) = node.table();
+        let mut rows: Vec<Row> = (0..300).map(|n| set(["c", "b", "a"][n % 3], &n.to_string())).collect();
+        rows.insert(0, (b"a".to_vec(), None));
+        rows.push((b"b".to_vec(), None));
+        table.checkpoint(rows, b"header".to_vec()).unwrap();
+        let values = [b"a", b"b", b"c"].map(|key| table.get(key).unwrap());
+        assert_eq!(values, [Some(b"299".to_vec()), None, Some(b"297".to_vec())], "{name}");
+    }
+}
+
+#[test]
 fn rows_beyond_the_limits_are_refused() {
     let (table, _) = open(&MemEngine::new());
     for key in [0, storage::ROW_KEY_BYTES_MAX + 1] {
