@@ -81,15 +81,25 @@ pub fn document() -> OpenApi {
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
 
 /// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
-/// regular expression match, so these come before all others. No other route may match them.
-const FREQUENT_PATHS: [&str; 5] =
-    ["/v1/inbox", "/v1/inbox/counts", "/v1/me/seat", "/v1/desk", "/v1/conversations/{session}/events"];
+/// regular expression match, so these come first, in this order. No other route may match them.
+const FREQUENT_PATHS: [&str; 6] = [
+    "/v1/inbox",
+    "/v1/inbox/counts",
+    "/v1/me/seat",
+    "/v1/desk",
+    "/v1/conversations/{session}/events",
+    "/v1/conversations/{session}",
+];
 
 type Table = Vec<Route<Access>>;
 
 /// The routes of the table that have one of the `FREQUENT_PATHS`, and the others.
-static TABLES: LazyLock<(Table, Table)> =
-    LazyLock::new(|| table().into_iter().partition(|route| FREQUENT_PATHS.contains(&route.path)));
+static TABLES: LazyLock<(Table, Table)> = LazyLock::new(|| {
+    let (mut frequent, others): (Table, Table) =
+        table().into_iter().partition(|route| FREQUENT_PATHS.contains(&route.path));
+    frequent.sort_by_key(|route| FREQUENT_PATHS.iter().position(|path| *path == route.path));
+    (frequent, others)
+});
 
 /// Registers the most requested routes of the table on the clients' listener.
 fn configure_frequent(config: &mut ServiceConfig) {
