@@ -121,7 +121,10 @@ impl LastPushed {
                 continue;
             }
             let (lines, moved) = (lines.join(","), moved.map(|one| &*one.quoted_id).collect::<Vec<_>>().join(","));
-            frames.push(Some(format!(r#"{{"inbox":{{"lines":[{lines}],"moved":[{moved}],"gone":{gone}}}}}"#)));
+            // Unlike `format!`, `concat` allocates once.
+            let parts: [&str; 7] =
+                [r#"{"inbox":{"lines":["#, &lines, r#"],"moved":["#, &moved, r#"],"gone":"#, &gone, "}}"];
+            frames.push(Some(parts.concat()));
             self.sent.insert(*number, round);
         }
         let is_waiting = self.has_delayed_frames;
