@@ -3,7 +3,8 @@
 
     bot-accuracy.py CORPORA [ENCODER]
 
-CORPORA has a folder for each data set, with train.jsonl and test.jsonl. The binary comes from EVERDESK_BIN.
+CORPORA has a folder for each data set, with test.jsonl and train.jsonl or entries.jsonl.
+The binary comes from EVERDESK_BIN.
 The exit status is 1 if a goal is missed.
 """
 
@@ -22,11 +23,15 @@ GOALS = [
     ("banking77", None, 90, 92.5),
     ("clinc150", None, 90.5, 95),
 ]
+# The goals for a real FAQ with one phrasing per entry, at the default threshold.
+FAQ = "covid-faq"
+FAQ_GOALS = {"answered correctly": 38, "precision": 90, "sent or suggested": 81}
 
 
 def measure(folder, per_label, encoder):
     command = [os.environ.get("EVERDESK_BIN", "everdesk"), "knowledge", "try", "--json"]
-    command += ["--train", folder / "train.jsonl", "--test", folder / "test.jsonl"]
+    source = "entries" if folder.name == FAQ else "train"
+    command += [f"--{source}", folder / f"{source}.jsonl", "--test", folder / "test.jsonl"]
     command += ["--per-label", str(per_label)] if per_label else []
     command += ["--encoder", encoder] if encoder else []
     result = subprocess.run(command, stdout=subprocess.PIPE)
@@ -35,11 +40,22 @@ def measure(folder, per_label, encoder):
     return json.loads(result.stdout)
 
 
+def check_faq(corpora, encoder):
+    """Prints the FAQ's figures, and returns whether one misses its goal."""
+    report = measure(Path(corpora, FAQ), None, encoder)
+    default = next(row for row in report["thresholds"] if row["threshold"] == 0.3)
+    figures = [default["correct_percent"], default["precision_percent"] or 0, report["sent_or_suggested_percent"]]
+    print(f"{FAQ:18} result  goal")
+    for (name, goal), figure in zip(FAQ_GOALS.items(), figures):
+        print(f"{name:18} {figure:6} {goal:5}{'  missed' * (figure < goal)}", flush=True)
+    return any(figure < goal for figure, goal in zip(figures, FAQ_GOALS.values()))
+
+
 def main(corpora="", encoder=""):
     if not corpora:
         sys.exit("usage: make bot-accuracy CORPORA=DIR [ENCODER=DIR]")
-    print("data set    phrasings  top 1  goal  top 3  coverage  precision")
-    missed = False
+    missed = check_faq(corpora, encoder)
+    print("\ndata set    phrasings  top 1  goal  top 3  coverage  precision")
     for name, per_label, *goals in GOALS:
         report = measure(Path(corpora, name), per_label, encoder)
         top1, goal = report["top1_percent"], goals[bool(encoder)]

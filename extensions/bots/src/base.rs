@@ -2,14 +2,13 @@
 
 use crate::TextIndex;
 use knowledge::Entry;
-use matcher::{Class, Ranking};
+use matcher::{Class, EntryIndex, Ranking};
 use proto::model::resources::Item;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::Xxh3;
 
-/// Maximum number of entries that an LLM gets for one question, and how many of them may be passages.
-const SOURCES_MAX: usize = 10;
-const PASSAGES_MAX: usize = 5;
+/// How many entries an LLM gets for each search, if the knowledge base is too large to send.
+const SOURCES_PER_SEARCH: usize = 10;
 /// Phrasings that are at least this similar are near-duplicates.
 const DUPLICATE_SIMILARITY_MIN: f32 = 0.8;
 /// Maximum number of near-duplicates that are reported for one entry.
@@ -21,9 +20,17 @@ pub struct KnowledgeBase {
     pub entries: BTreeMap<String, Entry>,
     /// The size of all stored entries, as counted against the size limit.
     pub bytes: usize,
-    /// The names of the passages, in the order of their index.
-    passages: Vec<String>,
-    passage_index: TextIndex,
+    /// The words of the entries and passages that are on.
+    pub index: EntryIndex,
+}
+
+/// What a follow-up question such as "how many days?" refers to.
+#[derive(Debug, Clone, Default)]
+pub struct LastTurn {
+    /// The visitor's message before the question.
+    pub question: String,
+    /// The entries of the bot's last answer.
+    pub entries: Vec<String>,
 }
 
 /// The phrasings that a model is trained on.
@@ -45,10 +52,9 @@ impl KnowledgeBase {
         let bytes = items.iter().map(|item| item.name.len() + item.text.len()).sum();
         let read = |Item { name, text }| Some((name, serde_json::from_str::<Entry>(&text).ok()?));
         let entries: BTreeMap<String, Entry> = items.into_iter().filter_map(read).collect();
-        let passages = || entries.iter().filter(|(_, entry)| entry.on && entry.questions.is_empty());
-        let passage_index = TextIndex::new(passages().map(|(name, entry)| format!("{name}\n{}", entry.answer)));
-        let passages = passages().map(|(name, _)| name.clone()).collect();
-        KnowledgeBase { revision, entries, bytes, passages, passage_index }
+        let on = entries.iter().filter(|(_, entry)| entry.on);
+        let index = EntryIndex::new(on.map(|(name, it)| (name.as_str(), &it.questions[..], it.answer.as_str())));
+        KnowledgeBase { revision, entries, bytes, index }
     }
 
     /// The entry with this name, if `bot` may send its answer. Without a bot, the entries of all bots count.
@@ -65,26 +71,28 @@ impl KnowledgeBase {
         TrainingSet { classes, hash: hash.digest128() }
     }
 
-    /// The entries and passages that an LLM gets for a question: all of them if the knowledge base is small, otherwise
-    /// the closest.
-    pub fn sources(&self, question: &str, ranking: &Ranking, bot: Option<&str>) -> Vec<llm::Source> {
-        let passages = self.passage_index.search(question, 10 * PASSAGES_MAX);
-        let is_usable = |name: &&String| self.entries.get(*name).is_some_and(|entry| applies_to_bot(entry, bot));
-        let usable = self.entries.iter().filter(|(_, entry)| applies_to_bot(entry, bot)).map(|(name, _)| name);
-        let names: Vec<&String> = if usable.clone().nth(SOURCES_MAX).is_none() {
-            usable.collect()
-        } else {
-            let mut passages = passages.iter().map(|(number, _)| &self.passages[*number]).filter(is_usable);
-            let first: Vec<&String> = passages.by_ref().take(PASSAGES_MAX).collect();
-            let matches = ranking.matches.iter().map(|found| &found.name).filter(is_usable);
-            first.into_iter().chain(matches).chain(passages).take(SOURCES_MAX).collect()
-        };
-        let source = |name: &String| {
+    /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
+    /// Otherwise it gets the closest to the question, and for a follow-up, those of the conversation's last turn.
+    pub fn sources(&self, question: &str, ranking: &Ranking, last: &LastTurn, bot: Option<&str>) -> Vec<llm::Source> {
+        let is_usable = |name: &str| self.entries.get(name).is_some_and(|entry| applies_to_bot(entry, bot));
+        let searches: [Vec<&str>; 4] = [
+            self.index.search(question, SOURCES_PER_SEARCH, is_usable),
+            ranking.matches.iter().map(|found| found.name.as_str()).collect(),
+            last.entries.iter().map(String::as_str).collect(),
+            self.index.search(&last.question, SOURCES_PER_SEARCH, is_usable),
+        ];
+        // The searches take turns, so that the long entries of one cannot use up the budget.
+        let closest =
+            (0..SOURCES_PER_SEARCH).flat_map(|at| searches.iter().filter_map(move |names| names.get(at).copied()));
+        let source = |name: &str| {
             let Entry { questions, answer, .. } = &self.entries[name];
             let text = questions.first().map_or_else(|| answer.clone(), |question| format!("{question}\n{answer}"));
-            llm::Source { name: name.clone(), text }
+            llm::Source { name: name.to_owned(), text }
         };
-        names.into_iter().map(source).collect()
+        let all = || self.entries.keys().map(String::as_str).filter(|name| is_usable(name));
+        let rest = llm::Source::all_fit(all().map(source)).then(all).into_iter().flatten();
+        let mut seen = BTreeSet::new();
+        closest.chain(rest).filter(|name| is_usable(name) && seen.insert(*name)).map(source).collect()
     }
 
     /// The phrasings of other entries that are nearly the same as one of `questions`, each with its entry's name.

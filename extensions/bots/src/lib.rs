@@ -4,12 +4,14 @@
 //! conversation.
 
 mod base;
+#[cfg(test)]
+mod base_tests;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;
 mod text_index;
 mod texts;
 
-pub use base::{KnowledgeBase, TrainingSet};
+pub use base::{KnowledgeBase, LastTurn, TrainingSet};
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Services, Steps};
 pub use text_index::{TextIndex, group_similar};

@@ -2,8 +2,8 @@
 //! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but
 //! answer or hand off.
 
-use crate::KnowledgeBase;
 use crate::texts;
+use crate::{KnowledgeBase, LastTurn};
 use knowledge::detect::{self, Pattern, SmallTalk};
 use knowledge::{Action, Entry};
 use matcher::Ranking;
@@ -66,6 +66,10 @@ pub trait Services: Sync {
     fn rank(&self, text: &str) -> impl Future<Output = Ranking> + Send;
     /// Asks about the conversation up to the message `question_seq`.
     fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> impl Future<Output = LlmOutcome> + Send;
+    /// What the pending messages may refer to.
+    fn last_turn(&self) -> LastTurn {
+        LastTurn::default()
+    }
     /// Lets the bot's plug-ins add to the answer. Returns whether one of them answered or handed off.
     fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> impl Future<Output = bool> + Send;
     /// Sends the question to a custom bot. Returns whether it was delivered.
@@ -157,7 +161,8 @@ impl Pipeline<'_> {
         }
         if self.has_llm {
             answer.record.steps.push(Step::Llm);
-            match services.ask_llm(seq, self.base.sources(text, &ranking, Some(self.bot))).await {
+            match services.ask_llm(seq, self.base.sources(text, &ranking, &services.last_turn(), Some(self.bot))).await
+            {
                 LlmOutcome::Reply(reply) => return self.answer_from_llm(reply, answer, texts),
                 LlmOutcome::Outage => return handoff(answer, HandoffReason::Llm, texts.no_answer),
                 LlmOutcome::Skipped => {}

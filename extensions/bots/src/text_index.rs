@@ -1,5 +1,5 @@
-//! Finds similar texts by the cosine of their TF-IDF vectors. It is used where the classifier does not apply: passages
-//! have no phrasings, and duplicates and review questions have no entry yet.
+//! Finds similar texts by the cosine of their TF-IDF vectors. It is used where the classifier does not apply:
+//! duplicates and review questions have no entry yet.
 
 use std::collections::{BTreeMap, HashMap};
 use xxhash_rust::xxh3::xxh3_64;

@@ -122,7 +122,7 @@ impl Call {
     }
 
     fn new(endpoint: &Endpoint, prompt: Prompt) -> Result<(Request<Vec<u8>>, Self), Error> {
-        let request = endpoint.request(&format::body(endpoint, &prompt)?)?;
+        let request = endpoint.request(format::body(endpoint, &prompt)?)?;
         let call = Self {
             parser: Parser::default(),
             decoder: Decoder::new(endpoint.format),

@@ -5,11 +5,27 @@ use std::fmt;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Request, Uri};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::Error;
 
 const INVALID_URL: Error = Error::Invalid("the URL must look like https://api.example.com/v1");
+
+/// The limit on the extra request fields, as JSON.
+const EXTRA_BYTES_MAX: usize = 4 << 10;
+/// These fields have their own setting, carry the conversation, or keep visitors apart.
+const RESERVED_FIELDS: [&str; 10] = [
+    "model",
+    "bot_id",
+    "messages",
+    "additional_messages",
+    "query",
+    "stream",
+    "response_mode",
+    "user",
+    "user_id",
+    "conversation_id",
+];
 
 /// The API format of an LLM service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
@@ -39,6 +55,8 @@ pub struct Endpoint {
     pub mask: bool,
     /// Sends only the fields that every OpenAI-compatible service accepts. See [`crate::should_retry_plain`].
     pub plain: bool,
+    /// Fields that are added to each request, or replace its own. Null removes a field.
+    pub extra: Map<String, Value>,
 }
 
 /// Also omits the URL, because some gateways take the key as part of it.
@@ -54,7 +72,7 @@ impl fmt::Debug for Endpoint {
 }
 
 impl Endpoint {
-    pub(crate) fn request(&self, body: &Value) -> Result<Request<Vec<u8>>, Error> {
+    pub(crate) fn request(&self, body: Value) -> Result<Request<Vec<u8>>, Error> {
         let mut request = Request::post(self.chat_url()?)
             .header(CONTENT_TYPE, "application/json")
             .header(ACCEPT, "text/event-stream, application/json");
@@ -68,7 +86,21 @@ impl Endpoint {
             value.set_sensitive(true);
             request = request.header(AUTHORIZATION, value);
         }
-        request.body(body.to_string().into_bytes()).map_err(|_| INVALID_URL)
+        request.body(self.with_extra(body)?.to_string().into_bytes()).map_err(|_| INVALID_URL)
+    }
+
+    fn with_extra(&self, mut body: Value) -> Result<Value, Error> {
+        if RESERVED_FIELDS.iter().any(|name| self.extra.contains_key(*name)) {
+            return Err(Error::Invalid("extra fields cannot set the model, messages, user, conversation or streaming"));
+        }
+        if serde_json::to_vec(&self.extra).is_ok_and(|json| json.len() > EXTRA_BYTES_MAX) {
+            return Err(Error::Invalid("extra fields must be at most 4 KiB of JSON"));
+        }
+        if let Some(fields) = body.as_object_mut() {
+            fields.extend(self.extra.clone());
+            fields.retain(|_, value| !value.is_null());
+        }
+        Ok(body)
     }
 
     fn chat_url(&self) -> Result<String, Error> {
@@ -95,7 +127,10 @@ impl Endpoint {
         } else if self.format == Format::Coze {
             // Coze's other routes are under `/v1`, so people paste that too.
             format!("{}{version}{route}", path.trim_end_matches("/v1").trim_end_matches(version))
-        } else if path.split('/').any(|segment| matches!(segment.as_bytes(), [b'v', b'0'..=b'9', ..])) {
+        } else if path.contains("/openai/deployments/")
+            || path.split('/').any(|segment| matches!(segment.as_bytes(), [b'v', b'0'..=b'9', ..]))
+        {
+            // Azure's deployments have their version in the query.
             format!("{path}{route}")
         } else {
             format!("{path}{version}{route}")

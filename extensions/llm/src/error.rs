@@ -1,8 +1,15 @@
 //! Errors of a call, with messages for admins and agents.
 //! Invariant: no message quotes a response, because services echo keys, URLs and visitors' text in their errors.
+//! The exception is [`service_message`], for a request without a visitor's text.
+
+use serde_json::Value;
 
 /// Only this much of an error response is searched for its cause.
 const ERROR_BYTES_MAX: usize = 4 << 10;
+
+const MESSAGE_CHARS_MAX: usize = 300;
+/// A word that shares this many consecutive characters with the key is hidden.
+const KEY_PART_CHARS: usize = 6;
 
 const WRONG_KEY: &str = "the API key is wrong or lacks permission";
 const NO_CREDIT: &str = "the account has no credit or quota left";
@@ -76,6 +83,20 @@ pub fn status_error(status: u16, body: &[u8]) -> Error {
     Error::Status { status, cause }
 }
 
+/// The service's own message in a JSON error response, without the words that could reveal `key`.
+/// Use it only for a connection test, because the message can quote the request.
+pub fn service_message(body: &[u8], key: &str) -> Option<String> {
+    let body: Value = serde_json::from_slice(body).ok()?;
+    let places = ["/error/message", "/0/error/message", "/message", "/msg", "/error", "/detail"];
+    let message = places.into_iter().find_map(|place| body.pointer(place)?.as_str())?;
+    let key: Vec<char> = key.split_whitespace().next_back().unwrap_or_default().chars().collect();
+    let parts: Vec<String> = key.windows(KEY_PART_CHARS.min(key.len()).max(1)).map(String::from_iter).collect();
+    let is_secret = |word: &str| word.contains("**") || parts.iter().any(|part| word.contains(part.as_str()));
+    let words = message.split_whitespace().take(MESSAGE_CHARS_MAX);
+    let words: Vec<&str> = words.map(|word| if is_secret(word) { "[hidden]" } else { word }).collect();
+    Some(words.join(" ").chars().filter(|c| !c.is_control()).take(MESSAGE_CHARS_MAX).collect())
+}
+
 /// Lower case with spaces for underscores, so that one phrase finds both an error's code and its message.
 fn normalize_for_search(body: &[u8]) -> String {
     String::from_utf8_lossy(&body[..body.len().min(ERROR_BYTES_MAX)]).to_lowercase().replace('_', " ")
@@ -92,7 +113,13 @@ fn classify_input_error(body: &str) -> Option<Error> {
 
 fn cause(body: &str) -> Option<&'static str> {
     let has = |phrases: &[&str]| phrases.iter().any(|phrase| body.contains(phrase));
-    if has(&["rate limit", "too many requests"]) {
+    if has(&["unsupported country", "location is not supported"]) {
+        Some("the service is not available in the server's country or region")
+    } else if has(&["is required in input form"]) {
+        Some("the Dify app has a required variable; set it in the extra field `inputs`")
+    } else if has(&["unsupported parameter", "unsupported value", "unrecognized request argument"]) {
+        Some("the model rejects a request field; check the extra fields")
+    } else if has(&["rate limit", "too many requests"]) {
         Some(RATE_LIMIT)
     } else if has(&["quota", "balance", "arrearage", "余额"]) {
         Some(NO_CREDIT)

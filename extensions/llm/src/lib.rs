@@ -36,6 +36,6 @@ pub mod testing;
 
 pub use call::{Action, Call, Reply};
 pub use endpoint::{Endpoint, Format};
-pub use error::{Error, should_retry_plain, status_error};
+pub use error::{Error, service_message, should_retry_plain, status_error};
 pub use prompt::{Question, Source, Style, Task, Turn};
 pub use text::TEXT_BYTES_MAX;

@@ -12,7 +12,8 @@ const TURNS_MAX: usize = 20;
 const TURN_BYTES_MAX: usize = 8 << 10;
 /// Applies separately to the history and to the notes.
 const HISTORY_BYTES_MAX: usize = 16 << 10;
-const SOURCES_MAX: usize = 10;
+/// Services limit the size of a schema, which lists the ID of each source.
+const SOURCES_MAX: usize = 200;
 const SOURCE_BYTES_MAX: usize = 16 << 10;
 const ALL_SOURCES_BYTES_MAX: usize = 32 << 10;
 const INSTRUCTIONS_BYTES_MAX: usize = 8 << 10;
@@ -59,6 +60,21 @@ pub struct Turn {
 pub struct Source {
     pub name: String,
     pub text: String,
+}
+
+impl Source {
+    /// Whether a prompt has room for all of these sources. It reads no further than the first that does not fit.
+    pub fn all_fit(sources: impl IntoIterator<Item = Source>) -> bool {
+        let mut bytes = 0;
+        sources.into_iter().enumerate().all(|(at, source)| {
+            bytes += source.bytes();
+            at < SOURCES_MAX && bytes <= ALL_SOURCES_BYTES_MAX
+        })
+    }
+
+    fn bytes(&self) -> usize {
+        truncate_text(&self.name, NAME_BYTES_MAX).len() + truncate_text(&self.text, SOURCE_BYTES_MAX).len()
+    }
 }
 
 /// A visitor's question and its context. Dify and Coze have their own instructions and knowledge, and do not get ours.
@@ -284,7 +300,7 @@ impl Prompt {
         for source in sources.iter().take(SOURCES_MAX) {
             let text = truncate_text(&source.text, SOURCE_BYTES_MAX);
             // A later, shorter source may still fit.
-            let Some(rest) = bytes_left.checked_sub(text.len()) else { continue };
+            let Some(rest) = bytes_left.checked_sub(source.bytes()) else { continue };
             bytes_left = rest;
             self.source_names.push(source.name.clone());
             self.link_source_text.extend([text, "\n"]);

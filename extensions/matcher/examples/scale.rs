@@ -5,7 +5,7 @@
 
 use std::time::Instant;
 
-use matcher::{Class, DEFAULT_THRESHOLD, Embedder, Error, Model};
+use matcher::{Class, Embedder, EntryIndex, Error, Model, Ranker};
 
 const ENTRIES: usize = 10_000;
 const QUESTIONS: usize = 2000;
@@ -38,7 +38,14 @@ fn main() -> Result<(), Error> {
     };
     let class = |entry: usize| Class { name: entry.to_string(), phrasings: (0..3).map(|_| phrase(entry)).collect() };
     let classes: Vec<_> = (0..ENTRIES).map(class).collect();
-    let questions: Vec<_> = (0..QUESTIONS).map(phrase).collect();
+    let questions: Vec<_> = (0..QUESTIONS).map(&mut phrase).collect();
+
+    let answers: Vec<String> = (0..ENTRIES).map(|entry| [(); 8].map(|()| phrase(entry)).join(" ")).collect();
+    let start = Instant::now();
+    let entries =
+        classes.iter().zip(&answers).map(|(it, answer)| (it.name.as_str(), &it.phrasings[..], answer.as_str()));
+    let index = EntryIndex::new(entries);
+    println!("indexed in {:.1?}", start.elapsed());
 
     for (name, embed) in [("words", None), ("words and vectors", Some(&RandomVectors as &dyn Embedder))] {
         let start = Instant::now();
@@ -48,8 +55,7 @@ fn main() -> Result<(), Error> {
         let mut correct = 0;
         for (question, class) in questions.iter().zip(&classes) {
             let start = Instant::now();
-            // No confidence reaches 2, so the vectors are used for every question.
-            let ranking = model.rank(question, if embed.is_some() { 2.0 } else { DEFAULT_THRESHOLD }, embed);
+            let ranking = Ranker { model: &model, index: Some(&index) }.rank(question, embed).ranking;
             times.push(start.elapsed());
             correct += usize::from(ranking.matches.first().is_some_and(|found| found.name == class.name));
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Serialize;
 
 use crate::train::distinct_phrasings;
-use crate::{Class, Embedder, Error, Model, text};
+use crate::{Class, Embedder, EntryIndex, Error, Model, Ranker, text};
 
 const THRESHOLDS: [f64; 9] = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9];
 const CONFUSIONS_MAX: usize = 10;
@@ -32,6 +32,8 @@ pub struct Report {
     /// Of the labeled questions, those whose class is ranked first.
     pub top1_percent: Option<f64>,
     pub top3_percent: Option<f64>,
+    /// Of the labeled questions, those whose class is sent or suggested at the model's threshold.
+    pub sent_or_suggested_percent: Option<f64>,
     pub thresholds: Vec<ThresholdRow>,
     /// The most frequent mistakes first.
     pub confused: Vec<Confusion>,
@@ -43,6 +45,8 @@ pub struct ThresholdRow {
     pub threshold: f64,
     /// Of the labeled questions, those that get an answer.
     pub coverage_percent: Option<f64>,
+    /// Of the labeled questions, those that get the correct answer.
+    pub correct_percent: Option<f64>,
     /// Of all answers, those that are correct. An answer to a question without a label is wrong.
     pub precision_percent: Option<f64>,
 }
@@ -57,10 +61,10 @@ pub struct Confusion {
 }
 
 /// Ranks each question as a bot would. Top 1, top 3 and the confusions use the model's own threshold.
-pub fn evaluate(model: &Model, questions: &[Question], embed: Option<&dyn Embedder>) -> Report {
+pub fn evaluate(ranker: Ranker<'_>, questions: &[Question], embed: Option<&dyn Embedder>) -> Report {
     let mut tally = Tally::default();
     for question in questions {
-        tally.add(model, &question.text, question.label.as_deref(), embed);
+        tally.add(ranker, &question.text, question.label.as_deref(), embed);
     }
     tally.report()
 }
@@ -68,7 +72,8 @@ pub fn evaluate(model: &Model, questions: &[Question], embed: Option<&dyn Embedd
 /// Runs five-fold cross-validation: each fold holds out a fifth of the phrasings and tests on them.
 ///
 /// A class's only phrasing is never held out. A large knowledge base is trained fewer times and tested on a sample.
-pub fn cross_validate(classes: &[Class], embed: Option<&dyn Embedder>) -> Result<Report, Error> {
+/// `answers` has each class's answer. If it is empty, only the classifier is tested.
+pub fn cross_validate(classes: &[Class], answers: &[&str], embed: Option<&dyn Embedder>) -> Result<Report, Error> {
     let memo = embed.map(|embed| CachingEmbedder { embed, vectors: RefCell::default() });
     let embed = memo.as_ref().map(|memo| memo as &dyn Embedder);
     let phrasings: Vec<Vec<&str>> =
@@ -92,9 +97,13 @@ pub fn cross_validate(classes: &[Class], embed: Option<&dyn Embedder>) -> Result
             let kept = (0..own.len()).filter(|&at| held_out.binary_search(&(class, at)).is_err());
             Class { name: classes[class].name.clone(), phrasings: kept.map(|at| own[at].to_owned()).collect() }
         };
-        let model = Model::train(&phrasings.iter().enumerate().map(without_held_out).collect::<Vec<_>>(), embed)?;
+        let kept: Vec<Class> = phrasings.iter().enumerate().map(without_held_out).collect();
+        let model = Model::train(&kept, embed)?;
+        let entries = kept.iter().zip(answers).map(|(it, answer)| (it.name.as_str(), &it.phrasings[..], *answer));
+        let index = (!answers.is_empty()).then(|| EntryIndex::new(entries));
+        let ranker = Ranker { model: &model, index: index.as_ref() };
         for &(class, at) in &held_out {
-            tally.add(&model, phrasings[class][at], Some(&classes[class].name), embed);
+            tally.add(ranker, phrasings[class][at], Some(&classes[class].name), embed);
         }
     }
     Ok(tally.report())
@@ -106,6 +115,7 @@ struct Tally {
     labeled: usize,
     top1: usize,
     top3: usize,
+    sent_or_suggested: usize,
     answers: [Answers; THRESHOLDS.len()],
     confused: BTreeMap<(String, String), Confusion>,
 }
@@ -118,10 +128,10 @@ struct Answers {
 }
 
 impl Tally {
-    fn add(&mut self, model: &Model, text: &str, label: Option<&str>, embed: Option<&dyn Embedder>) {
+    fn add(&mut self, ranker: Ranker<'_>, text: &str, label: Option<&str>, embed: Option<&dyn Embedder>) {
         // The threshold decides whether the encoder runs, so both rankings are needed.
-        let (by_words, by_both) = (model.rank(text, 0.0, None), model.rank(text, f32::INFINITY, embed));
-        let ranking = |threshold| if by_words.answer(threshold).is_some() { &by_words } else { &by_both };
+        let (by_words, by_both) = (ranker.rank(text, None), ranker.rank(text, embed));
+        let ranking = |threshold| if by_words.needs_encoder(threshold) { &by_both.ranking } else { &by_words.ranking };
         self.questions += 1;
         for (threshold, answers) in THRESHOLDS.iter().zip(&mut self.answers) {
             if let Some(answer) = ranking(*threshold as f32).answer(*threshold as f32) {
@@ -131,7 +141,10 @@ impl Tally {
             }
         }
         let Some(label) = label else { return };
-        let matches = &ranking(model.threshold()).matches;
+        let threshold = ranker.model.threshold();
+        let (decided, matches) = (ranking(threshold), &ranking(threshold).matches);
+        let offered = decided.answer(threshold).map_or(decided.plausible_matches(), std::slice::from_ref);
+        self.sent_or_suggested += usize::from(offered.iter().any(|found| found.name == label));
         self.labeled += 1;
         self.top3 += usize::from(matches.iter().take(3).any(|found| found.name == label));
         let Some(first) = matches.first() else { return };
@@ -150,6 +163,7 @@ impl Tally {
         let row = |(threshold, answers): (f64, &Answers)| ThresholdRow {
             threshold,
             coverage_percent: percent(answers.labeled, self.labeled),
+            correct_percent: percent(answers.correct, self.labeled),
             precision_percent: percent(answers.correct, answers.all),
         };
         let mut confused: Vec<_> = self.confused.into_values().collect();
@@ -159,6 +173,7 @@ impl Tally {
             questions: self.questions,
             top1_percent: percent(self.top1, self.labeled),
             top3_percent: percent(self.top3, self.labeled),
+            sent_or_suggested_percent: percent(self.sent_or_suggested, self.labeled),
             thresholds: THRESHOLDS.into_iter().zip(&self.answers).map(row).collect(),
             confused,
         }

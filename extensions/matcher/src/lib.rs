@@ -21,6 +21,11 @@ mod word_head;
 mod model;
 mod suggest;
 
+#[cfg(not(target_arch = "wasm32"))]
+mod entry_index;
+#[cfg(not(target_arch = "wasm32"))]
+mod ranker;
+
 mod file;
 #[cfg(not(target_arch = "wasm32"))]
 mod vector_cache;
@@ -39,9 +44,13 @@ mod browser;
 use browser as unicode;
 
 #[cfg(not(target_arch = "wasm32"))]
+pub use entry_index::EntryIndex;
+#[cfg(not(target_arch = "wasm32"))]
 pub use evaluation::{Confusion, Question, Report, ThresholdRow, cross_validate, evaluate};
 pub use file::MODEL_BYTES_MAX;
 pub use model::{DEFAULT_THRESHOLD, Match, Model, Ranking};
+#[cfg(not(target_arch = "wasm32"))]
+pub use ranker::{Ranked, Ranker};
 pub use suggest::{Suggester, Suggestion};
 pub use text::normalize;
 #[cfg(not(target_arch = "wasm32"))]

@@ -11,7 +11,7 @@ const ENCODER_SHARE: f32 = 0.6;
 const MATCHES_MAX: usize = 10;
 pub(crate) const SUGGESTIONS_MAX: usize = 3;
 /// A suggestion needs this score, and this share of the best score.
-const SUGGESTION_SCORE_MIN: f32 = 0.15;
+pub(crate) const SUGGESTION_SCORE_MIN: f32 = 0.15;
 const SUGGESTION_SHARE_MIN: f32 = 0.3;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -46,26 +46,30 @@ impl Model {
     /// The encoder runs only if the confidence of the word classifier is below `threshold`.
     /// If it fails, or is not the one that the model was trained with, only the word classifier is used.
     pub fn rank(&self, text: &str, threshold: f32, embed: Option<&dyn Embedder>) -> Ranking {
+        let (scores, used_encoder) = self.scores(text, threshold, embed);
+        self.ranking(&scores, used_encoder)
+    }
+
+    /// Each class's score, and whether the encoder was used. An exact match is infinite.
+    pub(crate) fn scores(&self, text: &str, threshold: f32, embed: Option<&dyn Embedder>) -> (Vec<f32>, bool) {
         let key = text::key(text);
         if key.is_empty() {
-            return Ranking::default();
+            return (vec![0.0; self.classes.len()], false);
         }
         let mut scores = self.words.scores(&key, self.classes.len());
         if let Some(class) = self.exact_match(&key, &scores) {
             scores[class] = f32::INFINITY;
-            return self.ranking(&scores, false);
+            return (scores, false);
         }
-        let by_words = self.ranking(&scores, false);
-        if by_words.answer(threshold).is_some() {
-            return by_words;
-        }
-        let by_vector =
-            self.vectors.as_ref().zip(embed).and_then(|(head, embed)| head.scores(text::truncate(text), embed));
-        let Some(by_vector) = by_vector else { return by_words };
+        let encoder = self.vectors.as_ref().zip(embed);
+        let encoder = encoder.filter(|_| self.ranking(&scores, false).answer(threshold).is_none());
+        let Some(by_vector) = encoder.and_then(|(head, embed)| head.scores(text::truncate(text), embed)) else {
+            return (scores, false);
+        };
         for (score, other) in scores.iter_mut().zip(by_vector) {
             *score = (1.0 - ENCODER_SHARE) * *score + ENCODER_SHARE * other;
         }
-        self.ranking(&scores, true)
+        (scores, true)
     }
 
     pub fn classes(&self) -> &[String] {
@@ -95,7 +99,7 @@ impl Model {
         classes.min_by(|&a, &b| scores[b].total_cmp(&scores[a]))
     }
 
-    fn ranking(&self, scores: &[f32], used_encoder: bool) -> Ranking {
+    pub(crate) fn ranking(&self, scores: &[f32], used_encoder: bool) -> Ranking {
         let mut best: Vec<_> = scores.iter().copied().enumerate().filter(|&(_, score)| score > 0.0).collect();
         let order = |a: &(usize, f32), b: &(usize, f32)| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0));
         sort::keep_top_n(&mut best, MATCHES_MAX, order);

@@ -27,9 +27,12 @@ async fn suggestions_work_without_llm() -> anyhow::Result<()> {
     visitor.send(HOURS_QUESTION).await?;
     visitor.send("and what is the return policy here").await?;
     let path = visitor.path("/suggestions");
-    for (body, entry, answer) in
-        [(json!({}), "Returns", RETURNS_ANSWER), (json!({ "text": "opening hours" }), "Hours", HOURS_ANSWER)]
-    {
+    for (body, entry, answer) in [
+        (json!({}), "Returns", RETURNS_ANSWER),
+        (json!({ "text": "opening hours" }), "Hours", HOURS_ANSWER),
+        // Only the answer has this word.
+        (json!({ "text": "free?" }), "Returns", RETURNS_ANSWER),
+    ] {
         // The model may still be in training.
         let suggested = wait::until(entry, DEFAULT_TIMEOUT, async || {
             let mut response = json_of(&shop.request(&ann.token, "POST", &path, body.clone()).await.ok()?).ok()?;

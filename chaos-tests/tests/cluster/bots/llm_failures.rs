@@ -32,6 +32,8 @@ async fn llm_outage_hands_off_at_once() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broken_llm_responses_hand_off_and_store_nothing() -> anyhow::Result<()> {
     let (shop, mock) = Shop::with_llm().await?;
+    // The first byte is then due after 10 s.
+    shop.set_bot("helper", json!({ "answer_s": 20 })).await?;
     let repeated = Part::Endless(|_| testing::openai_chunk("Unfinished and "));
     let endless = Part::Endless(|number| testing::openai_chunk(&format!("Unfinished {number} ")));
     let cases = [
@@ -96,6 +98,7 @@ async fn llm_key_is_never_returned() -> anyhow::Result<()> {
     mock.respond([Part::Status(401), Part::Bytes(echo.to_string().into_bytes())]);
     let tested = shop.post("/v1/connectors/main/test", Value::Null).await?;
     ensure!(tested["ok"] == false && tested["error"].to_string().contains("API key"), "{tested}");
+    ensure!(tested["error"].to_string().contains("Incorrect API key provided: [hidden]"), "{tested}");
     ensure!(mock.last_request()?.head.contains(&format!("Bearer {KEY}")));
     let visitor = shop.visitor().await?;
     shop.ask(&visitor, UNKNOWN[0]).await?.expect_handoff("llm")?;
@@ -114,5 +117,25 @@ async fn llm_key_is_never_returned() -> anyhow::Result<()> {
     let removed = shop.put("/v1/connectors/main", json!({ "url": other.url(), "key": "" })).await?;
     shop.post("/v1/connectors/main/test", Value::Null).await?;
     ensure!(removed["has_key"] == false && !other.last_request()?.head.contains(KEY), "{removed}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn connector_shows_last_error_and_sends_extra_fields() -> anyhow::Result<()> {
+    let (shop, mock) = Shop::with_llm().await?;
+    mock.respond([Part::Status(402)]);
+    shop.ask_first(UNKNOWN[0]).await?.expect_handoff("llm")?;
+    let has_error = |list: &Value| list["connectors"][0]["last_error"]["detail"].to_string().contains("no credit");
+    shop.wait_for("/v1/connectors", has_error).await?;
+
+    shop.put("/v1/connectors/main", json!({ "extra": { "thinking": { "type": "disabled" } } })).await?;
+    shop.put("/v1/connectors/main", json!({ "extra": { "reasoning_effort": "low" } })).await?;
+    shop.put("/v1/connectors/main", json!({ "model": "large" })).await?;
+    ensure!(!has_error(&shop.get("/v1/connectors").await?), "saving clears the error");
+    mock.answer(&[HANDBOOK], LLM_ANSWER);
+    let tested = shop.post("/v1/connectors/main/test", Value::Null).await?;
+    let body = mock.last_request()?.body;
+    ensure!(tested["ok"] == true && body["response_format"].is_object(), "{tested} {body}");
+    ensure!(body["reasoning_effort"] == "low" && body["thinking"].is_null(), "{body}");
     Ok(())
 }

@@ -87,10 +87,14 @@ async fn real_llm_answers_visitors_and_assists_agents() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
     shop.put("/v1/connectors/main", json!({ "url": url, "model": "small", "assist": true })).await?;
     shop.set_bot("helper", json!({ "llm": "main", "allow_unsourced": true, "steps": { "sentiment": false } })).await?;
-    let tested = shop.post("/v1/connectors/main/test", Value::Null).await?;
-    ensure!(tested["ok"] == true, "{tested}");
-
     // A model this small often hands off or loops, so it gets several attempts.
+    for attempt in 1.. {
+        let tested = shop.post("/v1/connectors/main/test", Value::Null).await?;
+        if tested["ok"] == true {
+            break;
+        }
+        ensure!(attempt < ATTEMPTS_MAX, "{tested}");
+    }
     let mut failures = Vec::new();
     let (visitor, outcome) = loop {
         avoid_midnight(120).await?;

@@ -150,3 +150,18 @@ fn failed_call_is_charged_an_estimate() {
     call.push(b"event: error\ndata: {}\n\n").unwrap_err();
     assert_eq!(call.tokens(), request_tokens + 1000);
 }
+
+#[test]
+fn blocked_region_and_missing_input_name_their_cause() {
+    let error = |status, body: &str| llm::status_error(status, body.as_bytes()).to_string();
+    assert!(error(403, r#"{"error":{"code":"unsupported_country_region_territory"}}"#).contains("country or region"));
+    assert!(error(400, r#"{"code":"invalid_param","message":"shop is required in input form"}"#).contains("inputs"));
+}
+
+#[test]
+fn service_message_hides_the_key() {
+    let body = br#"{"error":{"message":"Bad key sk-12345678, or sk-1***78 or 345678."}}"#;
+    assert_eq!(llm::service_message(body, "Bearer sk-12345678").unwrap(), "Bad key [hidden] or [hidden] or [hidden]");
+    assert_eq!(llm::service_message(br#"{"msg":"No bot"}"#, "").unwrap(), "No bot");
+    assert_eq!(llm::service_message(b"<html>", ""), None);
+}

@@ -13,7 +13,7 @@ const FORMATS: [Format; 3] = [Format::Openai, Format::Dify, Format::Coze];
 
 fn endpoint(format: Format) -> Endpoint {
     let (url, model, key) = ("https://llm.example".into(), "small".into(), "sk-secret".into());
-    Endpoint { format, url, model, key, mask: true, plain: false }
+    Endpoint { format, url, model, key, mask: true, ..Endpoint::default() }
 }
 
 fn visitor(text: &str) -> Turn {

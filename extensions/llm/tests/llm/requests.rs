@@ -24,6 +24,7 @@ fn common_endpoint_url_forms_are_accepted() {
         (Format::Openai, "/compatible-mode/v1/chat/completions", &["/compatible-mode", "/compatible-mode/v1"]),
         (Format::Openai, "/v1beta/openai/chat/completions", &["/v1beta/openai/"]),
         (Format::Openai, "/openai/deployments/a/chat/completions?api-version=1", &[]),
+        (Format::Openai, "/openai/deployments/a/chat/completions", &["/openai/deployments/a/"]),
         (Format::Dify, "/v1/chat-messages", &["", "/v1/"]),
         (Format::Coze, "/v3/chat", &["/", "/v1", "/v3"]),
     ] {
@@ -101,10 +102,10 @@ fn conversation_is_masked_in_every_request_but_sources_are_not() {
 #[test]
 fn prompt_keeps_the_latest_turns_and_the_best_sources() {
     let history = (0..99).map(|n| if n % 2 == 0 { visitor(&format!("q{n}")) } else { agent("a") }).collect();
-    let sources = (1..99).map(|n| Source { name: format!("name{n}."), text: "text".into() }).collect();
+    let sources = (1..299).map(|n| Source { name: format!("name{n}."), text: "text".into() }).collect();
     let body = body(Call::answer(&endpoint(Format::Openai), &Question { history, sources, ..question() }));
     assert_eq!([content(&body, 1), content(&body, 19)], ["q80", "q98"]);
-    assert!(content(&body, 0).contains("name10.") && !content(&body, 0).contains("name11."));
+    assert!(content(&body, 0).contains("name200.") && !content(&body, 0).contains("name201."));
 }
 
 #[test]
@@ -167,5 +168,18 @@ fn invalid_input_is_refused_before_any_request() {
     ];
     for result in tasks.iter().map(|task| Call::assist(&openai, task, "a1")).chain(others) {
         assert!(matches!(result, Err(error @ Error::Invalid(_)) if !error.is_outage()));
+    }
+}
+
+#[test]
+fn extra_fields_add_replace_and_remove_but_keep_the_conversation() {
+    let with = |format, extra: serde_json::Value| {
+        Call::answer(&Endpoint { extra: extra.as_object().unwrap().clone(), ..endpoint(format) }, &question())
+    };
+    let openai = body(with(Format::Openai, json!({ "reasoning_effort": "low", "response_format": null })));
+    assert!(openai["reasoning_effort"] == "low" && openai.get("response_format").is_none(), "{openai}");
+    assert_eq!(body(with(Format::Dify, json!({ "inputs": { "shop": "a" } })))["inputs"]["shop"], "a");
+    for extra in [json!({ "user": "shared" }), json!({ "messages": [] }), json!({ "a": "x".repeat(5_000) })] {
+        assert!(matches!(with(Format::Openai, extra), Err(Error::Invalid(_))));
     }
 }

@@ -1,5 +1,6 @@
 //! The commands `everdesk knowledge train` and `everdesk knowledge try`. Neither needs a node.
 
+mod entries;
 mod questions;
 
 #[doc(hidden)]
@@ -14,7 +15,9 @@ use anyhow::{Context, Result, bail, ensure};
 use encoder::Encoder;
 use icu_normalizer::ComposingNormalizerBorrowed;
 
-use crate::{Class, DEFAULT_THRESHOLD, Embedder, MODEL_BYTES_MAX, Model, Question, Report, evaluate};
+use crate::{
+    Class, DEFAULT_THRESHOLD, Embedder, EntryIndex, MODEL_BYTES_MAX, Model, Question, Ranker, Report, evaluate,
+};
 
 /// The size limit of a file of questions.
 const QUESTIONS_BYTES_MAX: usize = 32 << 20;
@@ -41,8 +44,11 @@ pub struct TrainArgs {
 #[derive(Debug, clap::Args)]
 pub struct TryArgs {
     /// Labeled questions to train on: CSV, or JSON Lines with "text" and "label"
-    #[arg(long, value_name = "FILE", required_unless_present = "model", conflicts_with = "model")]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["model", "entries"], conflicts_with = "model")]
     pub train: Option<PathBuf>,
+    /// Entries to rank as a bot does, instead of --train: JSON or JSON Lines with "name", "questions" and "answer"
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["train", "model"])]
+    pub entries: Option<PathBuf>,
     /// A model file from `everdesk knowledge train`, instead of --train
     #[arg(long, value_name = "FILE")]
     pub model: Option<PathBuf>,
@@ -75,10 +81,14 @@ pub fn train(args: TrainArgs) -> Result<()> {
 pub fn try_model(args: TryArgs) -> Result<()> {
     let mut questions = read_questions(&args.test)?;
     let encoder = open_encoder(args.encoder.as_deref())?;
-    let model = match (&args.model, &args.train) {
-        (Some(file), _) => read_model(file, encoder.as_deref())?,
-        (None, Some(file)) => Model::train(&read_classes(file, args.per_label)?, encoder.as_deref())?,
-        (None, None) => bail!("pass --train or --model"),
+    let (model, index) = match (&args.model, &args.train, &args.entries) {
+        (Some(file), ..) => (read_model(file, encoder.as_deref())?, None),
+        (None, Some(file), _) => (Model::train(&read_classes(file, args.per_label)?, encoder.as_deref())?, None),
+        (None, None, Some(file)) => {
+            let (classes, index) = read_entries(file, args.per_label)?;
+            (Model::train(&classes, encoder.as_deref())?, Some(index))
+        }
+        (None, None, None) => bail!("pass --entries, --train or --model"),
     };
     let known: HashMap<_, _> = model.classes().iter().map(|name| (label_key(name), name)).collect();
     let mut unknown = Vec::new();
@@ -94,7 +104,7 @@ pub fn try_model(args: TryArgs) -> Result<()> {
             "warning: test questions with a label that was not trained count as wrong: {count}, such as {example:?}"
         );
     }
-    let report = evaluate(&model, &questions, encoder.as_deref());
+    let report = evaluate(Ranker { model: &model, index: index.as_ref() }, &questions, encoder.as_deref());
     let mut out = std::io::stdout().lock();
     if args.json {
         return Ok(writeln!(out, "{}", serde_json::to_string_pretty(&report)?)?);
@@ -107,6 +117,7 @@ fn print_report(out: &mut impl Write, report: &Report) -> std::io::Result<()> {
     writeln!(out, "Questions: {}", report.questions)?;
     writeln!(out, "Correct entry first: {}", percent(report.top1_percent))?;
     writeln!(out, "Correct entry in the top 3: {}", percent(report.top3_percent))?;
+    writeln!(out, "Correct entry sent or suggested: {}", percent(report.sent_or_suggested_percent))?;
     writeln!(out, "\nThreshold  Coverage  Precision")?;
     for row in &report.thresholds {
         let (coverage, precision) = (percent(row.coverage_percent), percent(row.precision_percent));
@@ -159,6 +170,14 @@ fn read_classes(file: &Path, per_label: Option<NonZeroUsize>) -> Result<Vec<Clas
     }
     ensure!(!classes.is_empty(), "{} has no labeled questions; add a \"label\" column or field", file.display());
     Ok(classes)
+}
+
+fn read_entries(file: &Path, per_label: Option<NonZeroUsize>) -> Result<(Vec<Class>, EntryIndex)> {
+    let mut entries = entries::parse(&read_limited(file, QUESTIONS_BYTES_MAX)?)
+        .with_context(|| format!("cannot read {}", file.display()))?;
+    entries.iter_mut().for_each(|entry| entry.questions.truncate(per_label.map_or(usize::MAX, NonZeroUsize::get)));
+    let index = EntryIndex::new(entries.iter().map(|it| (it.name.as_str(), &it.questions[..], it.answer.as_str())));
+    Ok((entries.into_iter().map(|entry| Class { name: entry.name, phrasings: entry.questions }).collect(), index))
 }
 
 /// Labels that differ only in case, character width or a final period are the same label.

@@ -15,6 +15,7 @@ fn shop_file(name: &str) -> PathBuf {
 fn try_args(model: PathBuf) -> TryArgs {
     TryArgs {
         train: None,
+        entries: None,
         model: Some(model),
         test: shop_file("test.csv"),
         encoder: None,

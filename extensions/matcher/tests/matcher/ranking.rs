@@ -1,6 +1,6 @@
 //! Ranking by words, from one entry to many, and the evaluation.
 
-use matcher::{Class, DEFAULT_THRESHOLD, Error, Model, Question, cross_validate, evaluate};
+use matcher::{Class, DEFAULT_THRESHOLD, Error, Model, Question, Ranker, cross_validate, evaluate};
 
 use crate::{class, shop, shop_questions};
 
@@ -81,7 +81,7 @@ fn classes_without_phrasings_never_match() {
         for text in ["", "?!", "hello", "passage"] {
             assert_eq!(model.rank(text, 0.0, None).matches, []);
         }
-        assert_eq!(cross_validate(&classes, None).unwrap().questions, 0);
+        assert_eq!(cross_validate(&classes, &[], None).unwrap().questions, 0);
     }
 }
 
@@ -129,9 +129,10 @@ fn unlabeled_questions_count_for_precision_only() {
         question("魑魅魍魉", Some("returns")),
         question("什么时候发货", None),
     ];
-    let report = serde_json::to_value(evaluate(&Model::train(&shop(), None).unwrap(), &questions, None)).unwrap();
+    let model = Model::train(&shop(), None).unwrap();
+    let report = serde_json::to_value(evaluate(Ranker { model: &model, index: None }, &questions, None)).unwrap();
     assert_eq!((&report["questions"], &report["top1_percent"]), (&4.into(), &33.3.into()));
-    let row = serde_json::json!({"threshold": 0.3, "coverage_percent": 66.7, "precision_percent": 33.3});
+    let row = serde_json::json!({"threshold": 0.3, "coverage_percent": 66.7, "correct_percent": 33.3, "precision_percent": 33.3});
     assert_eq!(report["thresholds"][2], row);
     let confused = serde_json::json!([{"expected": "abroad", "got": "shipping cost", "count": 1, "example": "包邮吗"}]);
     assert_eq!(report["confused"], confused);
@@ -144,8 +145,8 @@ fn cross_validation_tests_each_phrasing_without_training_on_it() {
         class("hours", &["opening hours", "your opening hours today"]),
         class("single", &["gift cards"]),
     ];
-    let report = cross_validate(&classes, None).unwrap();
+    let report = cross_validate(&classes, &[], None).unwrap();
     // The duplicate and the single phrasing are not tested, and nothing resembles the Chinese one.
     assert_eq!((report.questions, report.top1_percent), (5, Some(80.0)));
-    assert_eq!(cross_validate(&classes[2..], None).unwrap().top1_percent, None);
+    assert_eq!(cross_validate(&classes[2..], &[], None).unwrap().top1_percent, None);
 }

@@ -6,14 +6,14 @@ use super::run;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Json, Path};
-use bots::KnowledgeBase;
+use bots::{KnowledgeBase, LastTurn};
 use chat::limits::TEXT_BYTES_MAX;
 use llm::{Call, Style, Task};
 use matcher::{DEFAULT_THRESHOLD, Ranking};
 use node_base::http::problem::Problem;
 use node_base::shedding::{self, Work};
 use node_services::app::App;
-use node_services::bots::llm_calls::Llm;
+use node_services::bots::llm_calls::{Llm, Purpose};
 use node_services::bots::{Bots, Site, turns, user_of};
 use node_services::http::extractors::Answer;
 use node_services::transcript;
@@ -78,7 +78,8 @@ pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Opti
         true => Default::default(),
         false => tokio::time::timeout(MODEL_WAIT, bots.model_of(site, None)).await.unwrap_or_default(),
     };
-    Some((base, bots.rank(&model, text, DEFAULT_THRESHOLD).await))
+    let ranking = bots.rank(&model, Some(base.clone()), text, DEFAULT_THRESHOLD).await;
+    Some((base, ranking))
 }
 
 pub async fn suggestions(
@@ -187,10 +188,15 @@ pub async fn assist(
     let (site, bots) = (bots.site(site), bots.into_inner());
     app.hub.spawn(async move {
         let work = async {
-            if let Task::Draft { sources, .. } = &mut task
+            if let Task::Draft { history, sources } = &mut task
                 && let Some((base, ranking)) = rank(&bots, &site, &question).await
             {
-                *sources = base.sources(&question, &ranking, None);
+                let before = history.iter().rev().filter(|turn| turn.from_visitor).nth(1);
+                let last = LastTurn {
+                    question: before.map(|turn| turn.text.clone()).unwrap_or_default(),
+                    entries: Vec::new(),
+                };
+                *sources = base.sources(&question, &ranking, &last, None);
             }
             let (user, send) = (user_of(session, true), |event: Value| drop(sender.try_send(event)));
             let on_text = |text: &str| {
@@ -198,7 +204,10 @@ pub async fn assist(
                     send(json!({ "text": text }))
                 }
             };
-            match bots.call_llm(&site, &llm, |endpoint| Call::assist(endpoint, &task, &user), on_text).await {
+            match bots
+                .call_llm(&site, &llm, Purpose::Assist, |endpoint| Call::assist(endpoint, &task, &user), on_text)
+                .await
+            {
                 Ok(reply) => send(json!({ "done": true, "sources": reply.sources })),
                 Err(error) => send(json!({ "error": error.to_string() })),
             }

@@ -6,7 +6,7 @@ use base64ct::{Base64, Encoding};
 use bots::{KnowledgeBase, TrainingSet};
 use chat::limits::BOT_MODEL_PIECE_BYTES_MAX;
 use encoder::Encoder;
-use matcher::{Embedder, Model, Ranking, Report, VectorCache};
+use matcher::{Embedder, Model, Ranker, Ranking, Report, VectorCache};
 use proto::model::resources::ItemKind;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -267,19 +267,26 @@ impl Bots {
 
     /// Ranks the entries for a question. The encoder runs on a background thread, and only if matching by words is not
     /// confident enough.
-    pub async fn rank(&self, state: &ModelState, text: &str, threshold: f32) -> Ranking {
-        let Some(model) = state.model.clone() else {
-            return Ranking { matches: Vec::new(), confidence: 0.0, used_encoder: false };
-        };
-        let by_words = model.rank(text, threshold, None);
-        let Some(encoder) = self.encoder_for(&model).filter(|_| by_words.confidence < threshold) else {
-            return by_words;
+    /// `base` adds titles and answers to the ranking. Pass `None` for a model file.
+    pub async fn rank(
+        &self,
+        state: &ModelState,
+        base: Option<Arc<KnowledgeBase>>,
+        text: &str,
+        threshold: f32,
+    ) -> Ranking {
+        let Some(model) = state.model.clone() else { return Ranking::default() };
+        let by_words = Ranker { model: &model, index: base.as_ref().map(|base| &base.index) }.rank(text, None);
+        let Some(encoder) = self.encoder_for(&model).filter(|_| by_words.needs_encoder(threshold)) else {
+            return by_words.ranking;
         };
         let Ok(_turn) = tokio::time::timeout(ENCODER_WAIT_MAX, self.encoder.turns.acquire()).await else {
-            return by_words;
+            return by_words.ranking;
         };
         let text = text.to_owned();
-        self.compute(move || model.rank(&text, threshold, Some(&*encoder))).await.unwrap_or(by_words)
+        let by_both =
+            move || Ranker { model: &model, index: base.as_ref().map(|base| &base.index) }.rank(&text, Some(&*encoder));
+        self.compute(by_both).await.unwrap_or(by_words).ranking
     }
 
     /// Cross-validates a bot's entries on the calling thread, which takes seconds.
@@ -288,10 +295,9 @@ impl Bots {
     pub fn evaluate(&self, site: &Site, base: &KnowledgeBase, bot: &str) -> Result<Report, matcher::Error> {
         let vectors = self.encoder.get().zip(self.model_dir(site));
         let vectors = vectors.map(|(encoder, dir)| VectorCache::open(&dir.join(VECTORS_FILE), encoder));
-        matcher::cross_validate(
-            &base.training_set(Some(bot)).classes,
-            vectors.as_ref().map(|vectors| vectors as &dyn Embedder),
-        )
+        let classes = base.training_set(Some(bot)).classes;
+        let answers: Vec<&str> = classes.iter().map(|class| base.entries[&class.name].answer.as_str()).collect();
+        matcher::cross_validate(&classes, &answers, vectors.as_ref().map(|vectors| vectors as &dyn Embedder))
     }
 }
 

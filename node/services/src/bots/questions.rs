@@ -1,19 +1,19 @@
 //! Answers one conversation's pending question on the leader: reads it, runs the pipeline, and proposes the result.
 //! Invariant: the pipeline and the LLM get only the messages of this conversation that the visitor can see.
 
-use super::llm_calls::{Llm, LlmError};
+use super::llm_calls::{Llm, LlmError, Purpose, answer_timeout};
 use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
 use crate::transcript::{Line, lines};
-use bots::{CONVERSATION_ID, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Services};
+use bots::{CONVERSATION_ID, KnowledgeBase, LastTurn, LlmOutcome, Message, Pipeline, Question, Services};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
 use llm::{Call, Format, Task, Turn};
 use matcher::Ranking;
 use node_base::telemetry::cpu_time;
 use proto::ids::{BotId, SessionId};
-use proto::log::command::{Command, Event, Party, Target};
+use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, BotRecord, HandoffReason, Step};
 use proto::peer::{ShardCall, ShardReply};
@@ -44,6 +44,8 @@ struct Run<'a> {
     question: Question,
     /// The messages of the conversation so far, with their seqs.
     history: Vec<(u64, Turn)>,
+    /// The entries of the bot's last answer.
+    last_entries: Vec<String>,
     /// `None` for a test in the admin pages.
     conversation: Option<(&'a Arc<Shard>, SessionId, &'a SessionView)>,
 }
@@ -60,6 +62,14 @@ pub fn turns(events: &[Event]) -> Vec<Turn> {
 
 fn turn(line: Line) -> Option<(u64, Turn)> {
     Some((line.seq, Turn { from_visitor: line.from == VISITOR, text: line.text.filter(|text| !text.is_empty())? }))
+}
+
+fn last_entries(events: &[Event]) -> Vec<String> {
+    let entries = events.iter().rev().find_map(|event| match &event.body {
+        EventBody::BotRecord { record, .. } if !record.entries.is_empty() => Some(record.entries.clone()),
+        _ => None,
+    });
+    entries.unwrap_or_default()
 }
 
 /// The session, and the newest events of its last conversation.
@@ -108,6 +118,7 @@ impl Bots {
                 llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
                 question: Question { messages, has_missed: state.has_missed },
                 history: lines.into_iter().filter_map(turn).collect(),
+                last_entries: last_entries(&events),
                 conversation: Some((shard, session, &view)),
             };
             let answer = match run.question.messages.is_empty() {
@@ -161,6 +172,7 @@ impl Bots {
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
             history: vec![(1, Turn { from_visitor: true, text })],
             question: Question { messages: vec![message], has_missed: false },
+            last_entries: Vec::new(),
             conversation: None,
         };
         (run.answer(base).await, run.rank(&run.question.messages[0].text).await)
@@ -184,7 +196,10 @@ impl Bots {
         // An agent reads a single question faster than its summary.
         history.iter().filter(|turn| turn.from_visitor).nth(1)?;
         let (task, user) = (Task::Summary { history, notes: Vec::new() }, user_of(session, true));
-        let reply = self.call_llm(&site, &llm, |endpoint| Call::assist(endpoint, &task, &user), |_| {}).await.ok()?;
+        let reply = self
+            .call_llm(&site, &llm, Purpose::Assist, |endpoint| Call::assist(endpoint, &task, &user), |_| {})
+            .await
+            .ok()?;
         // The visitor may have been erased in the meantime.
         read(shard, session).filter(|(now, _)| now.conversations == view.conversations && !now.is_encrypted)?;
         let (from, device, cid) = (Party::Bot(bot.id), bot.display_name().into(), format!("summary-{seq}").into());
@@ -258,8 +273,16 @@ impl Run<'_> {
 
 impl Services for Run<'_> {
     async fn rank(&self, text: &str) -> Ranking {
-        let ranking = std::pin::pin!(self.bots.rank(&self.model, text, self.bot.settings().threshold as f32));
+        let base = self.site.base().filter(|_| self.bot.stored.model_file.is_none());
+        let ranking = std::pin::pin!(self.bots.rank(&self.model, base, text, self.bot.settings().threshold as f32));
         cpu_time::measure_future((self.site.id, None), ranking).await
+    }
+
+    fn last_turn(&self) -> LastTurn {
+        let first_seq = self.question.messages.first().map_or(0, |message| message.seq);
+        let before = self.history.iter().rfind(|(seq, turn)| turn.from_visitor && *seq < first_seq);
+        let question = before.map(|(_, turn)| turn.text.clone()).unwrap_or_default();
+        LastTurn { question, entries: self.last_entries.clone() }
     }
 
     async fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> LlmOutcome {
@@ -280,9 +303,19 @@ impl Services for Run<'_> {
             user: user_of(self.conversation.map_or(SessionId(0), |(_, session, _)| session), false),
             conversation_id: ids.next().map(|(_, _, id)| id.clone()),
         };
+        // The call must fail before the question is due, or it is cancelled and its failure is not recorded.
+        let timeout = answer_timeout(settings.answer_s);
+        let due_ms = self.conversation.and_then(|(_, _, view)| view.bot.as_ref()).map(|state| state.due_ms);
+        let left = due_ms.map_or(timeout, |due_ms| Duration::from_millis(due_ms.saturating_sub(now_ms())));
+        let purpose = Purpose::Answer(left.saturating_sub(2 * DEBOUNCE_DELAY).clamp(timeout / 2, timeout));
         let typing = Typing::default();
-        let call =
-            self.bots.call_llm(self.site, llm, |endpoint| Call::answer(endpoint, &question), |text| typing.add(text));
+        let call = self.bots.call_llm(
+            self.site,
+            llm,
+            purpose,
+            |endpoint| Call::answer(endpoint, &question),
+            |text| typing.add(text),
+        );
         let result = match self.conversation {
             Some((shard, session, _)) => {
                 let after_silence = async {

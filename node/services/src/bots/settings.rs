@@ -9,11 +9,14 @@ use proto::ids::{BotId, TeamId};
 use proto::model::bot::{BotCandidate, BotDesk, BotParameters};
 use proto::model::desk::Condition;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The conditions of all of a site's bots go into the log with each conversation's first message.
 const CONDITIONS_BYTES_MAX: usize = 2 << 10;
+/// The format version from which LLM connectors have extra request fields and a last error.
+pub const LLM_EXTRA_SINCE: u16 = 5;
 const PATTERNS_MAX: usize = 16;
 const INSTRUCTIONS_BYTES_MAX: usize = 4 << 10;
 
@@ -219,11 +222,17 @@ pub struct LlmSettings {
     pub daily_tokens: u64,
     /// Lets agents use this LLM to draft, rewrite, summarize and translate.
     pub assist: bool,
+    /// Fields that are added to each request, such as `reasoning_effort` or Dify's `inputs`. Null removes a field.
+    /// Up to 4 KiB. It is replaced as a whole, and omitted from responses if empty.
+    // Released nodes cannot read settings with this field.
+    #[serde(skip_serializing_if = "Map::is_empty")]
+    #[schema(value_type = Object)]
+    pub extra: Map<String, Value>,
 }
 
 impl Default for LlmSettings {
     fn default() -> LlmSettings {
-        let (url, model) = (String::new(), String::new());
-        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false }
+        let (url, model, extra) = (String::new(), String::new(), Map::new());
+        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false, extra }
     }
 }

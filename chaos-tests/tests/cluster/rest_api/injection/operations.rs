@@ -355,7 +355,8 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         ],
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
         "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],
-        "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1" })],
+        "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1",
+            "extra": { "reasoning_effort": "low" } })],
         "conversations_answer" => vec![json!({ "question_seq": 1, "text": "hello", "choices": ["yes"], "team": "t9" })],
         "conversations_assist" => vec![
             json!({ "task": "rewrite", "text": "hello", "style": "shorter" }),

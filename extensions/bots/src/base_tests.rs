@@ -1,0 +1,27 @@
+//! Tests which entries an LLM gets.
+
+use crate::{KnowledgeBase, LastTurn};
+use matcher::Ranking;
+use proto::model::resources::Item;
+use serde_json::json;
+
+fn sources(fillers: usize, question: &str, last: &LastTurn) -> Vec<String> {
+    let item = |name: &str, answer: &str| Item { name: name.into(), text: json!({ "answer": answer }).to_string() };
+    let fillers = (0..fillers).map(|number| item(&format!("Filler {number}"), &"lorem ipsum ".repeat(10)));
+    let known = [item("Payment", "We take Klarna."), item("Returns", "A month."), item("Tents", "They resist rain.")];
+    let base = KnowledgeBase::new(1, fillers.chain(known).collect());
+    base.sources(question, &Ranking::default(), last, None).into_iter().map(|source| source.name).collect()
+}
+
+#[test]
+fn base_that_fits_the_budget_is_sent_whole() {
+    let names = sources(100, "Klarna?", &LastTurn::default());
+    assert_eq!((names.len(), names[0].as_str()), (103, "Payment"));
+}
+
+#[test]
+fn large_base_sends_the_closest_entries_and_those_of_the_last_turn() {
+    assert_eq!(sources(400, "Klarna?", &LastTurn::default()), ["Payment"]);
+    let last = LastTurn { question: "Is the tent good?".into(), entries: vec!["Returns".into(), "Deleted".into()] };
+    assert_eq!(sources(400, "how many days?", &last), ["Returns", "Tents"]);
+}
