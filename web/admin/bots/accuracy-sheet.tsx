@@ -10,6 +10,7 @@ import { type AdminTranslator, useWords } from '../words.ts'
 import { botPath, formatConfidence, percentOf, titleOf } from './bot.ts'
 import { EntryLink } from './entry-link.tsx'
 import type { Bot, Evaluation } from './types.ts'
+import { VisitorFeedback } from './visitor-feedback.tsx'
 
 /** Evaluates a bot on its own entries, and lets the admin choose a confidence threshold. */
 export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void }) {
@@ -38,6 +39,7 @@ export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void 
       )}
       {evaluation && evaluation.questions > 0 && (
         <>
+          <p class="hint">{t('accuracy.caveat')}</p>
           <div class="accuracy-figures">
             <p>
               <b class="numeric">{percent(evaluation.top1_percent, t)}</b> {t('accuracy.top1')}
@@ -46,6 +48,11 @@ export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void 
               <b class="numeric">{percent(evaluation.top3_percent, t)}</b> {t('accuracy.top3')}
             </p>
           </div>
+        </>
+      )}
+      <VisitorFeedback bot={bot} />
+      {evaluation && evaluation.questions > 0 && (
+        <>
           <Thresholds bot={bot} rows={evaluation.thresholds} />
           {evaluation.confused.length > 0 && <ConfusedEntries pairs={evaluation.confused} />}
         </>

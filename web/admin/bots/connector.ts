@@ -19,6 +19,8 @@ export const connectorDraftOf = (connector: Connector | null) => ({
   /** Empty for no limit. */
   dailyTokens: String(connector?.daily_tokens || ''),
   assist: connector?.assist ?? false,
+  /** A JSON object, or empty. */
+  extra: connector?.extra ? JSON.stringify(connector.extra, null, 2) : '',
   /** Empty to keep the saved key, which the API never returns. */
   key: '',
   removesKey: false,
@@ -26,7 +28,18 @@ export const connectorDraftOf = (connector: Connector | null) => ({
 
 export type ConnectorDraft = ReturnType<typeof connectorDraftOf>
 
-export function connectorBody({ on, format, url, model, dailyTokens, assist, key, removesKey }: ConnectorDraft) {
+/** Returns null if the text is neither empty nor a JSON object. */
+export function parseExtra(text: string): object | null {
+  try {
+    const value: unknown = JSON.parse(text.trim() || '{}')
+    return typeof value === 'object' && !Array.isArray(value) ? value : null
+  } catch {
+    return null
+  }
+}
+
+export function connectorBody(draft: ConnectorDraft) {
+  const { on, format, url, model, dailyTokens, assist, extra, key, removesKey } = draft
   return {
     kind: 'llm',
     on,
@@ -35,6 +48,7 @@ export function connectorBody({ on, format, url, model, dailyTokens, assist, key
     model: format === 'dify' ? '' : model.trim(),
     daily_tokens: Number(dailyTokens),
     assist,
+    extra: parseExtra(extra),
     ...((key.trim() || removesKey) && { key: key.trim() }),
   }
 }

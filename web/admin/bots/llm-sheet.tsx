@@ -4,13 +4,26 @@ import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { isTaken } from './bot.ts'
-import { type ConnectorDraft, connectorBody, connectorDraftOf, connectorPath, FORMATS } from './connector.ts'
+import {
+  type ConnectorDraft,
+  connectorBody,
+  connectorDraftOf,
+  connectorPath,
+  FORMATS,
+  parseExtra,
+} from './connector.ts'
 import type { Connector } from './types.ts'
 
 const EXAMPLE_URLS = {
   openai: 'https://api.openai.com/v1',
   dify: 'https://api.dify.ai/v1',
   coze: 'https://api.coze.cn',
+}
+
+const EXAMPLE_EXTRAS = {
+  openai: '{"reasoning_effort": "low"}',
+  dify: '{"inputs": {"shop": "main"}}',
+  coze: '{"custom_variables": {"shop": "main"}}',
 }
 
 export function LlmSheet({
@@ -95,6 +108,16 @@ export function LlmSheet({
         min={0}
         value={draft.dailyTokens}
         onText={dailyTokens => change({ dailyTokens })}
+      />
+      <TextField
+        label={t('llm.extra')}
+        hint={t('llm.extra_hint')}
+        error={parseExtra(draft.extra) ? undefined : t('llm.extra_invalid')}
+        isMultiline
+        spellcheck={false}
+        placeholder={EXAMPLE_EXTRAS[draft.format]}
+        value={draft.extra}
+        onText={extra => change({ extra })}
       />
       <Switch
         label={t('llm.assist')}

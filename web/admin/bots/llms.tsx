@@ -51,6 +51,7 @@ function LlmRow({ llm }: { llm: Connector }) {
     setResult(await slowRequest(site, 'POST', `${connectorPath(llm.name)}/test`))
   }
   const { tokens_today: n, daily_tokens: budget } = llm
+  const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' })
   const users = [
     ...(bots ?? []).filter(bot => bot.llm === llm.name).map(titleOf),
     ...(llm.assist ? [t('llm.assist')] : []),
@@ -68,6 +69,11 @@ function LlmRow({ llm }: { llm: Connector }) {
           {users.length > 0
             ? t('llm.used_by', { names: new Intl.ListFormat(t.locale).format(users) })
             : t('llm.unused')}
+        </p>
+      )}
+      {llm.last_error && (
+        <p class="hint error">
+          {t('llm.last_error', { time: time.format(llm.last_error.at_ms), error: llm.last_error.detail })}
         </p>
       )}
       <p class="button-row">

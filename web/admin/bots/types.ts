@@ -26,6 +26,7 @@ export type ImportResult = SiteResponse<'ImportResult'>
 export type ReviewGroup = SiteResponse<'ReviewGroup'>
 export type Reviews = SiteResponse<'ReviewQueue'>
 
-export type Connector = SiteResponse<'ConnectorView'>
-export type Connectors = SiteResponse<'ConnectorList'>
+/** `extra` is omitted if it is empty. */
+export type Connector = Override<SiteResponse<'ConnectorView'>, { extra?: Record<string, unknown> }>
+export type Connectors = Override<SiteResponse<'ConnectorList'>, { connectors: readonly Connector[] }>
 export type ConnectionTest = SiteResponse<'ConnectorTest'>

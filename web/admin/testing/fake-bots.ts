@@ -46,12 +46,13 @@ export const evaluation: Evaluation = {
   questions: 412,
   top1_percent: 84.2,
   top3_percent: 95.6,
+  sent_or_suggested_percent: 93.1,
   thresholds: [
-    { threshold: 0.1, coverage_percent: 81, precision_percent: 91.3 },
-    { threshold: 0.2, coverage_percent: 70.4, precision_percent: 94.8 },
-    { threshold: 0.3, coverage_percent: 58.7, precision_percent: 97.1 },
-    { threshold: 0.5, coverage_percent: 31.1, precision_percent: 99.2 },
-    { threshold: 0.9, coverage_percent: 0, precision_percent: null },
+    { threshold: 0.1, coverage_percent: 81, precision_percent: 91.3, correct_percent: 74 },
+    { threshold: 0.2, coverage_percent: 70.4, precision_percent: 94.8, correct_percent: 66.7 },
+    { threshold: 0.3, coverage_percent: 58.7, precision_percent: 97.1, correct_percent: 57 },
+    { threshold: 0.5, coverage_percent: 31.1, precision_percent: 99.2, correct_percent: 30.9 },
+    { threshold: 0.9, coverage_percent: 0, precision_percent: null, correct_percent: 0 },
   ],
   confused: [
     { expected: 'Returns', got: 'Refund status', count: 6, example: 'Can I get my money back?' },
@@ -90,13 +91,31 @@ export function testResult(text: string): TestResult {
 export const botReport: BotReport = {
   partial: false,
   bots: [
-    { id: 'b-repairs', name: 'repairs', conversations: 61, answers: 74, resolved: 15, handed_off: 42 },
-    { id: 'b-shop', name: 'shop', conversations: 702, answers: 1130, resolved: 468, handed_off: 211 },
-    { id: 'b-old', name: null, conversations: 9, answers: 11, resolved: 4, handed_off: 5 },
+    {
+      id: 'b-repairs',
+      name: 'repairs',
+      conversations: 61,
+      answers: 74,
+      resolved: 15,
+      confirmed: 6,
+      not_helped: 9,
+      handed_off: 42,
+    },
+    {
+      id: 'b-shop',
+      name: 'shop',
+      conversations: 702,
+      answers: 1130,
+      resolved: 468,
+      confirmed: 240,
+      not_helped: 57,
+      handed_off: 211,
+    },
+    { id: 'b-old', name: null, conversations: 9, answers: 11, resolved: 4, confirmed: 0, not_helped: 0, handed_off: 5 },
   ],
 }
 
-const llm = { kind: 'llm', on: true, assist: false, has_key: true } as const
+const llm = { kind: 'llm', on: true, assist: false, has_key: true, last_error: null } as const
 
 export const connectors: readonly Connector[] = [
   {
@@ -112,6 +131,7 @@ export const connectors: readonly Connector[] = [
   {
     ...llm,
     name: 'trial',
+    last_error: { at_ms: 1_790_000_000_000, detail: 'the account has no credit or quota left' },
     format: 'dify',
     url: 'https://dify.example/v1',
     model: '',

@@ -168,16 +168,19 @@ export interface components {
         readonly BotEvaluation: {
             readonly confused: readonly components["schemas"]["BotConfusion"][];
             readonly questions: number;
+            readonly sent_or_suggested_percent?: number | null;
             readonly thresholds: readonly components["schemas"]["BotThresholdRow"][];
             readonly top1_percent?: number | null;
             readonly top3_percent?: number | null;
         };
         readonly BotFigures: {
             readonly answers: number;
+            readonly confirmed: number;
             readonly conversations: number;
             readonly handed_off: number;
             readonly id: string;
             readonly name?: string | null;
+            readonly not_helped: number;
             readonly resolved: number;
         };
         readonly BotHours: "always" | "open" | "closed";
@@ -226,6 +229,7 @@ export interface components {
             readonly text: string;
         };
         readonly BotThresholdRow: {
+            readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
             readonly precision_percent?: number | null;
             readonly threshold: number;
@@ -384,6 +388,7 @@ export interface components {
         readonly ConnectorBody: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
+            readonly extra?: Record<string, never>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -402,6 +407,7 @@ export interface components {
         readonly ConnectorView: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
+            readonly extra?: Record<string, never>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -409,6 +415,7 @@ export interface components {
         } & {
             readonly has_key: boolean;
             readonly kind: string;
+            readonly last_error?: null | components["schemas"]["LlmLastError"];
             readonly name: string;
             readonly tokens_today: number;
         };
@@ -877,9 +884,14 @@ export interface components {
             readonly password: string;
         };
         readonly LlmFormat: "openai" | "dify" | "coze";
+        readonly LlmLastError: {
+            readonly at_ms: number;
+            readonly detail: string;
+        };
         readonly LlmSettings: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
+            readonly extra?: Record<string, never>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;

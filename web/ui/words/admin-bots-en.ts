@@ -110,8 +110,15 @@ export const adminBotsEn = {
   'accuracy.title': 'Accuracy of {name}',
   'accuracy.running': 'Testing the bot. This can take a minute for a large knowledge base.',
   'accuracy.failed': "Couldn't check the accuracy.",
-  'accuracy.description':
-    'We tested the bot with {n} of your phrasings, hiding each from its training first. Real visitors also ask about other things, so expect more mistakes.',
+  'accuracy.description': 'We tested the bot with {n} of your phrasings, hiding each from its training first.',
+  'accuracy.caveat':
+    'This measures how well the bot tells your entries apart, not how it does with visitors. They use other words and ask about other things, so expect more mistakes.',
+  'accuracy.visitors': 'Visitors in the last 30 days',
+  'accuracy.visitors_hint': 'Conversations: {n}. Visitors can confirm an answer only if the bot asks for feedback.',
+  'accuracy.no_visitors': 'This bot had no conversations in this period.',
+  'accuracy.confirmed': 'Visitors who said that an answer helped',
+  'accuracy.not_helped': 'Answers marked as not helpful',
+  'accuracy.handed_off': 'Visitors handed off to an agent',
   'accuracy.not_enough_data': 'Not enough phrasings to test',
   'accuracy.not_enough_data_hint': 'Add at least two phrasings to your entries, then check again.',
   'accuracy.top1': 'Right entry ranked first',
@@ -275,9 +282,14 @@ export const adminBotsEn = {
   'llm.tokens_of': '{n} of {budget} tokens used today',
   'llm.used_by': 'Used by {names}',
   'llm.unused': 'Not in use yet. To use it, edit a bot and select it under LLM.',
+  'llm.extra': 'Extra request fields',
+  'llm.extra_hint':
+    'Optional. A JSON object that is added to each request, for example to reduce reasoning. Do not enter secrets here.',
+  'llm.extra_invalid': 'Enter a JSON object, or leave this blank.',
+  'llm.last_error': 'Last error ({time}): {error}',
   'llm.test': 'Test connection',
   'llm.testing': 'Waiting for the LLM',
-  'llm.test_passed': 'Connected in {n} ms',
+  'llm.test_passed': 'Answered a sample question in {n} ms',
   'llm.test_failed': 'The connection test failed. Check the settings and try again.',
   'llm.connect_first':
     'This is optional. To let an LLM write answers when no entry fits, first connect one on the LLMs tab.',
