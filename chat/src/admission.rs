@@ -81,6 +81,7 @@ impl<'a> Message<'a> {
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } => None,
+            Command::Ticket { .. } | Command::SetSiteSla { .. } => None,
             #[cfg(feature = "next")]
             Command::Tally { .. } => None,
         }

@@ -8,6 +8,7 @@ use crate::attachments::Attachments;
 use crate::delivery::email::Emails;
 use crate::delivery::feed::Feed;
 use crate::delivery::outbox::Outbox;
+use crate::desk::numbers::Numbers;
 use crate::desk::queue::Queue;
 use crate::desk::{Desk, Requests};
 use crate::directory::store::Directory;
@@ -51,6 +52,7 @@ pub struct Shard {
     /// Waiting conversations by lane and ticket.
     pub(crate) queue: Queue,
     pub(crate) directory: Directory,
+    pub(crate) numbers: Numbers,
     /// The timers of the shard.
     pub(crate) timers: TimerQueue,
     /// The index that serves the inbox lists.
@@ -160,6 +162,7 @@ impl Shard {
             requests: Table::new(),
             queue: Table::new(),
             directory: Directory::new(),
+            numbers: Table::new(),
             timers: TimerQueue::new(),
             inbox_index: Index::load(version >= index::VERSION),
             contact_index: Index::load(version >= index::CONTACTS_SINCE),
@@ -269,7 +272,11 @@ impl Shard {
             Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer)?,
             Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n)?,
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
-            Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| *schedule)),
+            Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| (*schedule).into())),
+            Command::SetSiteSla { site, sla } => self.set_sla(site, Some(*sla)),
+            Command::Ticket { session, site, by, open, change } => {
+                self.mark(rows, session, (site, by), open, change)?
+            }
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,

@@ -46,6 +46,7 @@ use node_sockets::reads::customers::{self, CustomerRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest};
+use node_sockets::reads::tickets::{self, TicketsRequest};
 use node_sockets::site::desk::{self, DeskRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
 use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
@@ -128,6 +129,7 @@ handlers! {
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
     CountsRequest => |request| read(node, move |node| inbox::local_counts(node, &request)).await,
     LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
+    TicketsRequest => |request| read(node, move |node| tickets::local(node, &request)).await,
     ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,

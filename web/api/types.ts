@@ -58,7 +58,7 @@ export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'
 /** A page of the inbox. Its rows have the same type as those that the socket sends. */
 export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[] }>
 export type CountsView = Override<
-  Omit<SiteResponse<'InboxCounts'>, 'online_visitors'>,
+  Omit<SiteResponse<'InboxCounts'>, 'online_visitors' | 'channels'> & Partial<SiteResponse<'InboxCounts', 'channels'>>,
   { agents: readonly SiteResponse<'AgentCount', 'agent' | 'open'>[] }
 > & { online_visitors?: SiteResponse<'OnlineCount'> }
 export type HitView = Omit<SiteResponse<'HitView'>, 'visitor' | 'labels'>

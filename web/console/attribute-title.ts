@@ -10,6 +10,8 @@ const BUILT_IN = new Map<string, ConsoleKey>([
   ['date', 'visitor.date'],
   ['amount', 'visitor.amount'],
   ['subject', 'visitor.subject'],
+  ['$priority', 'ticket.priority'],
+  ['$status', 'ticket.status'],
   ['page', 'visitor.page_url'],
 ])
 

@@ -1,6 +1,7 @@
 // The commands that an agent can run with a keyboard shortcut or from the command palette.
-import { check, checks, clock, moon, pen, robot, undo as undoIcon, warn } from '../ui/action-icons.ts'
+import { check, checks, clock, mail, moon, pen, robot, undo as undoIcon, warn } from '../ui/action-icons.ts'
 import {
+  bolt,
   eye,
   filter,
   globe,
@@ -11,6 +12,7 @@ import {
   pass,
   person,
   search,
+  shield,
   star,
   tag,
   theme,
@@ -19,6 +21,7 @@ import type { ConsoleKey } from '../ui/console-words.ts'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { assistIcon } from './conversation/assist-menu.tsx'
 import { ASSIST_TASKS, type AssistTask } from './conversation/assist-tasks.ts'
+import { marksOf } from './desk/tickets.ts'
 import type { ViewId } from './desk/views.ts'
 import { isSupervisor } from './permissions.ts'
 import type { Advance, BulkDialog, Screen } from './screen.ts'
@@ -72,6 +75,47 @@ export const BULK_COMMANDS = [
   bulkCommand('bulk.assign', 'bulk.assign_short', pass, 't', 'bulkAssign'),
   bulkCommand('bulk.label', 'action.label', tag, 'l', 'bulkLabel'),
   bulkCommand('bulk.snooze', 'action.snooze', moon, 's', 'bulkSnooze'),
+]
+
+/** Null if the open session has never had a conversation. */
+function activeMarks({ desk, state: { activeSession } }: Screen) {
+  const view = activeSession ? desk.conversation(activeSession).state.view : null
+  return view && (view.conversation !== null || view.last_agent !== null || marksOf(view).spam) ? marksOf(view) : null
+}
+
+/** These are also in the conversation's menu. */
+export const TICKET_COMMANDS: readonly Command[] = [
+  ...(['urgent', 'high', 'normal'] as const).map(
+    (priority): Command => ({
+      name: `ticket.set_${priority}`,
+      icon: bolt,
+      group: 'conversation',
+      can: s => s.can('note') && (activeMarks(s)?.priority ?? priority) !== priority,
+      run: s => s.mark({ priority }),
+    }),
+  ),
+  { name: 'ticket.wait', icon: clock, group: 'conversation', can: s => s.can('snooze'), run: s => s.waitForCustomer() },
+  {
+    name: 'ticket.mark_unread',
+    icon: mail,
+    group: 'conversation',
+    can: s => s.can('write'),
+    run: s => s.mark({ unread: true }),
+  },
+  {
+    name: 'ticket.mark_spam',
+    icon: shield,
+    group: 'conversation',
+    can: s => s.can('resolve'),
+    run: s => s.markAsSpam(),
+  },
+  {
+    name: 'ticket.not_spam',
+    icon: shield,
+    group: 'conversation',
+    can: s => s.can('note') && activeMarks(s)?.spam === true,
+    run: s => s.mark({ spam: false }),
+  },
 ]
 
 export const COMMANDS: readonly Command[] = [
@@ -179,6 +223,7 @@ export const COMMANDS: readonly Command[] = [
     can: s => s.can('reopen'),
     run: s => void s.reopen(),
   },
+  ...TICKET_COMMANDS,
   ...ASSIST_TASKS.map(assistCommand),
   {
     name: 'shortcuts.visitor_details',

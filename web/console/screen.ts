@@ -1,6 +1,6 @@
 // The console's UI state and the agent's actions, including the choice of which conversation opens next.
 
-import type { SiteResponse } from '../api/schemas.ts'
+import type { SiteResponse, SiteSchema } from '../api/schemas.ts'
 import type { Offer } from '../protocol/agent-frames.ts'
 import { Observable } from '../protocol/observable.ts'
 import { type BulkAction, BulkRunner } from './bulk/runner.ts'
@@ -314,6 +314,25 @@ export class Screen extends Observable<ScreenState> {
   snooze(until: number): void {
     this.#actAndAdvance('snooze', 'snoozed', async (session, conversation) => {
       this.desk.conversation(session).sendAction({ snooze: { conversation, until } })
+    })
+  }
+
+  waitForCustomer(): void {
+    this.#actAndAdvance('snooze', 'snoozed', session => this.desk.mark(session, { waiting: true }))
+  }
+
+  markAsSpam(): void {
+    this.#actAndAdvance('resolve', 'resolved', session => this.desk.mark(session, { spam: true }))
+  }
+
+  /** A conversation that is marked as unread is also left, because showing it marks it as read. */
+  mark(mark: SiteSchema<'MarkBody'>): void {
+    const session = this.#state.activeSession
+    if (!session) return
+    this.select(mark.unread ? null : session)
+    this.desk.mark(session, mark).catch(() => {
+      this.select(session)
+      this.#set({ actionError: 'failed' })
     })
   }
 

@@ -54,6 +54,10 @@ impl Shard {
             Mail::Requeued { site, session, conversation, part, request } => {
                 self.desk_requeued(rows, site, session, (conversation, part), &request)?;
             }
+            Mail::Reroute { site, session, conversation, request } => {
+                self.reroute(rows, site, session, conversation, &request)?;
+            }
+            Mail::Discarded { site, session, conversation } => self.desk_discard(rows, site, session, conversation)?,
             Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
             Mail::Review { site, session, question_seq, closed_seq } => {
                 self.add_review(rows, site, session, (question_seq, closed_seq))?;

@@ -78,7 +78,9 @@ impl Shard {
         ctx.work.tally(Scope::of_team(site, need.team), Tally::Opened);
         ctx.work.report_route(session, conversation, routing, need.team);
         ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), routing);
-        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))
+        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;
+        drop(ctx);
+        self.issue_number(rows, site, session, conversation)
     }
 
     /// Returns a conversation to the queue. It keeps its ticket, and therefore its position.
@@ -104,7 +106,9 @@ impl Shard {
             None => (ctx.desk.change().allocate_ticket(), requested_need),
         };
         ctx.begin(session, RequestRow::new(conversation, part, need, ticket), routing);
-        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))
+        before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;
+        drop(ctx);
+        self.ensure_number(rows, site, session, conversation)
     }
 
     /// Transfers a conversation from its current agent to another one.

@@ -69,7 +69,7 @@ impl Desk {
         let could_take = |seat: &Seat| {
             let mut free = seat.clone();
             free.clear();
-            self.rank(&free, need).is_some()
+            self.can_take(&free, need)
         };
         could_take(&Seat::new()) || self.seats.values().any(could_take)
     }

@@ -13,6 +13,9 @@ use proto::log::command::Mail;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+/// Set in a lane's place in a scan if it follows the other lanes of its priority. No lane has a number this high.
+const LAST_BIT: u32 = 1 << 31;
+
 impl DeskContext<'_> {
     /// Fills the seat that this conversation has just freed, if any.
     pub(super) fn fill_freed_seat(&mut self, request: &RequestRow) -> Result<(), ApplyError> {
@@ -44,22 +47,27 @@ impl DeskContext<'_> {
 
     /// Like `serve_all`, but starts at the given lane.
     pub(super) fn serve_from(&mut self, from: (Reverse<u8>, u32)) -> Result<(), ApplyError> {
-        let mut lanes: Vec<(Reverse<u8>, u32)> =
-            self.desk.lanes.iter().map(|(number, lane)| (Reverse(lane.need.priority), *number)).collect();
+        let version = self.work.version;
+        let places = self.desk.lanes.iter().map(|(number, lane)| {
+            let (priority, is_last) = lane.need.precedence(version);
+            (priority, if is_last { *number | LAST_BIT } else { *number })
+        });
+        let mut lanes: Vec<(Reverse<u8>, u32)> = places.collect();
         lanes.retain(|lane| *lane >= from);
         lanes.sort_unstable();
         let mut budget = ASSIGN_PER_COMMAND_MAX;
         for place in lanes {
+            let number = place.1 & !LAST_BIT;
             // A lane that no agent can serve also uses budget, because scanning all idle agents takes just as long.
-            while let Some(lane) = self.desk.lanes.get(&place.1) {
+            while let Some(lane) = self.desk.lanes.get(&number) {
                 if budget == 0 {
                     self.schedule_scan(place);
                     return Ok(());
                 }
                 budget -= 1;
                 let Some(agent) = self.desk.choose(&lane.need, None, None) else { break };
-                let (ticket, queued) = self.head(place.1)?;
-                self.assign_queued((place.1, ticket, queued), agent)?;
+                let (ticket, queued) = self.head(number)?;
+                self.assign_queued((number, ticket, queued), agent)?;
             }
         }
         Ok(())
@@ -103,12 +111,16 @@ impl DeskContext<'_> {
     /// Returns the agent's next conversation, which is the best of all lane heads. `heads` caches what earlier calls in
     /// this command found.
     fn next_for(&mut self, agent: AgentId, heads: &mut LaneHeads) -> Result<Option<(u32, u64, QueuedRow)>, ApplyError> {
+        let version = self.work.version;
         let is_accepting = |seat: &&Seat| seat.is_accepting() && self.desk.closed.is_none();
         let Some(seat) = self.desk.seats.get(&agent).filter(is_accepting) else { return Ok(None) };
         if heads.is_unread {
             heads.is_unread = false;
-            let ranks =
-                self.desk.lanes.iter().filter_map(|(number, lane)| Some((self.desk.rank(seat, &lane.need)?, *number)));
+            let ranks = self
+                .desk
+                .lanes
+                .iter()
+                .filter_map(|(number, lane)| Some((self.desk.rank(seat, &lane.need, version)?, *number)));
             heads.unseen = ranks.collect();
         }
         loop {
@@ -124,7 +136,7 @@ impl DeskContext<'_> {
             // Conversations that the agent got in the meantime may have filled a channel.
             let Some(seat) = self.desk.seats.get(&agent) else { return Ok(None) };
             let Some(candidate) =
-                self.desk.lanes.get(&lane).filter(|candidate| self.desk.rank(seat, &candidate.need).is_some())
+                self.desk.lanes.get(&lane).filter(|candidate| self.desk.can_take(seat, &candidate.need))
             else {
                 continue;
             };

@@ -9,6 +9,8 @@ mod assignment;
 mod dry_run;
 /// Assigns queued conversations to agents with spare capacity.
 mod matching;
+/// Numbers a site's conversations.
+pub(crate) mod numbers;
 /// Offers conversations, and waits until an agent accepts.
 mod offers;
 pub(crate) mod queue;
@@ -16,6 +18,8 @@ pub(crate) mod queue;
 mod queue_position;
 /// Chooses the agent for a conversation, and the conversation for an agent.
 mod ranking;
+/// Applies a conversation's new priority, and removes spam.
+mod reroute;
 /// Loads and saves a desk's rows.
 mod rows;
 
@@ -245,7 +249,7 @@ impl crate::Shard {
             for lane in desk.lanes.values() {
                 assert_eq!(lane.buckets.total(), lane.waiting.queued);
                 assert_ne!(lane.waiting.queued, 0, "an empty lane must be removed");
-                let could_take = seat.is_accepting() && desk.rank(seat, &lane.need).is_some();
+                let could_take = seat.is_accepting() && desk.can_take(seat, &lane.need);
                 assert!(
                     !could_take || desk.scan_pending || desk.closed.is_some(),
                     "{agent} has spare capacity, but a conversation is queued for {:?}",

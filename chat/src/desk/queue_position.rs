@@ -2,6 +2,7 @@
 //! Invariant: most positions are computed without reading rows, because they are requested constantly, even for a queue
 //! of 100,000 conversations.
 
+use super::ranking::Precedence;
 use super::{Desk, Lane};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
@@ -180,9 +181,9 @@ impl Shard {
 
     /// Counts the conversations of the same team that will be served before this one, unless more urgent ones arrive.
     fn before(&self, rows: &dyn Rows, site: SiteId, desk: &Desk, request: &RequestRow) -> Result<u64, ApplyError> {
-        let mut before = 0;
+        let (mut before, version) = (0, self.work.version);
         for (number, lane) in desk.in_team(request.need.team) {
-            before += match lane.need.priority.cmp(&request.need.priority) {
+            before += match request.need.precedence(version).cmp(&lane.need.precedence(version)) {
                 Ordering::Less => 0,
                 Ordering::Equal => {
                     lane.buckets.before(request.ticket, self.within(rows, (site, *number), lane, request.ticket)?)
@@ -214,14 +215,14 @@ impl Shard {
         Ok(Some(first.range(..ticket).count() as u64))
     }
 
-    /// The first conversations in a site's queue, by priority and then by age, and the length of the whole queue.
+    /// The first conversations in a site's queue, by precedence and then by age, and the length of the whole queue.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn waiting(&self, rows: &dyn Rows, site: SiteId, limit: usize) -> Result<(Vec<Waiting>, u64), ApplyError> {
         self.read_desk(rows, site, |desk| {
-            let mut first: BTreeMap<(Reverse<u8>, u64), (TeamId, QueuedRow)> = BTreeMap::new();
+            let mut first: BTreeMap<(Precedence, u64), (TeamId, QueuedRow)> = BTreeMap::new();
             for (number, lane) in &desk.lanes {
-                let key = |ticket| (Reverse(lane.need.priority), ticket);
+                let key = |ticket| (lane.need.precedence(self.work.version), ticket);
                 // If the list is full, skip a lane whose oldest ticket sorts after its end.
                 if first.len() >= limit && first.keys().next_back().is_none_or(|last| *last < key(lane.waiting.front)) {
                     continue;
@@ -233,7 +234,7 @@ impl Shard {
                     first.pop_last();
                 }
             }
-            let waiting = first.into_iter().map(|((Reverse(priority), _), (team, queued))| {
+            let waiting = first.into_iter().map(|(((Reverse(priority), _), _), (team, queued))| {
                 let QueuedRow { session, conversation, since_ms, .. } = queued;
                 Waiting { session, conversation, team, priority, since_ms }
             });

@@ -8,10 +8,20 @@ use crate::outcome::Rejection;
 use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest, SeatState};
+use proto::model::ticket::TICKETS_SINCE;
 use std::cmp::Reverse;
 
-/// The order in which an agent takes from lanes: their own teams first, then by priority. Tickets break ties.
-pub(super) type Rank = (bool, Reverse<u8>);
+/// The order in which an agent takes from lanes: their own teams first, then by precedence. Tickets break ties.
+pub(super) type Rank = (bool, Precedence);
+
+/// The order of lanes: by priority, and at equal priority emails last, because their senders are not waiting live.
+pub(super) type Precedence = (Reverse<u8>, bool);
+
+impl RequirementsRow {
+    pub(super) fn precedence(&self, version: u16) -> Precedence {
+        (Reverse(self.priority), self.channel == Channel::EMAIL && version >= TICKETS_SINCE)
+    }
+}
 
 impl Desk {
     /// Computes a conversation's requirements from its `RoutingRequest` and the site's routes. The shard's `version`
@@ -105,11 +115,17 @@ impl Desk {
 
     /// Returns this seat's rank for conversations with `need`, or `None` if the seat cannot take them. The caller
     /// checks whether the agent is online.
-    pub(super) fn rank(&self, seat: &Seat, need: &RequirementsRow) -> Option<Rank> {
+    pub(super) fn rank(&self, seat: &Seat, need: &RequirementsRow, version: u16) -> Option<Rank> {
+        self.can_take(seat, need).then(|| (!self.is_own(seat, need), need.precedence(version)))
+    }
+
+    pub(super) fn can_take(&self, seat: &Seat, need: &RequirementsRow) -> bool {
+        (self.is_own(seat, need) || self.helps(seat)) && seat.fits(need, self.accept_ms(need) > 0)
+    }
+
+    fn is_own(&self, seat: &Seat, need: &RequirementsRow) -> bool {
         let team = self.serving_team(need);
-        let own = team == ALL_AGENTS || seat.rules.teams.binary_search(&team).is_ok();
-        let can_take = (own || self.helps(seat)) && seat.fits(need, self.accept_ms(need) > 0);
-        can_take.then_some((!own, Reverse(need.priority)))
+        team == ALL_AGENTS || seat.rules.teams.binary_search(&team).is_ok()
     }
 }
 

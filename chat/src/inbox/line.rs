@@ -81,7 +81,7 @@ fn line(
         },
         at_ms: row.last_ms,
         waits_since_ms: (row.waiting_since_ms > 0).then_some(row.waiting_since_ms),
-        unread: last.unread,
+        unread: last.unread.max(u64::from(needs_agent && session.is_marked_unread())),
         score: session.rating.map(|rating| rating.score),
         comment: last.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),

@@ -18,7 +18,7 @@ use crate::text::{folded_with_whole_numbers, is_same};
 use open_rows::OpenRows;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
-use proto::model::sla::SlaSchedule;
+use proto::model::sla::SiteSla;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 
@@ -72,12 +72,13 @@ pub struct InboxPage {
     pub open: u64,
 }
 
-/// The number of conversations with this state, agent and team. Closed ones are not counted.
+/// The number of conversations with this state, agent, team and channel. Closed ones are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InboxCount {
     pub standing: Standing,
     pub agent: Option<AgentId>,
     pub team: Option<TeamId>,
+    pub channel: Channel,
     pub count: u64,
 }
 
@@ -139,7 +140,7 @@ pub struct InboxReader {
     stored_open: OpenRows,
     conversations: UnflushedEntries,
     contacts: UnflushedEntries,
-    sla: Option<SlaSchedule>,
+    sla: Option<SiteSla>,
     /// The counters that are newer in memory than in rows. Empty without an SLA.
     stats: BTreeMap<SessionId, StatsRow>,
 }
@@ -221,15 +222,15 @@ impl InboxReader {
         Ok(InboxPage { positions, next, open })
     }
 
-    /// Counts a site's open conversations by state, agent and team.
+    /// Counts a site's open conversations by state, agent, team and channel.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn counts(&self, rows: &dyn Rows) -> Result<Vec<InboxCount>, ApplyError> {
         let mut counts = BTreeMap::new();
         self.for_each_open(rows, &mut |_, row| {
-            let InboxRow { standing, agent, team, .. } = *row;
-            let zero = InboxCount { standing, agent, team, count: 0 };
-            counts.entry((standing as u8, agent, team)).or_insert(zero).count += 1;
+            let InboxRow { standing, agent, team, channel, .. } = *row;
+            let zero = InboxCount { standing, agent, team, channel, count: 0 };
+            counts.entry((standing as u8, agent, team, channel)).or_insert(zero).count += 1;
         })?;
         Ok(counts.into_values().collect())
     }

@@ -22,9 +22,9 @@ impl InboxReader {
         let may_be_late = |row: &InboxRow| match row.standing {
             Standing::Snoozed => true,
             _ if row.waiting_since_ms == 0 => false,
-            _ => [SlaTarget::FirstResponse, SlaTarget::NextResponse]
-                .into_iter()
-                .any(|target| schedule.clock(target, row.team, row.waiting_since_ms).as_ref().is_some_and(is_late)),
+            _ => [SlaTarget::FirstResponse, SlaTarget::NextResponse].into_iter().any(|target| {
+                schedule.clock(target, row.team, row.channel, row.waiting_since_ms).as_ref().is_some_and(is_late)
+            }),
         };
         let mut candidates = Vec::new();
         self.for_each_open(rows, &mut |id, row| {
@@ -38,7 +38,8 @@ impl InboxReader {
                 Some(stats) => *stats,
                 None => rows::read(rows, "talk", &keys::stats(id))?.unwrap_or_default(),
             };
-            found.extend(stats.sla_clock(schedule, row.team).filter(is_late).map(|clock| (id, row, clock)));
+            found
+                .extend(stats.sla_clock(schedule, row.team, row.channel).filter(is_late).map(|clock| (id, row, clock)));
         }
         Ok(found)
     }

@@ -14,6 +14,7 @@ use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{Mail, Party};
 use proto::model::desk::RoutingRequest;
 use proto::model::sla::SLA_SINCE;
+use proto::model::ticket::SPAM;
 use proto::peer::report::ConversationTimes;
 
 /// If a conversation's agent reopens it within this time, the close is undone.
@@ -266,6 +267,11 @@ impl Session {
     /// Counts the close of the open conversation. `assignee` is its agent.
     pub(crate) fn count_closed(&mut self, work: &mut Work, open: &OpenRow, assignee: Option<AgentId>) {
         let (now_ms, is_abandoned) = (work.clock_ms, assignee.is_none() && open.part == 0);
+        if self.has_status(SPAM) {
+            // Spam is neither resolved, abandoned nor late. Without its counters, reopening it is never an undo.
+            work.tally(self.scope(assignee), Tally::Closed);
+            return self.stats.reset(is_abandoned);
+        }
         self.count_closed_for_variants(work, assignee.is_some());
         for (scope, tally) in self.close_tallies(work, now_ms, assignee, is_abandoned) {
             work.tally(scope, tally);

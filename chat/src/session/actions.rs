@@ -226,7 +226,7 @@ impl Session {
         let is_text = |text: &str, bytes_max: usize| {
             !text.trim().is_empty() && text.len() <= bytes_max && !text.chars().any(char::is_control)
         };
-        let same_owner = self.attributes.iter().filter(|row| row.whose == whose);
+        let same_owner = self.attributes.iter().filter(|row| row.whose == whose && !row.is_mark());
         let is_known = same_owner.clone().any(|row| row.name == name);
         match () {
             () if !is_text(name, ATTRIBUTE_NAME_BYTES_MAX) => Some(Rejection::ActInvalid),

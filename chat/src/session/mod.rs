@@ -24,6 +24,7 @@ pub(crate) mod proactive;
 mod restored;
 pub(crate) mod snooze;
 mod stored;
+pub(crate) mod ticket;
 pub(crate) mod visitor_facts;
 
 pub(crate) use stored::{hold, hold_or_create};
@@ -50,6 +51,7 @@ use proto::log::command::{EventBody, Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::bot::HandoffReason;
 use proto::model::desk::RoutingRequest;
+use proto::model::ticket::UNREAD;
 use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
 
@@ -163,6 +165,7 @@ impl Session {
         let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
         request.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
         request.facts.sort();
+        request.priority = self.priority().in_queue();
         request
     }
 
@@ -282,6 +285,7 @@ impl Shard {
         session.count_closed(work, &open, assignee);
         session.open = None;
         session.outreach.close();
+        session.clear_mark(UNREAD);
         session.last_part = open.part;
         if assignee.is_some() {
             session.closed_ms = work.clock_ms;

@@ -11,6 +11,7 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::desk::RoutingRequest;
 use proto::model::notice::Notice;
+use proto::model::ticket::{STATUS, WAITING};
 
 /// A site ID that no real site has. It gives a session's wake-up timer a different row from a desk timer for the same
 /// time, even in the same shard.
@@ -41,6 +42,9 @@ impl Session {
     pub(crate) fn unsnooze(&mut self, id: SessionId, work: &Work, timers: &mut TimerQueue) -> Option<AgentId> {
         let snoozed = self.open.as_mut()?.snoozed.take()?;
         timers.remove(wake_at(snoozed.until_ms, id), work.tick);
+        if self.has_status(WAITING) {
+            self.clear_mark(STATUS);
+        }
         Some(snoozed.agent)
     }
 
@@ -61,6 +65,7 @@ impl Session {
         let part = self.last_part + 1;
         let is_undo = self.is_undo(work, agent);
         self.count_reopened(work, agent);
+        self.clear_mark(STATUS);
         self.requeue_snoozed(
             id,
             work,

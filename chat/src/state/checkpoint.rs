@@ -5,7 +5,7 @@
 use crate::apply::Shard;
 use crate::inbox::index;
 use crate::inbox::open_rows::OpenRows;
-use crate::reports::rollup;
+use crate::reports::{rollup, sla};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, HeaderRow, VersionRow};
 use proto::version::VERSION_FIRST;
@@ -43,6 +43,7 @@ impl Shard {
             out.push((keys::queued(site, lane, ticket), queued.as_ref().map(proto::codec::encode)));
         });
         self.directory.save(&mut out);
+        self.numbers.begin_checkpoint(|key, row| rows::save(&mut out, keys::number(key), row));
         self.timers.save(&mut out);
         self.webhooks.begin_checkpoint(|id, row| {
             out.push((keys::webhook(id), row.as_ref().map(proto::codec::encode)));
@@ -60,9 +61,7 @@ impl Shard {
             .begin_checkpoint(|id, row| out.push((keys::agent_time(id), row.as_ref().map(proto::codec::encode))));
         self.objects.begin_checkpoint(|key, row| out.push((keys::object(key), row.as_ref().map(proto::codec::encode))));
         self.emails.save(&mut out);
-        self.work
-            .slas
-            .begin_checkpoint(|site, row| out.push((keys::sla(site), row.as_ref().map(proto::codec::encode))));
+        self.work.slas.begin_checkpoint(|site, row| out.push((keys::sla(site), row.as_ref().map(sla::encode))));
         self.work.outbox.save(&mut out);
         self.work.feed.save(&mut out);
         let header = HeaderRow {
@@ -99,6 +98,7 @@ impl Shard {
         self.agents.end_checkpoint(written, |_| ());
         self.desks.end_checkpoint(written, |desk| desk.saved(written));
         self.requests.end_checkpoint(written, |_| ());
+        self.numbers.end_checkpoint(written, |_| ());
         self.queue.end_checkpoint(written, |_| ());
         self.directory.table.end_checkpoint(written, |_| ());
         self.timers.saved(written);
@@ -129,6 +129,7 @@ impl Shard {
         self.agents.droppable(&mut uses);
         self.desks.droppable(&mut uses);
         self.requests.droppable(&mut uses);
+        self.numbers.droppable(&mut uses);
         self.queue.droppable(&mut uses);
         self.webhooks.droppable(&mut uses);
         self.items.droppable(&mut uses);
@@ -169,6 +170,7 @@ impl Shard {
         self.agents.drop_unused(last_used, |_| ());
         self.desks.drop_unused(last_used, |_| ());
         self.requests.drop_unused(last_used, |_| ());
+        self.numbers.drop_unused(last_used, |_| ());
         self.webhooks.drop_unused(last_used, |_| ());
         self.items.drop_unused(last_used, |_| ());
         self.resource_usage.drop_unused(last_used, |_| ());
@@ -194,6 +196,7 @@ impl Shard {
         tables
             + desks
             + self.directory.table.dirty_bytes()
+            + self.numbers.dirty_bytes()
             + self.webhooks.dirty_bytes()
             + self.items.dirty_bytes()
             + self.resource_usage.dirty_bytes()
@@ -214,6 +217,7 @@ impl Shard {
         let tables = self.sessions.bytes() + self.agents.bytes() + self.desks.bytes();
         tables
             + self.requests.bytes()
+            + self.numbers.bytes()
             + self.queue.bytes()
             + self.timers.bytes()
             + self.directory.table.bytes()
@@ -236,6 +240,7 @@ impl Shard {
         let tables = self.sessions.recount() + self.agents.recount() + self.desks.recount();
         tables
             + self.requests.recount()
+            + self.numbers.recount()
             + self.queue.recount()
             + self.timers.recount()
             + self.directory.table.recount()

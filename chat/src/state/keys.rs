@@ -5,6 +5,7 @@
 use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
 use crate::delivery::email::EmailKey;
+use crate::desk::numbers::NumberKey;
 use crate::reports::rollup::RollupKey;
 use crate::state::kinds::Kind;
 use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
@@ -410,6 +411,15 @@ pub(crate) fn read_timer(key: &[u8]) -> Option<(u64, SiteId, SessionId)> {
 /// A conversation at the desk: `RequestRow`.
 pub(crate) fn request(site: SiteId, session: SessionId) -> Vec<u8> {
     key(Kind::Request, &[&site.0.to_be_bytes(), &session.0.to_be_bytes()])
+}
+
+/// A conversation's number: `NumberRow`.
+pub(crate) fn number((site, by): (SiteId, NumberKey)) -> Vec<u8> {
+    match by {
+        NumberKey::Last => key(Kind::Number, &[&site.0.to_be_bytes(), &[0]]),
+        NumberKey::Session(session) => key(Kind::Number, &[&site.0.to_be_bytes(), &[1], &session.0.to_be_bytes()]),
+        NumberKey::Number(number) => key(Kind::Number, &[&site.0.to_be_bytes(), &[2], &number.to_be_bytes()]),
+    }
 }
 
 /// A pending mail for shard `to`: `Mail`.

@@ -49,6 +49,8 @@ crate::row_kinds! {
     Request = b'W': erase Never, expire Automatic, export No, restore Rebuilt;
     /// Links and hashes. Those of an erased session are deleted, except for the pins of its emails.
     Directory = b'r': erase Never, expire Inactivity, export No, restore Adjusted;
+    /// Holds only IDs. A restore skips numbers, because some may have been issued after the backup.
+    Number = b'#': erase Never, expire Never, export No, restore Adjusted;
 
     /// See [`item_lifecycle`].
     Item = b'I': erase Site, expire Never, export No, restore Copied;

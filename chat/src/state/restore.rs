@@ -9,7 +9,7 @@
 
 use crate::agent;
 use crate::attachments::ATTACHMENT_SITE;
-use crate::desk::Desk;
+use crate::desk::{Desk, numbers};
 use crate::directory::restore::LiveSessions;
 use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
@@ -26,6 +26,7 @@ use crate::state::rows::{
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
 use proto::model::desk::{About, RoutingRequest};
+use proto::model::ticket::TICKETS_SINCE;
 use proto::version::VERSION_FIRST;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,6 +71,8 @@ struct OpenConversation {
     since_ms: u64,
     part: u64,
     about: About,
+    /// The priority that agents set.
+    priority: u8,
 }
 
 /// The summary for the operator.
@@ -138,6 +141,7 @@ impl Reconciliation {
                 agent: open.agent,
                 since_ms: 0,
                 part: open.part,
+                priority: row.priority().in_queue(),
                 about: row.about,
             };
             match active.agent {
@@ -272,6 +276,7 @@ impl Reconciliation {
             let routing_request = || RoutingRequest::of(&active.about, None);
             let (ticket, since_ms, need) = known
                 .unwrap_or_else(|| (u64::MAX, active.since_ms, desk.need(&routing_request(), active.session, version)));
+            let need = RequirementsRow { priority: need.priority.max(active.priority), ..need };
             let Some(agent) = active.agent else {
                 queue.push((ticket, since_ms, active.session, (active.number, active.part), need));
                 continue;
@@ -302,6 +307,10 @@ impl Reconciliation {
         let mut changes = Changes::new();
         desk.save(site, &mut changes);
         out.extend(changes);
+        if version >= TICKETS_SINCE {
+            let open = self.conversations.get(&site).into_iter().flatten();
+            out.extend(numbers::restored(rows, site, open.map(|active| (active.session, active.number)))?);
+        }
         Ok(())
     }
 
@@ -380,6 +389,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Routed { .. } => {}
         // Every session reports its identifiers again, and the directory answers with its block.
         Mail::Identifiers { .. } | Mail::Block { .. } => {}
+        // The session has the priority, and spam is closed.
+        Mail::Reroute { .. } | Mail::Discarded { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

@@ -38,6 +38,7 @@ pub(crate) enum Note {
     Merge = 40,
     Archive = 34,
     Email = 145,
+    Number = 205,
     Sla = 210,
     Departure = 211,
     Channel = 212,
@@ -209,6 +210,8 @@ impl Journal {
             | Mail::Prompted { .. }
             | Mail::Review { .. }
             | Mail::Routed { .. }
+            | Mail::Reroute { .. }
+            | Mail::Discarded { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::CheckMerge { .. }
@@ -240,6 +243,8 @@ impl Journal {
             }
             Mail::Review { .. }
             | Mail::Routed { .. }
+            | Mail::Reroute { .. }
+            | Mail::Discarded { .. }
             | Mail::Encrypted { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }

@@ -200,6 +200,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
     versions
         .chain(bot_lines())
         .chain(super::reports_sla::golden_lines())
+        .chain(super::tickets::golden_lines())
         .chain(super::channels::golden_lines())
         .chain(super::experiments::golden_lines())
         .chain([("encrypted session", proto::codec::encode(&EncryptedSessionRow { session: session_row() }))])

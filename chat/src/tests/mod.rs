@@ -42,6 +42,7 @@ mod resources;
 mod routing;
 mod sessions;
 mod steps;
+mod tickets;
 mod transfers;
 mod webhooks;
 pub(crate) mod world;

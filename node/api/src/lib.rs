@@ -82,11 +82,12 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect
 
 /// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
 /// regular expression match, so these come first, in this order. No other route may match them.
-const FREQUENT_PATHS: [&str; 6] = [
+const FREQUENT_PATHS: [&str; 7] = [
     "/v1/inbox",
     "/v1/inbox/counts",
     "/v1/me/seat",
     "/v1/desk",
+    "/v1/tickets",
     "/v1/conversations/{session}/events",
     "/v1/conversations/{session}",
 ];

@@ -19,7 +19,8 @@ use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
 use crate::model::identity::{IDENTITY_SINCE, SignedIdentity};
 use crate::model::notice::{NOTICES_SINCE, Notice};
 use crate::model::resources::ItemKind;
-use crate::model::sla::SlaSchedule;
+use crate::model::sla::{SiteSla, SlaSchedule};
+use crate::model::ticket::{TICKETS_SINCE, TicketChange};
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
 use crate::version::VERSION_FIRST;
@@ -260,6 +261,11 @@ pub enum Command {
     /// Has these sessions of the shard mail their identifiers. `next`: the session after which the scan continues, or
     /// `None` if it is complete. Idempotent. Version 5.
     ReportIdentifiers { sessions: Vec<SessionId>, next: Option<SessionId> },
+    /// Marks the session's open or last conversation. Refused unless `open` is the number of the open conversation, or
+    /// `None` while there is none. Idempotent. Version 5.
+    Ticket { session: SessionId, site: SiteId, by: Party, open: Option<u64>, change: TicketChange },
+    /// Like `SetSla`, with targets per channel. Version 5.
+    SetSiteSla { site: SiteId, sla: Box<SiteSla> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -278,6 +284,7 @@ impl Command {
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
             Command::Customer { change, .. } if **change == CustomerChange::Tombstone => DIRECTORY_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
+            Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }
@@ -331,6 +338,7 @@ impl Command {
             | Command::BotAnswer { session, .. }
             | Command::Handoff { session, .. }
             | Command::VisitorLeft { session, .. }
+            | Command::Ticket { session, .. }
             | Command::NoteWithFiles { session, .. }
             | Command::Customer { session, .. }
             | Command::Channel { session, .. }
@@ -364,7 +372,7 @@ impl Command {
             Command::OutboxAcked { .. } | Command::SetShardVersion { .. } | Command::Tick | Command::Webhook { .. } => {
                 None
             }
-            Command::SetSla { .. } | Command::ReportIdentifiers { .. } => None,
+            Command::SetSla { .. } | Command::ReportIdentifiers { .. } | Command::SetSiteSla { .. } => None,
             Command::Email { change } => change.session().map(Target::Session),
             #[cfg(feature = "next")]
             Command::Tally { session } => Some(Target::Session(*session)),

@@ -72,6 +72,10 @@ pub enum Mail {
     Identifiers { site: SiteId, session: SessionId, identifiers: Box<Identifiers> },
     /// Desk to session: its customer is blocked until `until_ms`, or no longer. Since version 5.
     Block { session: SessionId, until_ms: Option<u64> },
+    /// Session to desk: the conversation's priority has changed. If it is queued, it keeps its age. Since version 5.
+    Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
+    /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.
+    Discarded { site: SiteId, session: SessionId, conversation: u64 },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -130,6 +134,8 @@ impl Mail {
             | Mail::Prompted { site, .. }
             | Mail::Identifiers { site, .. }
             | Mail::Review { site, .. }
+            | Mail::Reroute { site, .. }
+            | Mail::Discarded { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }

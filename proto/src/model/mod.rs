@@ -21,4 +21,5 @@ pub mod resources;
 pub mod restore_record;
 pub mod sign_in;
 pub mod sla;
+pub mod ticket;
 pub mod webhook;

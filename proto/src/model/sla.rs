@@ -3,6 +3,7 @@
 
 use crate::client::{SlaClock, SlaTarget};
 use crate::ids::TeamId;
+use crate::model::desk::Channel;
 use bincode::{Decode, Encode};
 
 /// The version that introduced SLAs, reports by channel, and the mark for visitors who left.
@@ -28,17 +29,51 @@ pub struct SlaSchedule {
     pub open: Option<Vec<(u64, u64)>>,
 }
 
+/// A site's schedule with its targets per channel. Version 5.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SiteSla {
+    pub schedule: SlaSchedule,
+    /// Targets that replace those of the team and the site.
+    pub channels: Vec<(Channel, SlaTargets)>,
+}
+
+impl From<SlaSchedule> for SiteSla {
+    fn from(schedule: SlaSchedule) -> SiteSla {
+        SiteSla { schedule, channels: Vec::new() }
+    }
+}
+
+impl SiteSla {
+    /// Like [`SlaSchedule::clock`], but the channel's target comes first.
+    pub fn clock(&self, target: SlaTarget, team: Option<TeamId>, channel: Channel, asked_ms: u64) -> Option<SlaClock> {
+        let targets = self.channels.iter().find(|(known, _)| *known == channel);
+        match targets.and_then(|(_, targets)| targets.seconds(target)) {
+            Some(seconds) => self.schedule.clock_after(target, seconds, asked_ms),
+            None => self.schedule.clock(target, team, asked_ms),
+        }
+    }
+}
+
+impl SlaTargets {
+    fn seconds(&self, target: SlaTarget) -> Option<u32> {
+        match target {
+            SlaTarget::FirstResponse => self.first_response_s,
+            SlaTarget::NextResponse => self.next_response_s,
+        }
+    }
+}
+
 impl SlaSchedule {
     /// The deadlines for a message that was sent at `asked_ms`.
     /// `None` if no target applies, or if the business hours end before it is due.
     pub fn clock(&self, target: SlaTarget, team: Option<TeamId>, asked_ms: u64) -> Option<SlaClock> {
-        let seconds = |targets: &SlaTargets| match target {
-            SlaTarget::FirstResponse => targets.first_response_s,
-            SlaTarget::NextResponse => targets.next_response_s,
-        };
         let team_seconds =
-            self.teams.iter().find(|(id, _)| Some(*id) == team).and_then(|(_, targets)| seconds(targets));
-        let target_ms = u64::from(team_seconds.or_else(|| seconds(&self.targets))?) * 1_000;
+            self.teams.iter().find(|(id, _)| Some(*id) == team).and_then(|(_, targets)| targets.seconds(target));
+        self.clock_after(target, team_seconds.or_else(|| self.targets.seconds(target))?, asked_ms)
+    }
+
+    fn clock_after(&self, target: SlaTarget, seconds: u32, asked_ms: u64) -> Option<SlaClock> {
+        let target_ms = u64::from(seconds) * 1_000;
         let warn_ms = self.add(asked_ms, target_ms * u64::from(self.warning_percent) / 100)?;
         Some(SlaClock { target, warn_ms, due_ms: self.add(asked_ms, target_ms)? })
     }

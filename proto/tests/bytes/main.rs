@@ -31,5 +31,6 @@ mod report;
 mod resources;
 mod round_trips;
 mod search;
+mod tickets;
 mod visitors;
 mod webhooks;

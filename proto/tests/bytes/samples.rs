@@ -98,6 +98,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::expiry::command_samples());
     commands.push(crate::archive::confirm_used_sample());
     commands.extend(super::directory::command_samples());
+    commands.extend(super::tickets::command_samples());
     commands
 }
 
@@ -237,6 +238,8 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         super::end_to_end::mail_sample(),
         ("erased", Mail::Erased { site, session, is_urgent: true }),
         ("merge erased", visitors::merge_erased()),
+        super::tickets::reroute(),
+        super::tickets::discarded(),
         ("scan merges", Mail::ScanMerges { after: session }),
         ("check merge", visitors::check_merge()),
         super::directory::identifiers_mail(),

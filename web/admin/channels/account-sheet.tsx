@@ -7,6 +7,7 @@ import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { CredentialField } from './credential-field.tsx'
+import { EmailCapacity } from './email-capacity.tsx'
 import { LeftOut } from './left-out.tsx'
 import {
   ACCOUNTS_PATH,
@@ -84,6 +85,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
       {saved && <Failures account={saved} />}
       {saved && <LeftOut account={saved} />}
       <Steps draft={draft} change={change} saved={saved} isChanged={isChanged} />
+      {saved?.platform === 'email' && <EmailCapacity />}
       <Options draft={draft} change={change} hasProxy={list?.has_proxy ?? false} />
     </Sheet>
   )

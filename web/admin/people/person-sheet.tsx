@@ -4,6 +4,7 @@ import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { ChannelLimits } from './channel-limits.tsx'
 import { canSetEmail, saveEmail } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
@@ -27,6 +28,7 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
     role: person.role,
     capacity: String(seat.capacity),
     teams: seat.teams,
+    channels: seat.channels,
     skills: seat.skills.join(', '),
   }
   const [draft, setDraft] = useState(initial)
@@ -48,9 +50,9 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       await site.write('PUT', `${path}/profile`, { name: draft.displayName.trim() || null })
     // Saving an unchanged address makes password resets work again.
     if (hasChanged('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
-    if (hasChanged('capacity', 'teams', 'skills')) {
-      const { teams, capacity, skills } = draft
-      const next = { ...seat, teams, capacity: Number(capacity), skills: parseList(skills) }
+    if (hasChanged('capacity', 'teams', 'skills', 'channels')) {
+      const { teams, capacity, skills, channels } = draft
+      const next = { ...seat, teams, channels, capacity: Number(capacity), skills: parseList(skills) }
       await site.write('PUT', `seats/${person.agent}`, seatBody(next), { changes: ['desk'] })
     }
     // The role is saved last, because users who lower their own role may lose permission for the other requests.
@@ -69,7 +71,7 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       title={nameOf(person)}
       onClose={onClose}
       save={save}
-      isChanged={hasChanged('displayName', 'email', 'role', 'capacity', 'teams', 'skills')}
+      isChanged={hasChanged('displayName', 'email', 'role', 'capacity', 'teams', 'skills', 'channels')}
     >
       <TextField
         label={t('profile.display_name')}
@@ -95,6 +97,13 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
         isPeer={!isMe && person.role === site.me?.role}
         change={part => setDraft({ ...draft, ...part })}
       />
+      {draft.role !== 'viewer' && (
+        <ChannelLimits
+          limits={draft.channels}
+          isOpen={seat.channels.length > 0}
+          onChange={channels => setDraft({ ...draft, channels })}
+        />
+      )}
     </Sheet>
   )
 }

@@ -1,4 +1,5 @@
 import type { SiteResponse } from '../../api/schemas.ts'
+import { CHANNELS } from '../../ui/channels.ts'
 import { Collapsible, Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
@@ -9,13 +10,17 @@ import { useWords } from '../words.ts'
 import { DurationField } from './duration-field.tsx'
 import './sla.css'
 
-type SlaSettings = SiteResponse<'SlaSettings'>
+type ChannelTargets = SiteResponse<'ChannelSla'>
+type SlaSettings = Omit<SiteResponse<'SlaSettings'>, 'channels'> & { channels?: readonly ChannelTargets[] }
 type TeamTargets = SlaSettings['teams'][number]
 
 const PATH = 'sla'
 const TARGETS = ['first_response', 'next_response'] as const
 
-/** The site's response time targets, and those of its teams. */
+type Targets = Omit<TeamTargets, 'team'>
+const hasTarget = (targets: Targets) => TARGETS.some(target => targets[`${target}_seconds`] !== null)
+
+/** The site's response time targets, and those of its teams and channels. */
 export function Sla() {
   const t = useWords()
   const resource = useResource<SlaSettings>(PATH)
@@ -40,8 +45,18 @@ function Settings({ saved }: { saved: SlaSettings }) {
     value.teams.find(each => each.team === team) ?? { team, first_response_seconds: null, next_response_seconds: null }
   const changeTeam = (next: TeamTargets) => {
     const others = value.teams.filter(({ team }) => team !== next.team)
-    const hasTarget = TARGETS.some(target => next[`${target}_seconds`] !== null)
-    change({ teams: hasTarget ? [...others, next] : others })
+    change({ teams: hasTarget(next) ? [...others, next] : others })
+  }
+  const channels = value.channels ?? []
+  const channelTargets = (channel: ChannelTargets['channel']): ChannelTargets =>
+    channels.find(each => each.channel === channel) ?? {
+      channel,
+      first_response_seconds: null,
+      next_response_seconds: null,
+    }
+  const changeChannel = (next: ChannelTargets) => {
+    const others = channels.filter(({ channel }) => channel !== next.channel)
+    change({ channels: hasTarget(next) ? [...others, next] : others })
   }
   return (
     <SaveForm draft={draft}>
@@ -76,23 +91,54 @@ function Settings({ saved }: { saved: SlaSettings }) {
       {teams.length > 0 && (
         <Collapsible title={t('sla_targets.teams')} isOpen={saved.teams.length > 0}>
           {teams.map(({ team, name }) => (
-            <fieldset key={team} class="team-targets">
-              <legend dir="auto">{name}</legend>
-              <div class="two-columns">
-                {TARGETS.map(target => (
-                  <DurationField
-                    key={target}
-                    label={t(`sla_targets.${target}`)}
-                    placeholder={t('sla_targets.site_target')}
-                    seconds={targetsOf(team)[`${target}_seconds`]}
-                    onChange={seconds => changeTeam({ ...targetsOf(team), [`${target}_seconds`]: seconds })}
-                  />
-                ))}
-              </div>
-            </fieldset>
+            <TargetFields
+              key={team}
+              name={name}
+              placeholder={t('sla_targets.site_target')}
+              targets={targetsOf(team)}
+              onChange={changeTeam}
+            />
           ))}
         </Collapsible>
       )}
+      <Collapsible title={t('sla_targets.channels')} isOpen={Boolean(saved.channels?.length)}>
+        {CHANNELS.map(channel => (
+          <TargetFields
+            key={channel}
+            name={t(`channel.${channel}`)}
+            placeholder={t('sla_targets.inherited')}
+            targets={channelTargets(channel)}
+            onChange={changeChannel}
+          />
+        ))}
+      </Collapsible>
     </SaveForm>
+  )
+}
+
+interface TargetFieldsProps<Value> {
+  name: string
+  placeholder: string
+  targets: Value
+  onChange: (targets: Value) => void
+}
+
+function TargetFields<Value extends Targets>({ name, placeholder, targets, onChange }: TargetFieldsProps<Value>) {
+  const t = useWords()
+  return (
+    <fieldset class="team-targets">
+      <legend dir="auto">{name}</legend>
+      <div class="two-columns">
+        {TARGETS.map(target => (
+          <DurationField
+            key={target}
+            label={t(`sla_targets.${target}`)}
+            placeholder={placeholder}
+            seconds={targets[`${target}_seconds`]}
+            onChange={seconds => onChange({ ...targets, [`${target}_seconds`]: seconds })}
+          />
+        ))}
+      </div>
+    </fieldset>
   )
 }

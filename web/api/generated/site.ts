@@ -307,6 +307,11 @@ export interface components {
             readonly accounts: readonly components["schemas"]["ChannelAccount"][];
             readonly has_proxy: boolean;
         };
+        readonly ChannelCount: {
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly open: number;
+            readonly waiting: number;
+        };
         readonly ChannelError: {
             readonly at_ms: number;
             readonly detail: string;
@@ -343,6 +348,11 @@ export interface components {
             readonly at_ms: number;
             readonly count: number;
             readonly since_ms: number;
+        };
+        readonly ChannelSla: {
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly first_response_seconds?: number | null;
+            readonly next_response_seconds?: number | null;
         };
         readonly ChannelTest: {
             readonly error?: string | null;
@@ -775,6 +785,7 @@ export interface components {
         readonly InboxCounts: {
             readonly agents: readonly components["schemas"]["AgentCount"][];
             readonly bot: number;
+            readonly channels: readonly components["schemas"]["ChannelCount"][];
             readonly online_visitors?: components["schemas"]["OnlineCount"];
             readonly open: number;
             readonly partial: boolean;
@@ -984,6 +995,13 @@ export interface components {
             readonly missed_after_s: number;
             readonly on: boolean;
             readonly sender: string;
+        };
+        readonly MarkBody: {
+            readonly priority?: null | components["schemas"]["TicketPriority"];
+            readonly seen?: number | null;
+            readonly spam?: boolean | null;
+            readonly unread?: boolean | null;
+            readonly waiting?: boolean | null;
         };
         readonly Me: {
             readonly agent?: components["schemas"]["AgentView"] | null;
@@ -1601,6 +1619,7 @@ export interface components {
         };
         readonly SlaSettings: {
             readonly business_hours?: boolean;
+            readonly channels?: readonly components["schemas"]["ChannelSla"][];
             readonly first_response_seconds?: number | null;
             readonly next_response_seconds?: number | null;
             readonly teams?: readonly components["schemas"]["TeamSla"][];
@@ -1716,6 +1735,21 @@ export interface components {
         };
         readonly TicketBody: {
             readonly ticket: string;
+        };
+        readonly TicketPriority: "normal" | "high" | "urgent";
+        readonly Tickets: {
+            readonly partial: boolean;
+            readonly tickets: readonly components["schemas"]["TicketView"][];
+        };
+        readonly TicketView: {
+            readonly conversation: number;
+            readonly number?: number | null;
+            readonly priority: components["schemas"]["TicketPriority"];
+            readonly session: string;
+            readonly spam: boolean;
+            readonly subject?: string | null;
+            readonly unread: boolean;
+            readonly waiting: boolean;
         };
         readonly TimesView: {
             readonly count: number;

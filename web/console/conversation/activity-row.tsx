@@ -19,6 +19,7 @@ interface ActivityRowProps {
 }
 
 const TEXT_CHARS_MAX = 300
+const MARKS = ['high', 'urgent', 'waiting', 'spam'] as const
 
 /** Shows an event other than a message, such as an assignment, in one line. */
 export const ActivityRow = memo((props: ActivityRowProps) => {
@@ -73,9 +74,10 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
       })
     case 'attribute': {
       const fact = clean(attributeTitle(event.name ?? '', attributes, t))
+      const mark = event.name?.startsWith('$') ? MARKS.find(each => each === event.value) : undefined
       return event.value === undefined
         ? t('activity.attribute_cleared', { name, fact })
-        : t('activity.attribute_set', { name, fact, value: clean(event.value) })
+        : t('activity.attribute_set', { name, fact, value: mark ? t(`ticket.${mark}`) : clean(event.value) })
     }
     case 'rated':
       return t('activity.rated', { n: event.score ?? 0 })

@@ -5,6 +5,7 @@ import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { personName } from '../../ui/names.ts'
 import type { ConversationState } from '../desk/conversation.ts'
+import { marksOf } from '../desk/tickets.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
@@ -18,7 +19,10 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
     bot: () => t('conversation.with_bot', { name: view.bot ? botName(view.bot) : '' }),
     closed: () => t('conversation.resolved'),
     waiting: () => t('conversation.unassigned'),
-    snoozed: () => t('conversation.snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, t) }),
+    snoozed: () =>
+      marksOf(view).waiting
+        ? t('ticket.waiting')
+        : t('conversation.snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, t) }),
     open: () => t('conversation.assigned_to', { name: personName(people, view.agent) }),
   }[view.state]()
   return (

@@ -8,16 +8,18 @@ import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { ChannelBadge } from '../channel/badge.tsx'
+import { TICKET_COMMANDS } from '../commands.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
 import type { ConversationAction } from '../screen.ts'
+import { TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
 import { CannedDialog, EncryptionBanner, SlaTag, usePreload } from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
-import { rowFromConversation } from '../desk/inbox-row.ts'
+import { type InboxRow, rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
 import type { MessageTarget } from './use-found-message.ts'
 
@@ -62,6 +64,11 @@ export function ConversationPane({ session, target = null }: { session: string; 
     },
     [session],
   )
+  const isMarkedUnread = conversation.isMine && row?.marks?.unread
+  useEffect(() => {
+    // A conversation that is marked on another device stays marked until the agent opens it again.
+    if (isMarkedUnread) screen.desk.mark(session, { unread: false }).catch(() => {})
+  }, [session, conversation.isMine, state.view === null])
   usePollUnlessMine(conversation.isMine, () => conversation.refresh())
   const isHandledByOther = state.view?.state === 'bot' || (state.view?.state === 'open' && !conversation.isMine)
   useEffect(() => (isHandledByOther ? screen.desk.watch(session) : undefined), [session, isHandledByOther])
@@ -76,6 +83,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {name}
         </h2>
         {row && <ChannelBadge channel={row.channel} account={state.view?.link?.account} />}
+        {row && <TicketTags row={row} />}
         <TeamTag session={session} />
         <SlaTag state={state} />
         <span class="spacer" />
@@ -103,6 +111,21 @@ export function ConversationPane({ session, target = null }: { session: string; 
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
     </main>
+  )
+}
+
+function TicketTags({ row }: { row: InboxRow }) {
+  const { tickets } = useScreen().desk
+  useStore(tickets)
+  useEffect(() => {
+    tickets.setVisible('conversation', [row])
+    return () => tickets.setVisible('conversation', [])
+  }, [row.session, row.state, row.marks?.conversation])
+  return (
+    <>
+      <TicketNumber number={tickets.get(row.session)?.number} class="wide-only" />
+      <TicketTag marks={row.marks} />
+    </>
   )
 }
 
@@ -174,6 +197,11 @@ function ConversationActions({ state }: { state: ConversationState }) {
                 {t('action.label')}
               </MenuItem>
             )}
+            {TICKET_COMMANDS.filter(command => command.can?.(screen)).map(({ name, icon, run }) => (
+              <MenuItem key={name} icon={icon} onPick={() => run(screen)}>
+                {t(name)}
+              </MenuItem>
+            ))}
             <MenuItem icon={person} onPick={() => screen.toggleVisitor()}>
               {t('shortcuts.visitor_details')}
             </MenuItem>

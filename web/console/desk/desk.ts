@@ -3,7 +3,7 @@
 
 import { type Account, clearAccount, saveAccount } from '../../api/account.ts'
 import { fetchPeople } from '../../api/people.ts'
-import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
 import type {
   AttributeView,
@@ -35,6 +35,7 @@ import { MAX_AGE_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
 import { hasTargets, type SlaSettings } from './sla.ts'
 import { SuggestedReplies } from './suggested-replies.ts'
+import { Tickets } from './tickets.ts'
 
 const POLL_MS = 5000
 const RETRY_MS = 1000
@@ -104,6 +105,7 @@ export class Desk extends Observable<DeskState> {
   readonly replies: Replies
   readonly suggestedReplies: SuggestedReplies
   readonly assist: Assist
+  readonly tickets: Tickets
   readonly encryption: DeskEncryption
   readonly account: Account
   #options: DeskOptions
@@ -134,6 +136,7 @@ export class Desk extends Observable<DeskState> {
     this.api = new SiteApi(options.nodes, account.token, () => this.#end())
     this.replies = new Replies(this.api)
     this.suggestedReplies = new SuggestedReplies(this.api)
+    this.tickets = new Tickets(this.api, () => this.#state.people.length)
     this.assist = new Assist(this.api)
     this.encryption = new DeskEncryption(this.api, this.#store, account.agent)
     this.encryption.subscribe(() => {
@@ -210,6 +213,7 @@ export class Desk extends Observable<DeskState> {
     this.api.stop()
     clearTimeout(this.#refreshTimer)
     this.drafts.stop()
+    this.tickets.stop()
     for (const conversation of this.#conversations.values()) conversation.stop()
   }
 
@@ -479,10 +483,19 @@ export class Desk extends Observable<DeskState> {
     await this.#change(session, 'transfer', note ? { ...to, note: undefined } : to)
   }
 
+  /** Sets the priority or a mark once all messages are sent. */
+  async mark(session: string, mark: SiteSchema<'MarkBody'>): Promise<void> {
+    const conversation = this.conversation(session)
+    const seen = conversation.head ?? 0
+    await conversation.whenSent()
+    await this.#change(session, 'ticket', { ...mark, seen })
+  }
+
   /** Rejects with `ApiError` if this agent may not make the change. */
-  async #change(session: string, route: 'close' | 'transfer', body: object): Promise<void> {
+  async #change(session: string, route: 'close' | 'transfer' | 'ticket', body: object): Promise<void> {
+    const method = route === 'ticket' ? 'PUT' : 'POST'
     try {
-      await this.api.writeWithRetry<ConversationView>('POST', `conversations/${session}/${route}`, body)
+      await this.api.writeWithRetry<ConversationView>(method, `conversations/${session}/${route}`, body)
     } finally {
       await this.conversation(session).refresh()
       this.#updateMine(this.conversation(session))

@@ -3,6 +3,7 @@
 import type { ConversationView } from '../../api/types.ts'
 import type { LineView, SessionState } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
+import { type Marks, marksOf } from './tickets.ts'
 
 export interface InboxRow {
   session: string
@@ -35,6 +36,8 @@ export interface InboxRow {
   sla: NonNullable<LineView['sla']> | null
   /** The visitor closed the page while waiting in the queue. */
   hasLeft: boolean
+  /** Only the rows of loaded conversations have these. `Tickets` loads them for the others. */
+  marks?: Marks & { conversation: number | null }
 }
 
 /** A conversation that is reopened this soon keeps its waiting time, as on the server. */
@@ -78,7 +81,9 @@ export function rowFromConversation(
   const needsNoAgent = view.state === 'closed' || view.state === 'bot'
   // After a handoff, agents need the visitor's question rather than the bot's goodbye.
   const shown = !needsNoAgent && last?.from?.kind === 'system' ? (question ?? last) : last
+  const marks = { ...marksOf(view), conversation: view.conversation }
   return {
+    marks,
     session: view.session,
     visitor: view.visitor,
     name: nameOf(view),
@@ -97,7 +102,7 @@ export function rowFromConversation(
     lastQuestion: (question && edits.get(question.seq)) ?? question?.text ?? '',
     at: last?.ts ?? events.at(-1)?.ts ?? 0,
     waitingSince: needsNoAgent ? null : waitingSince,
-    unread: needsNoAgent ? 0 : unread,
+    unread: needsNoAgent ? 0 : Math.max(unread, Number(marks.unread)),
     score: view.rating?.score ?? null,
     comment: events.filter(({ kind }) => kind === 'rated').at(-1)?.comment ?? null,
     snoozedUntil: view.snoozed_until_ms,

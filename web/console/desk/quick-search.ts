@@ -4,6 +4,7 @@ import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import type { HitView } from '../../api/types.ts'
 import { searchMessages } from './search-messages.ts'
 import { searchPages } from './search-pages.ts'
+import type { Ticket } from './tickets.ts'
 
 const RESULTS_MAX = 6
 /** A message search can wait ten seconds for a shard's new leader, which is too long to show nothing. */
@@ -19,6 +20,8 @@ export interface QuickSearchResults {
   hits: readonly HitView[]
   /** Customers whose name, email address, phone number or attributes match. */
   customers: readonly Customer[]
+  /** The conversation whose number was typed, such as `#42`. */
+  ticket?: Ticket
 }
 
 export const NO_RESULTS: QuickSearchResults = { status: 'done', hits: [], customers: [] }
@@ -40,7 +43,8 @@ export async function quickSearch(
     isSlow = true
     reportProgress()
   }, SLOW_MS)
-  const [messageStatus, isPartial] = await Promise.all([
+  const number = /^[#＃](\d{1,15})$/.exec(text)?.[1]
+  const [messageStatus, ...partials] = await Promise.all([
     searchMessages(api, `limit=${RESULTS_MAX}&q=${query}`).then<QuickSearchStatus, QuickSearchStatus>(
       ({ hits, partial }) => {
         results.hits = hits
@@ -54,7 +58,14 @@ export async function quickSearch(
       reportProgress()
       return isPartial
     }),
+    number !== undefined &&
+      api.get<SiteResponse<'Tickets'>>(`tickets?number=${number}`).then(({ tickets: [ticket], partial }) => {
+        if (ticket) results.ticket = ticket
+        reportProgress()
+        return partial
+      }, isTemporary),
   ])
+  const isPartial = partials.includes(true)
   clearTimeout(timer)
   onResults({ ...results, status: messageStatus === 'done' && isPartial ? 'partial' : messageStatus })
 }

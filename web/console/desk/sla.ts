@@ -5,7 +5,9 @@ import type { InboxRow } from './inbox-row.ts'
 export type SlaSettings = SiteSchema<'SlaSettings'>
 
 export const hasTargets = (sla: SlaSettings) =>
-  [sla, ...(sla.teams ?? [])].some(each => each.first_response_seconds || each.next_response_seconds)
+  [sla, ...(sla.teams ?? []), ...(sla.channels ?? [])].some(
+    each => each.first_response_seconds || each.next_response_seconds,
+  )
 
 export type SlaStatus = 'on_track' | 'at_risk' | 'breached'
 

@@ -140,7 +140,11 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
       const agent = event.agent ?? idOf(event.by ?? event.from)
       // Reopening and a handoff already imply that the conversation is queued.
       const isImplied = activity === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
-      const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied
+      // Waiting for the customer is a status followed by a snooze, whose end has no meaning.
+      const previous = items.at(-1)
+      const isWait = activity === 'snoozed' && previous?.kind === 'activity' && previous.event.name === '$status'
+      const isHidden = isWait || (activity === 'attribute' && event.name === '$unread')
+      const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied || isHidden
       if (!isRedundant && !isIdentityAttribute(event))
         items.push(toActivityItem(event, activity, agent, activity === 'assigned' ? assignee : null))
       if (activity === 'assigned') assignee = agent

@@ -1,6 +1,7 @@
 // Pure functions that define the filters and the sort order of each view.
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { ListFilter } from '../../protocol/agent-frames.ts'
+import { isChannel } from '../../ui/channels.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { isAtRisk } from './sla.ts'
 
@@ -16,11 +17,12 @@ export type ViewId =
   | 'ratings'
   | 'visitors'
   | `team:${string}`
+  | `channel:${string}`
   | `saved:${string}`
   | `filter:${string}`
 
 export const isView = (text: string): text is ViewId =>
-  /^(mine|waiting|risk|bot|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
+  /^(mine|waiting|risk|bot|mentions|snoozed|all|ratings|visitors|(team|channel|saved|filter):.+)$/s.test(text)
 
 /** `wait` puts the longest wait for a reply first, and `last` puts the latest activity first. */
 export type Order = 'wait' | 'last'
@@ -41,6 +43,7 @@ export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | 
   if (view === 'ratings') return { rating_min: 1 }
   const [, kind, rest = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return { state: UNRESOLVED, team: rest }
+  if (kind === 'channel') return isChannel(rest) ? { state: UNRESOLVED, channel: rest } : null
   if (kind === 'saved') return saved.find(({ name }) => name === rest)?.filters ?? null
   if (kind !== 'filter') return null
   const pairs = Array.from(new URLSearchParams(rest), ([name, value]) => [

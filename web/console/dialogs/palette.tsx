@@ -32,7 +32,7 @@ export function CommandPalette() {
   const { people, site, me } = useDesk()
   const { saved } = useStore(screen.lists)
   const [query, setQuery] = useState('')
-  const { hits, customers: visitors, status, retry } = useQuickSearch(query)
+  const { hits, customers: visitors, ticket, status, retry } = useQuickSearch(query)
   const searchText = query.trim()
 
   const optionOf = (command: Command): Option => ({
@@ -110,11 +110,17 @@ export function CommandPalette() {
     hint: [email ?? phone, timeFormats(t.locale).ago(at_ms, t('now'))].filter(Boolean).join(' · '),
     pick: () => (conversations > 0 ? open(session) : screen.openPage('customers', session)),
   }))
+  const numbered: Option[] = (ticket ? [ticket] : []).map(({ session, number, subject }) => ({
+    key: `ticket ${session}`,
+    text: [`#${number}`, subject].filter(Boolean).join(' '),
+    icon: bubble,
+    pick: () => open(session),
+  }))
   const matching = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
     { title: t('palette.this_conversation'), options: [...commands, ...transfers] },
-    { title: t('palette.go_to'), options: matching([...can('go'), ...views], 12) },
+    { title: t('palette.go_to'), options: [...numbered, ...matching([...can('go'), ...views], 12)] },
     { title: t('inbox.customers'), options: customers },
     { title: t('palette.messages'), options: found },
     {

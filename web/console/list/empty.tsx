@@ -39,7 +39,9 @@ export function EmptyState() {
   }
   if (view === 'risk') return <Card title={t('empty.risk')} />
   const isKnown = view === 'waiting' || view === 'bot' || view === 'snoozed' || view === 'all' || view === 'visitors'
-  return <Card title={t(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.no_results')} />
+  return (
+    <Card title={t(isKnown ? `empty.${view}` : /^(team|channel):/.test(view) ? 'empty.all' : 'empty.no_results')} />
+  )
 }
 
 function Card({ title, children }: { title: string; children?: ComponentChildren }) {

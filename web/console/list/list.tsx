@@ -11,6 +11,7 @@ import { InstallHint } from '../install-hint.tsx'
 import { ListNotice } from '../outage/list-notice.tsx'
 import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
+import { channelName } from './chips.ts'
 import { FilterBar } from './filter-bar.tsx'
 import './list.css'
 import { Offer } from './offer.tsx'
@@ -118,6 +119,7 @@ export function titleOf(view: ViewId, t: ConsoleTranslator, teams: readonly { te
   const [, kind, name = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
   if (kind === 'filter') return t('inbox.filtered')
+  if (kind === 'channel') return channelName(name, t)
   if (kind === 'saved') return name
   return t(`inbox.${view as Exclude<ViewId, `${string}:${string}`>}`)
 }

@@ -10,8 +10,10 @@ import { personName, visitorName } from '../../ui/names.ts'
 import { ChannelBadge } from '../channel/badge.tsx'
 import type { ListEntry } from '../desk/lists.ts'
 import { slaStatus } from '../desk/sla.ts'
+import type { Ticket } from '../desk/tickets.ts'
 import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
+import { TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import type { DisplayedEntry } from './keep-order.ts'
 import { RowDetails } from './row-details.tsx'
@@ -25,6 +27,7 @@ const HIT_LEAD_CHARS_MAX = 12
 
 interface RowProps {
   entry: DisplayedEntry
+  ticket: Ticket | undefined
   isActive: boolean
   isResolved: boolean
   isOnline: boolean
@@ -47,6 +50,8 @@ export const Row = memo((props: RowProps) => {
   const { session, row, online, hit, isRemoved } = entry
   const hasDraft = useHasDraft(session) && !isActive
   const name = visitorName(row, session, t)
+  const marks = row?.marks ?? props.ticket
+  const awaitsCustomer = marks?.waiting && row?.state === 'snoozed'
   const since = row?.waitingSince ?? null
   const isWaiting = !isResolved && !isRemoved && !online
   const status = row && isWaiting ? slaStatus(row, now) : null
@@ -80,7 +85,11 @@ export const Row = memo((props: RowProps) => {
         class={`row-time ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
         title={sla ? t(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, t, now) }) : undefined}
       >
-        {sla ? formatSla(sla.due_ms, now, t) : timeOf(entry, since, isResolved, now, t)}
+        {sla
+          ? formatSla(sla.due_ms, now, t)
+          : awaitsCustomer
+            ? t('ticket.waiting')
+            : timeOf(entry, since, isResolved, now, t)}
       </span>
       <span class="row-preview truncate" dir="auto">
         {hit ? (
@@ -90,11 +99,13 @@ export const Row = memo((props: RowProps) => {
         ) : isRating ? (
           commentOf(entry, people, t)
         ) : (
-          previewText(entry, people, me.agent, t)
+          [!entry.mention && marks?.subject, previewText(entry, people, me.agent, t)].filter(Boolean).join(' · ')
         )}
       </span>
       <span class="row-badges">
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
+        <TicketNumber number={props.ticket?.number} />
+        <TicketTag marks={marks} />
         {row && <ChannelBadge channel={row.channel} />}
         {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
           <span class="tag">{t('inbox.visitor_left')}</span>

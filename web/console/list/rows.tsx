@@ -113,6 +113,14 @@ export function Rows({ title }: { title: string }) {
     rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online ? [row.entry.session] : [])),
   )
 
+  const { tickets } = screen.desk
+  useStore(tickets)
+  useEffect(() => {
+    const shown = rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online && row.entry.row) || [])
+    tickets.setVisible('list', shown)
+  })
+  useEffect(() => () => tickets.setVisible('list', []), [])
+
   const isEmpty = lists.entries.length === 0 && !undo
   return (
     <>
@@ -152,6 +160,7 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'entry' && (
                     <Row
                       entry={row.entry}
+                      ticket={tickets.get(row.entry.session)}
                       isActive={row.entry.session === activeSession}
                       isResolved={row.isResolved}
                       isOnline={Boolean(row.entry.online) || online.has(row.entry.session)}

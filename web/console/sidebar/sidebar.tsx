@@ -1,6 +1,8 @@
 import type { ComponentChildren } from 'preact'
+import { useRef } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
-import { clock, moon, robot, warn } from '../../ui/action-icons.ts'
+import { bubble, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
+import { CHANNELS } from '../../ui/channels.ts'
 import { eye, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -77,6 +79,7 @@ export function Sidebar() {
           {name}
         </NavItem>
       ))}
+      <ChannelItems />
       {saved.length > 0 && <h3>{t('inbox.saved')}</h3>}
       {saved.map(({ name }) => (
         <NavItem key={name} view={`saved:${name}`} icon={search} count={viewCounts.saved[name] ?? null}>
@@ -97,6 +100,36 @@ export function Sidebar() {
       </NavItem>
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
     </nav>
+  )
+}
+
+/** A list for each channel that has had conversations since the page loaded, unless there is only the website. */
+function ChannelItems() {
+  const t = useWords()
+  const { viewCounts } = useStore(useScreen().lists)
+  const seen = useRef(new Set<string>()).current
+  for (const { channel } of viewCounts.site?.channels ?? []) seen.add(channel)
+  const shown = CHANNELS.filter(channel => seen.has(channel))
+  if (shown.every(channel => channel === 'web')) return null
+  const countOf = (channel: string) =>
+    siteCount(viewCounts, ({ channels }) => {
+      const found = channels?.find(each => each.channel === channel)
+      return found && found.open + found.waiting
+    })
+  return (
+    <>
+      <h3>{t('inbox.channels')}</h3>
+      {shown.map(channel => (
+        <NavItem
+          key={channel}
+          view={`channel:${channel}`}
+          icon={channel === 'email' ? mail : bubble}
+          count={countOf(channel)}
+        >
+          {t(`channel.${channel}`)}
+        </NavItem>
+      ))}
+    </>
   )
 }
 

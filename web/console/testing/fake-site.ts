@@ -353,6 +353,7 @@ export class FakeSite {
           return { lines: stored.map(lineView), partial }
         },
       }),
+      tickets: () => ({ tickets: [], partial }),
       search: () => ({ hits: this.#search(query), next: null, partial }),
     }
     const response = routes[path]

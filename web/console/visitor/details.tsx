@@ -77,7 +77,7 @@ function rowsOf(
   const language = fact('language')
   const own = (['visitor', 'conversation'] as const).flatMap(whose =>
     Object.entries(view.attributes[whose])
-      .filter(([name]) => !BUILT_IN_FIELDS.has(name))
+      .filter(([name]) => !BUILT_IN_FIELDS.has(name) && !name.startsWith('$'))
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
         const shown =

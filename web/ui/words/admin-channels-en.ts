@@ -6,6 +6,9 @@ export const adminChannelsEn = {
   'channel_account.name': 'Name',
   'channel_account.name_hint': 'Letters, numbers and - _ . only. It becomes part of the callback URL.',
   'channel_account.name_taken': 'A channel with this name already exists.',
+  'channel_account.limit_email': "Limit email to half of each teammate's capacity",
+  'channel_account.limit_email_hint':
+    'Emails can fill every slot of some teammates, so live visitors would have to wait.',
   'channel_account.enabled': 'Receive and send messages',
   'channel_account.off': 'Off',
   'channel_account.failing': 'Error',

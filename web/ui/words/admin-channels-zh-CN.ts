@@ -6,6 +6,8 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.name': '名称',
   'channel_account.name_hint': '只能包含字母、数字和 - _ .，将用于回调地址。',
   'channel_account.name_taken': '已有同名渠道。',
+  'channel_account.limit_email': '将邮件限制为每位成员接待上限的一半',
+  'channel_account.limit_email_hint': '邮件可能占满部分成员的接待名额，在线访客将不得不等待。',
   'channel_account.enabled': '接收和发送消息',
   'channel_account.off': '已停用',
   'channel_account.failing': '出错',

@@ -244,6 +244,7 @@ export const adminEn = {
   'teammate.own_role_confirm': 'Change your own role?',
   'teammate.own_role_warning': 'You may not be able to change it back yourself.',
   'teammate.concurrent': 'Concurrent conversations',
+  'teammate.channel_limits': 'Limits by channel',
   'teammate.capacity': 'Maximum concurrent conversations',
   'teammate.no_limit': 'No limit',
   'teammate.skills': 'Skills',

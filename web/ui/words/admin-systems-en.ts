@@ -162,6 +162,8 @@ export const adminSystemsEn = {
   'sla_targets.warning_hint': 'A conversation is at risk once this share of its time has passed.',
   'sla_targets.business_hours': 'Count only business hours',
   'sla_targets.business_hours_hint': "The timer pauses while you're closed. Without business hours, it always runs.",
+  'sla_targets.channels': 'Targets by channel',
+  'sla_targets.inherited': 'Same as team or site',
   'sla_targets.teams': 'Targets by team',
 
   'reports.period': 'Date range',

@@ -148,6 +148,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'sla_targets.warning_hint': '等待时间达到时限的这一比例后，对话会标记为即将超时',
   'sla_targets.business_hours': '仅计算工作时间',
   'sla_targets.business_hours_hint': '非工作时间暂停计时。未设置工作时间则全天计时',
+  'sla_targets.channels': '按渠道设置时限',
+  'sla_targets.inherited': '与团队或站点相同',
   'sla_targets.teams': '按团队设置时限',
 
   'reports.period': '时间范围',

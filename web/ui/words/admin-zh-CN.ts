@@ -234,6 +234,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'teammate.own_role_confirm': '确定更改自己的角色吗？',
   'teammate.own_role_warning': '更改后你可能无法自行恢复',
   'teammate.concurrent': '同时接待数',
+  'teammate.channel_limits': '按渠道设置上限',
   'teammate.capacity': '接待上限',
   'teammate.no_limit': '不限',
   'teammate.skills': '技能',

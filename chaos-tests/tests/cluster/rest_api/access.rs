@@ -49,7 +49,7 @@ impl Resources {
         let name = if route.path.starts_with("/v1/keys") { "crm-key" } else { "crm" };
         let path = route.path.replace("{session}", &self.session).replace("{agent}", &self.agent.to_string());
         let query = match route.words {
-            "inbox lines" => format!("?sessions={}", self.session),
+            "inbox lines" | "tickets list" => format!("?sessions={}", self.session),
             _ => String::new(),
         };
         path.replace("{team}", "t2")
@@ -70,6 +70,7 @@ impl Resources {
     fn body(&self, route: &Route<Access>) -> Option<Value> {
         let body = match route.words {
             "conversations send" => json!({ "note": { "text": "by somebody else" } }),
+            "conversations mark" => json!({ "priority": "high" }),
             "conversations close" => json!({ "reason": "by somebody else" }),
             "conversations transfer" => json!({ "note": "by somebody else" }),
             "conversations accept" | "conversations decline" => json!({ "offer": 1 }),

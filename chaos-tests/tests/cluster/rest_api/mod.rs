@@ -73,6 +73,7 @@ mod large_files;
 mod macros;
 mod mail;
 mod mail_tls;
+mod tickets;
 mod workflows;
 
 use crate::requests::{call, call_with_key, json_of};

@@ -12,6 +12,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{Counts, CountsRequest};
+use node_sockets::site::desk::ChannelName;
 use proto::client::SlaCounts;
 use proto::ids::{AgentId, TeamId};
 use serde::{Deserialize, Serialize};
@@ -46,6 +47,8 @@ pub struct InboxCounts {
     pub agents: Vec<AgentCount>,
     /// Counts for each team that has conversations, sorted by ID.
     pub teams: Vec<TeamCount>,
+    /// Counts for each channel that has open or waiting conversations.
+    pub channels: Vec<ChannelCount>,
     /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
     /// Only with `summary=true`. With `max_age_ms`, it can be one second old.
@@ -70,6 +73,13 @@ pub struct TeamCount {
     pub waiting: u64,
 }
 
+#[derive(Debug, Clone, Serialize, ToSchema)]
+pub struct ChannelCount {
+    pub channel: ChannelName,
+    pub open: u64,
+    pub waiting: u64,
+}
+
 pub async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
     let (age, is_summary) = (max_age(query.max_age_ms)?, query.summary.unwrap_or(false));
     let counting = Box::pin(count(&app, CountsRequest { site, without_agents: is_summary }));
@@ -89,6 +99,7 @@ async fn count(app: &App, request: CountsRequest) -> Result<InboxCounts, Problem
     let partial = is_partial(app, found.iter().flat_map(|found| &found.shards));
     let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
     counts.sla = found.iter().map(|found| found.sla).sum();
+    counts.channels = by_channel(&found);
     for found in found.into_iter().flat_map(|found| found.counts) {
         let agent_counts =
             found.agent.filter(|_| !request.without_agents).map(|agent| agents.entry(agent).or_insert((0, 0)));
@@ -116,4 +127,17 @@ async fn count(app: &App, request: CountsRequest) -> Result<InboxCounts, Problem
     counts.agents.retain(|count| count.open + count.snoozed > 0);
     counts.teams.retain(|count| count.open + count.waiting > 0);
     Ok(InboxCounts { partial, ..counts })
+}
+
+fn by_channel(found: &[Counts]) -> Vec<ChannelCount> {
+    let mut channels = BTreeMap::new();
+    for found in found.iter().flat_map(|found| &found.counts) {
+        let (Some(channel), SessionState::Open | SessionState::Waiting) = (found.channel, found.state) else {
+            continue;
+        };
+        let counts = channels.entry(channel.channel()).or_insert(ChannelCount { channel, open: 0, waiting: 0 });
+        let count = if found.state == SessionState::Open { &mut counts.open } else { &mut counts.waiting };
+        *count += found.count;
+    }
+    channels.into_values().collect()
 }

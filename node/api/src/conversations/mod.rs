@@ -8,6 +8,7 @@ pub(crate) mod inbox;
 pub(crate) mod reads;
 pub(crate) mod search;
 mod send_body;
+pub(crate) mod tickets;
 pub(crate) mod transcript;
 pub(crate) mod views;
 pub(crate) mod writes;

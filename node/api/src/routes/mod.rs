@@ -61,6 +61,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(plugins::plugin_routes());
     table.extend(experiments::experiment_routes());
     table.extend(crate::conversations::end_to_end::routes());
+    table.extend(crate::conversations::tickets::routes());
     table
 }
 

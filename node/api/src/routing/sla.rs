@@ -3,6 +3,7 @@
 use super::desk::desk_of;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
+use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -10,15 +11,21 @@ use node_services::resources;
 use node_sockets::site::hours::HoursView;
 use node_sockets::sla::publisher::publish;
 use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
+use proto::ids::SiteId;
 use proto::model::resources::ItemKind;
+use proto::model::ticket::TICKETS_SINCE;
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
+async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
     // Nodes of earlier versions do not support this resource kind.
     if app.cluster.version() < ItemKind::Sla.version() {
-        return Ok(Json(SlaSettings::default()));
+        return Ok(SlaSettings::default());
     }
-    let stored = resources::all::<SlaSettings>(&app, site, ItemKind::Sla).await?.pop();
-    let mut settings = stored.map(|(_, settings)| settings).unwrap_or_default();
+    let stored = resources::all::<SlaSettings>(app, site, ItemKind::Sla).await?.pop();
+    Ok(stored.map(|(_, settings)| settings).unwrap_or_default())
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
+    let mut settings = stored(&app, site).await?;
     if !settings.teams.is_empty() {
         let teams = desk_of(&app, site).await?.teams;
         settings.teams.retain(|entry| teams.iter().any(|known| known.team == entry.team));
@@ -26,7 +33,15 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
     Ok(Json(settings))
 }
 
-pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(settings): Json<SlaSettings>) -> Answer<SlaSettings> {
+pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(mut settings): Json<SlaSettings>) -> Answer<SlaSettings> {
+    if settings.channels.is_none() {
+        settings.channels = stored(&app, site).await?.channels;
+    }
+    // Nodes of earlier versions cannot read settings that have this field.
+    settings.channels.take_if(|channels| channels.is_empty());
+    if settings.channels.is_some() && app.cluster.version() < TICKETS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
     let desk = desk_of(&app, site).await?;
     settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;
     resources::put(&app, site, ItemKind::Sla, RESOURCE_NAME.to_owned(), Some(&settings)).await?;

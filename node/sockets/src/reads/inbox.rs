@@ -167,6 +167,9 @@ pub struct Count {
     pub state: SessionState,
     pub agent: Option<AgentId>,
     pub team: Option<TeamId>,
+    /// Nodes of earlier versions do not count by channel.
+    #[serde(default)]
+    pub channel: Option<ChannelName>,
     pub count: u64,
 }
 
@@ -215,7 +218,10 @@ pub struct Changes {
     pub gone: Vec<SessionId>,
 }
 
-fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, Problem> {
+pub(super) fn peek<T>(
+    shard: &Shard,
+    read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
+) -> Result<T, Problem> {
     shard
         .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
         .map_err(|error| unreadable(shard, &error))?
@@ -325,8 +331,9 @@ pub fn local_counts(node: &ClusterNode, request: &CountsRequest) -> Result<Count
         for found in reader.counts(&rows).map_err(|error| unreadable(&shard, &error))? {
             let agent = found.agent.filter(|_| !request.without_agents);
             let team = found.team.filter(|team| team.0 > 0);
-            let zero = Count { state: found.standing.into(), agent, team, count: 0 };
-            counts.entry((found.standing as u8, agent, team)).or_insert(zero).count += found.count;
+            let channel = Some(ChannelName::of(found.channel));
+            let zero = Count { state: found.standing.into(), agent, team, channel, count: 0 };
+            counts.entry((found.standing as u8, agent, team, found.channel)).or_insert(zero).count += found.count;
         }
     }
     Ok(Counts { shards, counts: counts.into_values().collect(), sla })

@@ -6,3 +6,4 @@ pub mod desk;
 pub mod inbox;
 pub mod lists;
 pub mod reports;
+pub mod tickets;

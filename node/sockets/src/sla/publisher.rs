@@ -12,7 +12,7 @@ use node_base::node_handle::NodeHandle;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::model::resources::ItemKind;
-use proto::model::sla::SlaSchedule;
+use proto::model::sla::SiteSla;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -24,14 +24,17 @@ use tokio::time::Instant;
 const RESEND_AFTER: Duration = Duration::from_secs(600);
 
 /// Sets a site's schedule in every shard. Returns false if a shard did not confirm it.
-pub async fn publish(router: &Arc<Router>, site: SiteId, schedule: Option<SlaSchedule>) -> bool {
-    let command = Command::SetSla { site, schedule: schedule.map(Box::new) };
+pub async fn publish(router: &Arc<Router>, site: SiteId, schedule: Option<SiteSla>) -> bool {
+    let command = match schedule {
+        Some(sla) if !sla.channels.is_empty() => Command::SetSiteSla { site, sla: Box::new(sla) },
+        sla => Command::SetSla { site, schedule: sla.map(|sla| Box::new(sla.schedule)) },
+    };
     let calls = router.shards().into_iter().map(|shard| router.call(shard, ShardCall::Propose(command.clone())));
     join_all(calls).await.iter().all(|reply| matches!(reply, ShardReply::Done))
 }
 
 pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
-    let mut sent: BTreeMap<SiteId, (Option<SlaSchedule>, Instant)> = BTreeMap::new();
+    let mut sent: BTreeMap<SiteId, (Option<SiteSla>, Instant)> = BTreeMap::new();
     loop {
         let Some(node) = handle.upgrade().and_then(|handle| handle.node()) else { return };
         let (router, sites) = (node.router.clone(), node.with_meta(|state| state.sites.keys().copied().collect()));
@@ -56,7 +59,7 @@ fn current_schedule(
     state: &chat::Shard,
     rows: &dyn chat::Rows,
     site: SiteId,
-) -> Result<Option<Option<SlaSchedule>>, ApplyError> {
+) -> Result<Option<Option<SiteSla>>, ApplyError> {
     let item = state.item_of(rows, site, ItemKind::Sla, RESOURCE_NAME)?;
     let Some(settings) = item.and_then(|item| serde_json::from_str::<SlaSettings>(&item.text).ok()) else {
         return Ok(None);

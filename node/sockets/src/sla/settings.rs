@@ -1,9 +1,10 @@
 //! A site's SLA as supervisors set it, and its conversion to the schedule that shards use.
 
 use crate::site::business_hours::open_periods;
+use crate::site::desk::ChannelName;
 use proto::ids::TeamId;
 use proto::model::desk::Hours;
-use proto::model::sla::{SlaSchedule, SlaTargets};
+use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -32,6 +33,22 @@ pub struct SlaSettings {
     /// Different targets for some teams.
     #[schema(max_items = 100)]
     pub teams: Vec<TeamSla>,
+    /// Different targets for some channels, which replace those of the team and the site. If you omit this field, the
+    /// current ones stay. An empty list removes them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub channels: Option<Vec<ChannelSla>>,
+}
+
+/// A channel's targets. Null uses the target of the team or the site.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChannelSla {
+    pub channel: ChannelName,
+    #[schema(minimum = 1, maximum = 2_592_000)]
+    pub first_response_seconds: Option<u32>,
+    #[schema(minimum = 1, maximum = 2_592_000)]
+    pub next_response_seconds: Option<u32>,
 }
 
 /// A team's targets. Null uses the site's target.
@@ -54,6 +71,7 @@ impl Default for SlaSettings {
             business_hours: true,
             warning_percent: 80,
             teams: Vec::new(),
+            channels: None,
         }
     }
 }
@@ -71,6 +89,10 @@ impl SlaSettings {
         if self.teams.len() > TEAMS_MAX {
             return Err(format!("teams must have at most {TEAMS_MAX} entries"));
         }
+        let mut channels = BTreeSet::new();
+        if let Some(twice) = self.channels.iter().flatten().find(|one| !channels.insert(one.channel.channel())) {
+            return Err(format!("channels: {} is listed twice", twice.channel.channel().name()));
+        }
         let mut seen = BTreeSet::new();
         self.teams.iter().try_for_each(|TeamSla { team, .. }| match (is_team(*team), seen.insert(*team)) {
             (false, _) => Err(format!("teams: the site has no team {team}")),
@@ -80,22 +102,27 @@ impl SlaSettings {
     }
 
     /// The schedule for the time around `now_ms`; `None` if there is no target. It stays the same for a day.
-    pub fn schedule(&self, hours: Option<&Hours>, now_ms: u64) -> Option<SlaSchedule> {
+    pub fn schedule(&self, hours: Option<&Hours>, now_ms: u64) -> Option<SiteSla> {
         let longest_ms = u64::from(self.targets().map(|(_, seconds)| seconds).max()?) * 1_000;
         let targets = |first_response_s, next_response_s| SlaTargets { first_response_s, next_response_s };
         let team_entry = |team: &TeamSla| (team.team, targets(team.first_response_seconds, team.next_response_seconds));
-        Some(SlaSchedule {
+        let channel_entry =
+            |one: &ChannelSla| (one.channel.channel(), targets(one.first_response_seconds, one.next_response_seconds));
+        let schedule = SlaSchedule {
             targets: targets(self.first_response_seconds, self.next_response_seconds),
             teams: self.teams.iter().map(team_entry).collect(),
             warning_percent: u8::try_from(self.warning_percent).ok()?,
             open: hours.filter(|_| self.business_hours).and_then(|hours| open_periods(hours, now_ms, longest_ms)),
-        })
+        };
+        Some(SiteSla { schedule, channels: self.channels.iter().flatten().map(channel_entry).collect() })
     }
 
     /// All targets that are set, with the names of their fields.
     fn targets(&self) -> impl Iterator<Item = (&'static str, u32)> {
         let team_pairs = self.teams.iter().map(|team| (team.first_response_seconds, team.next_response_seconds));
-        let pairs = team_pairs.chain([(self.first_response_seconds, self.next_response_seconds)]);
+        let channel_pairs =
+            self.channels.iter().flatten().map(|one| (one.first_response_seconds, one.next_response_seconds));
+        let pairs = team_pairs.chain(channel_pairs).chain([(self.first_response_seconds, self.next_response_seconds)]);
         let named =
             pairs.flat_map(|(first, next)| [("first_response_seconds", first), ("next_response_seconds", next)]);
         named.filter_map(|(field, seconds)| Some((field, seconds?)))
@@ -107,7 +134,7 @@ mod tests {
     use super::*;
     use jiff::Timestamp;
     use proto::client::SlaTarget;
-    use proto::model::desk::{Day, TimeRange, Weekday};
+    use proto::model::desk::{Channel, Day, TimeRange, Weekday};
 
     fn settings(json: &str) -> SlaSettings {
         serde_json::from_str(json).unwrap()
@@ -124,7 +151,7 @@ mod tests {
         let hours =
             Hours { zone: "Europe/Berlin".into(), week, days: vec![Day { date: 20_261_225, open: Vec::new() }] };
         let schedule = settings(json).schedule(Some(&hours), at(asked)).unwrap();
-        schedule.clock(SlaTarget::FirstResponse, None, at(asked)).unwrap().due_ms
+        schedule.clock(SlaTarget::FirstResponse, None, Channel::EMAIL, at(asked)).unwrap().due_ms
     }
 
     #[test]
@@ -139,6 +166,8 @@ mod tests {
         ] {
             assert_eq!(due(hour, asked), at(expected), "{asked}");
         }
+        let by_email = r#"{"channels":[{"channel":"email","first_response_seconds":7200}]}"#;
+        assert_eq!(due(by_email, "2026-12-21T17:00+01:00"), at("2026-12-22T10:00+01:00"));
         let always = r#"{"first_response_seconds":3600,"business_hours":false}"#;
         assert_eq!(due(always, "2026-12-25T23:30+01:00"), at("2026-12-26T00:30+01:00"));
     }
@@ -162,6 +191,8 @@ mod tests {
         for (json, field) in [
             (r#"{"first_response_seconds":0}"#, "first_response_seconds"),
             (r#"{"teams":[{"team":"t1","next_response_seconds":2592001}]}"#, "next_response_seconds"),
+            (r#"{"channels":[{"channel":"email","first_response_seconds":0}]}"#, "first_response_seconds"),
+            (r#"{"channels":[{"channel":"email"},{"channel":"email"}]}"#, "email is listed twice"),
             (r#"{"warning_percent":100}"#, "warning_percent"),
             (r#"{"teams":[{"team":"t2"}]}"#, "no team t2"),
             (r#"{"teams":[{"team":"t1"},{"team":"t1"}]}"#, "t1 is listed twice"),

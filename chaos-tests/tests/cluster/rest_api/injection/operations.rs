@@ -266,6 +266,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "blocklist_set" => vec![json!({ "word": "casino" }), json!({ "network": "192.0.2.0/24" })],
         "canned_set" => vec![json!({ "text": "hello", "team": "t9" })],
         "conversations_accept" | "conversations_decline" => vec![json!({ "offer": 1 })],
+        "conversations_mark" => vec![json!({ "priority": "high" })],
         "conversations_close" => vec![json!({ "reason": "sold" })],
         "conversations_invite" => vec![json!({ "text": "may I help?" })],
         "conversations_mail_transcript" => vec![json!({ "to": "boss@shop.example" })],
@@ -311,7 +312,9 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "capacity": 5, "teams": ["t9"], "skills": ["shoes"], "channels": [{ "channel": "app", "capacity": 2 }] }),
         ],
         "settings_set" => vec![json!({ "identity": "optional" })],
-        "sla_set" => vec![json!({ "teams": [{ "team": "t9", "first_response_seconds": 60 }] })],
+        "sla_set" => vec![
+            json!({ "teams": [{ "team": "t9", "first_response_seconds": 60 }], "channels": [{ "channel": "email" }] }),
+        ],
         "teams_set" => vec![json!({ "name": "sales" })],
         "triggers_set" => vec![trigger()],
         "views_set" => vec![

@@ -1,0 +1,127 @@
+//! Numbers a site's conversations when they first reach the desk, so that people can refer to one as #42.
+//! Invariant: a number never names two conversations. It adds no event and grants no access.
+
+use crate::apply::Shard;
+use crate::outcome::ApplyError;
+use crate::state::cache::{MemorySize, Table};
+use crate::state::keys;
+use crate::state::rows::{self, Changes, Rows};
+use crate::state::state_hash::Note;
+use bincode::{Decode, Encode};
+use proto::ids::{SessionId, SiteId};
+use proto::model::ticket::TICKETS_SINCE;
+
+/// A restore skips this many numbers, because customers may know some that were issued after the backup.
+const RESTORE_SKIP: u64 = 100_000;
+
+pub(crate) type Numbers = Table<(SiteId, NumberKey), NumberRow>;
+
+/// The three keys under which a number is stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NumberKey {
+    /// The site's highest number.
+    Last,
+    /// The session's newest number.
+    Session(SessionId),
+    Number(u64),
+}
+
+/// A conversation and its number. Added in version 5.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NumberRow {
+    pub number: u64,
+    pub session: SessionId,
+    pub conversation: u64,
+}
+
+proto::frozen!(NumberRow = 205,);
+
+impl MemorySize for NumberRow {
+    fn bytes(&self) -> usize {
+        size_of::<NumberRow>()
+    }
+}
+
+impl NumberRow {
+    fn keys(self) -> [NumberKey; 3] {
+        [NumberKey::Last, NumberKey::Session(self.session), NumberKey::Number(self.number)]
+    }
+}
+
+impl Shard {
+    /// Looks up a number in the shard of the site's desk.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn find_number(&self, rows: &dyn Rows, site: SiteId, key: NumberKey) -> Result<Option<NumberRow>, ApplyError> {
+        match self.numbers.peek(&(site, key)) {
+            Some(row) => Ok(Some(*row)),
+            None => load(rows, site, key),
+        }
+    }
+
+    /// Gives a new conversation the next number. While the counter is cached, this reads no row.
+    pub(super) fn issue_number(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+    ) -> Result<(), ApplyError> {
+        if self.work.version < TICKETS_SINCE {
+            return Ok(());
+        }
+        let number = self.find_number(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + 1;
+        let row = NumberRow { number, session, conversation };
+        for key in row.keys() {
+            self.numbers.put((site, key), self.work.tick, row);
+        }
+        self.work.journal.note_session(Note::Number, session, &[number]);
+        Ok(())
+    }
+
+    /// Numbers a returning conversation if only a bot had it, or if it began before version 5.
+    pub(super) fn ensure_number(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+    ) -> Result<(), ApplyError> {
+        if self.work.version < TICKETS_SINCE {
+            return Ok(());
+        }
+        match self.find_number(rows, site, NumberKey::Session(session))? {
+            Some(known) if known.conversation == conversation => Ok(()),
+            _ => self.issue_number(rows, site, session, conversation),
+        }
+    }
+}
+
+/// Returns the rows that skip numbers after a restore, and that number the open conversations which the desk's backup
+/// does not have.
+pub(crate) fn restored(
+    rows: &dyn Rows,
+    site: SiteId,
+    open: impl Iterator<Item = (SessionId, u64)>,
+) -> Result<Changes, ApplyError> {
+    let mut out = Changes::new();
+    let mut number = load(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + RESTORE_SKIP;
+    for (session, conversation) in open {
+        if load(rows, site, NumberKey::Session(session))?.is_none_or(|known| known.conversation != conversation) {
+            number += 1;
+            let row = NumberRow { number, session, conversation };
+            for key in [NumberKey::Session(session), NumberKey::Number(number)] {
+                rows::save(&mut out, keys::number((site, key)), &row);
+            }
+        }
+    }
+    let last = NumberRow { number, session: SessionId(0), conversation: 0 };
+    rows::save(&mut out, keys::number((site, NumberKey::Last)), &last);
+    Ok(out)
+}
+
+fn load(rows: &dyn Rows, site: SiteId, key: NumberKey) -> Result<Option<NumberRow>, ApplyError> {
+    let row: Option<NumberRow> = rows::read(rows, "number", &keys::number((site, key)))?;
+    row.iter().try_for_each(|row| rows::check_counters("number", &[row.number]))?;
+    Ok(row)
+}

@@ -1,0 +1,181 @@
+//! Marks a conversation with a priority, as waiting for the customer, as spam or as unread.
+//! Invariant: a waiting conversation is snoozed and spam is closed, each by the command that sets the status. Waking
+//! or reopening clears the status.
+
+use crate::apply::{Shard, Work};
+use crate::limits::{PRECONDITION_SCAN_MAX, SNOOZE_MS_MAX};
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::actions::Author;
+use crate::session::history::{self, HistoryRange};
+use crate::session::{self, Session};
+use crate::state::rows::{AttributeRow, Rows, SessionRow};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{EventBody, Mail, Party};
+use proto::model::action::{Act, Whose};
+use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNREAD, WAITING};
+
+/// The device of the events that marks add.
+const DEVICE: &str = "ticket";
+/// The attribute in which the email channel stores the subject.
+const SUBJECT: &str = "subject";
+
+/// The marks and the subject of a session's open or last conversation.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Ticket {
+    pub conversation: u64,
+    pub subject: Option<String>,
+    pub priority: Priority,
+    pub is_waiting: bool,
+    pub is_spam: bool,
+    pub is_unread: bool,
+}
+
+impl Shard {
+    /// Returns `None` if the session is not in the site's conversation lists.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn ticket(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<Ticket>, ApplyError> {
+        let ticket = |session: &Session| {
+            (session.site == site && session.inbox_row().is_some()).then(|| Ticket {
+                conversation: session.conversations,
+                subject: session.conversation_attribute(SUBJECT).map(str::to_owned),
+                priority: session.priority(),
+                is_waiting: session.has_status(WAITING),
+                is_spam: session.has_status(SPAM),
+                is_unread: session.is_marked_unread(),
+            })
+        };
+        Ok(self.with_session(rows, id, ticket)?.flatten())
+    }
+
+    /// Applies `Command::Ticket`.
+    pub(crate) fn mark(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (site, by): (SiteId, Party),
+        open: Option<u64>,
+        change: TicketChange,
+    ) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        let author = Author { party: by, site: Some(site), now_ms: work.clock_ms, version: work.version };
+        if let Some(refusal) = guard.check_site(author) {
+            return Ok(Reply::Rejected(refusal));
+        }
+        let (name, value) = change.attribute();
+        let is_not_spam = change == TicketChange::Spam(false) && !guard.has_status(SPAM);
+        if is_not_spam || guard.conversation_attribute(name) == value {
+            return Ok(Reply::Done);
+        }
+        if let Some(refusal) = guard.check_mark(rows, id, author, open, change)? {
+            return Ok(Reply::Rejected(refusal));
+        }
+        let session = guard.change();
+        let (whose, name, value) = (Whose::Conversation, name.to_owned(), value.map(str::to_owned));
+        session.log_act(id, work, by, Act::Attribute { whose, name: name.clone(), value: value.clone() });
+        session.set_attribute(whose, name, value);
+        let Some(conversation) = open else { return Ok(Reply::Done) };
+        match change {
+            // The desk ignores this while the conversation is snoozed or with a bot. Its next request has the priority.
+            TicketChange::Priority(_) => {
+                let request = Box::new(session.base_routing_request(None));
+                work.mail(Mail::Reroute { site, session: id, conversation, request });
+            }
+            TicketChange::Wait { .. } => {
+                let until_ms = work.clock_ms + SNOOZE_MS_MAX;
+                session.log_act(id, work, by, Act::Snooze { conversation, until_ms });
+                session.snooze(id, work, &mut self.timers, until_ms);
+            }
+            TicketChange::Spam(true) => {
+                work.mail(Mail::Discarded { site, session: id, conversation });
+                drop(guard);
+                self.close(rows, id, by, String::new())?;
+            }
+            TicketChange::Spam(false) | TicketChange::Unread(_) => {}
+        }
+        Ok(Reply::Done)
+    }
+}
+
+impl Session {
+    /// Any agent may set the priority. The other marks follow the rules of snoozing and closing.
+    fn check_mark(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        author: Author,
+        open: Option<u64>,
+        change: TicketChange,
+    ) -> Result<Option<Rejection>, ApplyError> {
+        let belongs_to_other = self.open.is_some_and(|open| {
+            author.party != Party::System && open.current_or_snoozing_agent().map(Party::Agent) != Some(author.party)
+        });
+        Ok(match (change, open) {
+            _ if self.conversations == 0 => Some(Rejection::ConversationClosed),
+            _ if self.open.map(|open| open.number) != open => Some(Rejection::Changed),
+            (TicketChange::Priority(_), _) => None,
+            (TicketChange::Wait { .. } | TicketChange::Unread(_), None) => Some(Rejection::ConversationClosed),
+            (TicketChange::Wait { seen }, Some(conversation)) => {
+                let snooze = Act::Snooze { conversation, until_ms: author.now_ms + SNOOZE_MS_MAX };
+                match self.check_act(rows, id, author, &snooze)? {
+                    None => self.may_have_visitor_message(rows, id, seen)?.then_some(Rejection::Changed),
+                    refusal => refusal,
+                }
+            }
+            (TicketChange::Spam(_) | TicketChange::Unread(_), _) => belongs_to_other.then_some(Rejection::NotYours),
+        })
+    }
+
+    /// Whether the visitor wrote after event `seen`. Also true if that event is too old to check.
+    fn may_have_visitor_message(&self, rows: &dyn Rows, id: SessionId, seen: u64) -> Result<bool, ApplyError> {
+        let head = self.log.head();
+        if seen >= head {
+            return Ok(false);
+        }
+        if seen < self.log.archived.last() || head - seen > PRECONDITION_SCAN_MAX {
+            return Ok(true);
+        }
+        let page = history::read(rows, id, &self.log, HistoryRange::After(seen), usize::MAX, usize::MAX)?;
+        Ok(page.events.iter().any(|event| event.body.message_author() == Some(Party::Visitor)))
+    }
+
+    fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {
+        let body = EventBody::Act { from, device: DEVICE.into(), n: 0, cid: "".into(), act };
+        let event = self.log.append(work.clock_ms, body);
+        work.event(self.site, id, event);
+    }
+}
+
+impl SessionRow {
+    pub(crate) fn priority(&self) -> Priority {
+        Priority::from_attribute(self.conversation_attribute(PRIORITY))
+    }
+
+    pub(crate) fn has_status(&self, status: &str) -> bool {
+        self.conversation_attribute(STATUS) == Some(status)
+    }
+
+    pub(crate) fn is_marked_unread(&self) -> bool {
+        self.conversation_attribute(UNREAD).is_some()
+    }
+
+    /// Removes a mark without an event, because the event that ends it is enough for clients.
+    pub(crate) fn clear_mark(&mut self, name: &str) {
+        self.attributes.retain(|row| row.whose != Whose::Conversation || row.name != name);
+    }
+
+    fn conversation_attribute(&self, name: &str) -> Option<&str> {
+        let row = self.attributes.iter().find(|row| row.whose == Whose::Conversation && row.name == name);
+        row.map(|row| row.value.as_str())
+    }
+}
+
+impl AttributeRow {
+    /// Marks do not count toward the limit of attributes.
+    pub(crate) fn is_mark(&self) -> bool {
+        self.whose == Whose::Conversation && [PRIORITY, STATUS, UNREAD].contains(&self.name.as_str())
+    }
+}

@@ -1,0 +1,114 @@
+//! Reads tickets from the shards that this node leads. Sessions have the marks, and the site's desk has the numbers.
+
+use super::inbox::peek;
+use chat::NumberKey;
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::Target;
+use proto::model::ticket::Priority;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The number, subject and marks of a conversation.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TicketView {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// Counts the conversations of the session from 1.
+    pub conversation: u64,
+    /// Unique within the site. Null until the conversation has reached the queue.
+    pub number: Option<u64>,
+    pub subject: Option<String>,
+    pub priority: TicketPriority,
+    /// Whether it is snoozed until the customer writes.
+    pub waiting: bool,
+    pub spam: bool,
+    /// Whether it was marked as unread.
+    pub unread: bool,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum TicketPriority {
+    Normal,
+    High,
+    Urgent,
+}
+
+impl From<TicketPriority> for Priority {
+    fn from(priority: TicketPriority) -> Priority {
+        match priority {
+            TicketPriority::Normal => Priority::Normal,
+            TicketPriority::High => Priority::High,
+            TicketPriority::Urgent => Priority::Urgent,
+        }
+    }
+}
+
+impl TicketView {
+    /// The view without its number.
+    pub fn of(session: SessionId, ticket: chat::Ticket) -> TicketView {
+        let priority = match ticket.priority {
+            Priority::Normal => TicketPriority::Normal,
+            Priority::High => TicketPriority::High,
+            Priority::Urgent => TicketPriority::Urgent,
+        };
+        TicketView {
+            session,
+            conversation: ticket.conversation,
+            number: None,
+            subject: ticket.subject,
+            priority,
+            waiting: ticket.is_waiting,
+            spam: ticket.is_spam,
+            unread: ticket.is_unread,
+        }
+    }
+}
+
+/// Requests the tickets and newest numbers of `sessions`, and the conversation that has `number`.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TicketsRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+    pub number: Option<u64>,
+}
+
+impl PeerRequest for TicketsRequest {
+    const NAME: &str = "tickets";
+    type Response = PartialTickets;
+}
+
+/// One node's part of the response.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct PartialTickets {
+    pub shards: Vec<ShardId>,
+    pub tickets: Vec<TicketView>,
+    /// Each session and conversation with its number.
+    pub numbers: Vec<(SessionId, u64, u64)>,
+}
+
+/// # Errors
+/// Rows cannot be read, or the cluster still uses a version without lists.
+pub fn local(node: &ClusterNode, request: &TicketsRequest) -> Result<PartialTickets, Problem> {
+    let (site, mut found) = (request.site, PartialTickets::default());
+    for shard in node.router.led() {
+        found.shards.push(shard.id);
+        let is_local = |target| node.router.shard_of(target) == shard.id;
+        for session in request.sessions.iter().copied().filter(|session| is_local(Target::Session(*session))) {
+            let ticket = peek(&shard, |state, rows| state.ticket(rows, site, session))?;
+            found.tickets.extend(ticket.map(|ticket| TicketView::of(session, ticket)));
+        }
+        if is_local(Target::Desk(site)) {
+            let keys = request.sessions.iter().copied().map(NumberKey::Session);
+            // One read per lock, so that assignments never wait for a whole list.
+            for key in keys.chain(request.number.map(NumberKey::Number)) {
+                let row = peek(&shard, |state, rows| state.find_number(rows, site, key))?;
+                found.numbers.extend(row.map(|row| (row.session, row.conversation, row.number)));
+            }
+        }
+    }
+    Ok(found)
+}

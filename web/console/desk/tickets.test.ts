@@ -1,0 +1,56 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import type { SiteApi } from '../../api/site-api.ts'
+import { Tickets } from './tickets.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+const marks = {
+  conversation: 1,
+  subject: null,
+  priority: 'normal',
+  waiting: false,
+  spam: false,
+  unread: false,
+} as const
+const row = (session: string, at = 1) => ({ session, state: 'open' as const, at })
+
+function start() {
+  const site = { requests: [] as string[], isDown: false }
+  const get = async (path: string) => {
+    const sessions = path.split('=')[1] ?? ''
+    site.requests.push(sessions)
+    if (site.isDown) throw new Error('unavailable')
+    return { tickets: sessions.split(',').map(session => ({ ...marks, session, number: 42 })), partial: false }
+  }
+  return { site, tickets: new Tickets({ get } as Pick<SiteApi, 'get'>, () => 10) }
+}
+
+it("needs one request for an idle list and for messages in the agent's own conversations", async () => {
+  const { site, tickets } = start()
+  for (let second = 0; second < 600; second++) {
+    tickets.setVisible('list', [row('a'), { ...row('b', second), marks }])
+    await vi.advanceTimersByTimeAsync(1000)
+  }
+  expect(site.requests).toEqual(['a,b'])
+  expect(tickets.get('b')?.number).toBe(42)
+})
+
+it('loads a busy row of a colleague twice a minute', async () => {
+  const { site, tickets } = start()
+  for (let second = 0; second < 60; second++) {
+    tickets.setVisible('list', [row('a'), row('b', second)])
+    await vi.advanceTimersByTimeAsync(1000)
+  }
+  expect(site.requests).toEqual(['a,b', 'b'])
+})
+
+it('retries after an outage', async () => {
+  const { site, tickets } = start()
+  site.isDown = true
+  tickets.setVisible('list', [row('a')])
+  await vi.advanceTimersByTimeAsync(1000)
+  site.isDown = false
+  await vi.advanceTimersByTimeAsync(120_000)
+  expect([site.requests.length, tickets.get('a')?.number]).toEqual([2, 42])
+})

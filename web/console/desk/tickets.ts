@@ -1,0 +1,126 @@
+// Loads the numbers, subjects and marks of the visible rows, which inbox rows lack. It never polls: a list that does
+// not change causes no request, and neither do messages in the agent's own conversations.
+
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConversationView } from '../../api/types.ts'
+import { Observable } from '../../protocol/observable.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import type { InboxRow } from './inbox-row.ts'
+import { pollInterval, reloadInterval } from './poll-interval.ts'
+
+export type Ticket = SiteResponse<'TicketView'>
+export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread'>
+type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks'>
+
+/** Rows that appear together share a request. */
+const SETTLE_MS = 300
+/** The least time between two requests, if a row is new or has another state, and if it only has new activity. */
+const NEW_EVERY_MS = 5000
+const CHANGED_EVERY_MS = 30_000
+const SESSIONS_MAX = 100
+const CACHED_MAX = 2000
+
+export function marksOf({ attributes: { conversation: values } }: ConversationView): Marks {
+  const { subject = null, $priority: priority, $status: status, $unread: unread } = values
+  return {
+    subject,
+    priority: priority === 'high' || priority === 'urgent' ? priority : 'normal',
+    waiting: status === 'waiting',
+    spam: status === 'spam',
+    unread: unread !== undefined,
+  }
+}
+
+export class Tickets extends Observable<number> {
+  #api: Pick<SiteApi, 'get'>
+  #agentCount: () => number
+  /** Each ticket with the row for which it was loaded. */
+  #cache = new Map<string, { row: Row; ticket: Ticket | undefined; isComplete: boolean }>()
+  #visible = new Map<string, readonly Row[]>()
+  #version = 0
+  #requestedAt = Number.NEGATIVE_INFINITY
+  #dueAt = Number.POSITIVE_INFINITY
+  #timer: ReturnType<typeof setTimeout> | undefined
+
+  constructor(api: Pick<SiteApi, 'get'>, agentCount: () => number) {
+    super()
+    this.#api = api
+    this.#agentCount = agentCount
+  }
+
+  /** Changes whenever tickets have loaded. */
+  get state(): number {
+    return this.#version
+  }
+
+  get(session: string): Ticket | undefined {
+    return this.#cache.get(session)?.ticket
+  }
+
+  /** Reports the rows that a part of the page shows. */
+  setVisible(part: 'conversation' | 'list', rows: readonly Row[]): void {
+    this.#visible.set(part, rows)
+    this.#schedule()
+  }
+
+  stop(): void {
+    this.#visible.clear()
+    clearTimeout(this.#timer)
+  }
+
+  /** The time between requests that this row needs. Infinite if its ticket is current. */
+  #intervalFor(row: Row): number {
+    const known = this.#cache.get(row.session)
+    if (!known) return NEW_EVERY_MS
+    // A row with marks lacks only the number, which changes when a conversation begins.
+    const hasBegun = ['closed', 'bot'].includes(known.row.state) || row.state === 'closed'
+    const isQueueChange = [known.row.state, row.state].every(state => state === 'open' || state === 'waiting')
+    if (known.row.state !== row.state && (row.marks ? hasBegun : !isQueueChange)) return NEW_EVERY_MS
+    const isCurrent = row.marks ? row.marks.conversation === known.row.marks?.conversation : row.at === known.row.at
+    return isCurrent && known.isComplete ? Number.POSITIVE_INFINITY : CHANGED_EVERY_MS
+  }
+
+  /** One row per session. The open conversation's row has marks, so the list's row may need more. */
+  get #rows(): Row[] {
+    const rows = [...(this.#visible.get('conversation') ?? []), ...(this.#visible.get('list') ?? [])]
+    return [...new Map(rows.map(row => [row.session, row])).values()].slice(0, SESSIONS_MAX)
+  }
+
+  /** Keeps a request that is due earlier. */
+  #schedule() {
+    const every_ms = Math.min(...this.#rows.map(row => this.#intervalFor(row)))
+    const pause_ms = pollInterval(reloadInterval(every_ms, this.#agentCount()))
+    if (pause_ms === Number.POSITIVE_INFINITY) return
+    const dueAt = Math.max(Date.now() + SETTLE_MS, this.#requestedAt + pause_ms)
+    if (dueAt >= this.#dueAt) return
+    clearTimeout(this.#timer)
+    this.#dueAt = dueAt
+    this.#timer = setTimeout(() => void this.#load(), dueAt - Date.now())
+  }
+
+  async #load() {
+    this.#dueAt = Number.POSITIVE_INFINITY
+    const rows = this.#rows.filter(row => Number.isFinite(this.#intervalFor(row)))
+    if (rows.length === 0) return
+    this.#requestedAt = Date.now()
+    const path = `tickets?sessions=${rows.map(({ session }) => session).join()}`
+    const page = await this.#api.get<SiteResponse<'Tickets'>>(path).catch(() => null)
+    for (const row of rows) {
+      const known = this.#cache.get(row.session)
+      const found = page?.tickets.find(({ session }) => session === row.session)
+      const hasFailed = !page || page.partial
+      // The desk numbers a conversation a moment after it begins, so a missing number is requested once more.
+      const mayGetNumber =
+        found?.number === null && ['waiting', 'open'].includes(row.state) && known?.row.state !== row.state
+      const ticket =
+        hasFailed && !found?.number ? (known?.ticket ?? found) : found && reuseUnchanged(known?.ticket, found)
+      this.#cache.delete(row.session)
+      this.#cache.set(row.session, { row, ticket, isComplete: !hasFailed && !mayGetNumber })
+    }
+    for (const session of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(session)
+    this.#version++
+    this.notify(() => this.#version)
+    this.#schedule()
+  }
+}

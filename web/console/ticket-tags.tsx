@@ -1,0 +1,17 @@
+import { useWords } from '../ui/console-words.ts'
+import type { Marks } from './desk/tickets.ts'
+
+/** Shows a raised priority, or that the conversation is spam. */
+export function TicketTag({ marks }: { marks: Marks | undefined }) {
+  const t = useWords()
+  if (marks?.spam) return <span class="tag">{t('ticket.spam')}</span>
+  if (!marks || marks.priority === 'normal') return null
+  return <span class={`tag ${marks.priority === 'urgent' ? 'danger' : 'warn'}`}>{t(`ticket.${marks.priority}`)}</span>
+}
+
+export const TicketNumber = ({ number, class: name = '' }: { number: number | null | undefined; class?: string }) =>
+  number ? (
+    <span class={`muted ${name}`} dir="ltr">
+      #{number}
+    </span>
+  ) : null
