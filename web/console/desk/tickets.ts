@@ -32,13 +32,13 @@ export function marksOf({ attributes: { conversation: values } }: ConversationVi
   }
 }
 
-export class Tickets extends Observable<number> {
+export class Tickets extends Observable<object> {
   #api: Pick<SiteApi, 'get'>
   #agentCount: () => number
   /** Each ticket with the row for which it was loaded. */
   #cache = new Map<string, { row: Row; ticket: Ticket | undefined; isComplete: boolean }>()
   #visible = new Map<string, readonly Row[]>()
-  #version = 0
+  #state = {}
   #requestedAt = Number.NEGATIVE_INFINITY
   #dueAt = Number.POSITIVE_INFINITY
   #timer: ReturnType<typeof setTimeout> | undefined
@@ -49,9 +49,9 @@ export class Tickets extends Observable<number> {
     this.#agentCount = agentCount
   }
 
-  /** Changes whenever tickets have loaded. */
-  get state(): number {
-    return this.#version
+  /** A new object whenever tickets have loaded. */
+  get state(): object {
+    return this.#state
   }
 
   get(session: string): Ticket | undefined {
@@ -119,8 +119,8 @@ export class Tickets extends Observable<number> {
       this.#cache.set(row.session, { row, ticket, isComplete: !hasFailed && !mayGetNumber })
     }
     for (const session of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(session)
-    this.#version++
-    this.notify(() => this.#version)
+    this.#state = {}
+    this.notify(() => this.#state)
     this.#schedule()
   }
 }
