@@ -268,9 +268,9 @@ impl Shard {
             Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules)?,
             Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules)?,
             Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules)?,
-            Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer)?,
-            Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer)?,
-            Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n)?,
+            Command::Accept { .. } | Command::Decline { .. } | Command::Take { .. } | Command::Transfer { .. } => {
+                self.dispatch_claim(rows, command)?
+            }
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
             Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| (*schedule).into())),
             Command::SetSiteSla { site, sla } => self.set_sla(site, Some(*sla)),
@@ -280,19 +280,11 @@ impl Shard {
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,
-            Command::Transfer { site, agent, session, conversation, part, to } => {
-                self.desk_transfer(rows, site, agent, session, (conversation, part), to)?
-            }
             Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed)?,
             Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text)?,
             Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms)?,
             Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms)?,
-            Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
-                self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)?
-            }
-            Command::AttachmentDone { session, by, attachment, source, sha256 } => {
-                self.attachment_done(rows, session, by, attachment, (source, sha256))?
-            }
+            Command::AttachmentChunk { .. } | Command::AttachmentDone { .. } => self.dispatch_upload(rows, command)?,
             Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
             Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
             Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
@@ -310,6 +302,32 @@ impl Shard {
             #[cfg(feature = "next")]
             Command::Tally { session } => self.tally(rows, session)?,
         })
+    }
+
+    /// Applies an agent's request to get or pass on a conversation.
+    fn dispatch_claim(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer),
+            Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer),
+            Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n),
+            Command::Transfer { site, agent, session, conversation, part, to } => {
+                self.desk_transfer(rows, site, agent, session, (conversation, part), to)
+            }
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
+    }
+
+    /// Applies a step of an upload.
+    fn dispatch_upload(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
+                self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)
+            }
+            Command::AttachmentDone { session, by, attachment, source, sha256 } => {
+                self.attachment_done(rows, session, by, attachment, (source, sha256))
+            }
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
     }
 
     /// Applies every kind of send.

@@ -90,9 +90,7 @@ impl Shard {
             Mail::Assign { session, conversation, part, agent, turn, team } => {
                 self.assign(rows, session, (conversation, part), None, (agent, turn, Some(team)))?;
             }
-            Mail::Mentioned { agent, site, session, seq } => {
-                self.agent_mentioned(rows, agent, site, session, seq)?;
-            }
+            Mail::Mentioned { agent, site, session: id, seq } => self.agent_mentioned(rows, agent, site, id, seq)?,
             Mail::Merged { session, from, site, upto, carried } => {
                 self.merged(rows, session, (from, site, upto), *carried)?;
             }

@@ -12,6 +12,7 @@ use crate::state::rows::{AttributeRow, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::desk::Channel;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNREAD, WAITING};
 
 /// The device of the events that marks add.
@@ -38,7 +39,7 @@ impl Shard {
         let ticket = |session: &Session| {
             (session.site == site && session.inbox_row().is_some()).then(|| Ticket {
                 conversation: session.conversations,
-                subject: session.conversation_attribute(SUBJECT).map(str::to_owned),
+                subject: session.subject().map(str::to_owned),
                 priority: session.priority(),
                 is_waiting: session.has_status(WAITING),
                 is_spam: session.has_status(SPAM),
@@ -101,6 +102,13 @@ impl Shard {
 }
 
 impl Session {
+    fn subject(&self) -> Option<&str> {
+        // The first line of an email's reply address is its subject.
+        let link = self.link.get().filter(|_| self.about.channel == Channel::EMAIL);
+        let subject = self.conversation_attribute(SUBJECT).or_else(|| link?.to.thread.lines().next());
+        subject.filter(|subject| !subject.is_empty())
+    }
+
     /// Any agent may set the priority. The other marks follow the rules of snoozing and closing.
     fn check_mark(
         &self,

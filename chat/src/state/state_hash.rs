@@ -184,14 +184,7 @@ impl Journal {
                 self.number(*part);
                 self.number(u64::from(site.0));
             }
-            Mail::Offered { agent, session, offer, until_ms } => {
-                self.agent_mail(7, *session, *offer, *agent);
-                self.number(*until_ms);
-            }
-            Mail::OfferWithdrawn { agent, session, offer, missed } => {
-                self.agent_mail(8, *session, *offer, *agent);
-                self.bytes.push(u8::from(*missed));
-            }
+            Mail::Offered { .. } | Mail::OfferWithdrawn { .. } => self.offer_mail(mail),
             Mail::ContinueMatching { site, urgency, lane } => {
                 self.bytes.push(9);
                 self.number(u64::from(site.0));
@@ -221,6 +214,21 @@ impl Journal {
             | Mail::Requeued { .. }
             | Mail::Transferred { .. }
             | Mail::OfflineTimeout { .. } => self.transfer_mail(mail),
+        }
+    }
+
+    fn offer_mail(&mut self, mail: &Mail) {
+        match mail {
+            Mail::Offered { agent, session, offer, until_ms } => {
+                self.agent_mail(7, *session, *offer, *agent);
+                self.number(*until_ms);
+            }
+            Mail::OfferWithdrawn { agent, session, offer, missed } => {
+                self.agent_mail(8, *session, *offer, *agent);
+                self.bytes.push(u8::from(*missed));
+            }
+            // `note_mail` handles the other kinds.
+            _ => {}
         }
     }
 

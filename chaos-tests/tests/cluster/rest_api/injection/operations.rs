@@ -266,7 +266,6 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "blocklist_set" => vec![json!({ "word": "casino" }), json!({ "network": "192.0.2.0/24" })],
         "canned_set" => vec![json!({ "text": "hello", "team": "t9" })],
         "conversations_accept" | "conversations_decline" => vec![json!({ "offer": 1 })],
-        "conversations_mark" => vec![json!({ "priority": "high" })],
         "conversations_close" => vec![json!({ "reason": "sold" })],
         "conversations_invite" => vec![json!({ "text": "may I help?" })],
         "conversations_mail_transcript" => vec![json!({ "to": "boss@shop.example" })],
@@ -312,9 +311,6 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "capacity": 5, "teams": ["t9"], "skills": ["shoes"], "channels": [{ "channel": "app", "capacity": 2 }] }),
         ],
         "settings_set" => vec![json!({ "identity": "optional" })],
-        "sla_set" => vec![
-            json!({ "teams": [{ "team": "t9", "first_response_seconds": 60 }], "channels": [{ "channel": "email" }] }),
-        ],
         "teams_set" => vec![json!({ "name": "sales" })],
         "triggers_set" => vec![trigger()],
         "views_set" => vec![
@@ -327,6 +323,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
         _ if operation.starts_with("end_to_end") => Vec::from_iter(super::super::end_to_end::sample_body(operation)),
         _ if operation.starts_with("customers_") => customer_bodies(operation, at),
+        "sla_set" | "conversations_mark" => vec![ticket_body(operation)],
         _ => sign_in_body(operation).map_or_else(|| bot_bodies(operation, at), |body| vec![body]),
     }
 }
@@ -478,5 +475,13 @@ pub fn stored_form(field: &Field, text: &str) -> String {
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
         name if name.starts_with("customers_") || name.starts_with("channels_set body") => text.trim().to_owned(),
         _ => text.to_owned(),
+    }
+}
+
+fn ticket_body(operation: &str) -> Value {
+    let team = json!({ "team": "t9", "first_response_seconds": 60 });
+    match operation {
+        "sla_set" => json!({ "teams": [team], "channels": [{ "channel": "email" }] }),
+        _ => json!({ "priority": "high" }),
     }
 }
