@@ -9,6 +9,7 @@ import {
   type ActionRow,
   actionOf,
   actionRowOf,
+  entryOf,
   isTooLarge,
   nameError,
   PHRASINGS_MAX,

@@ -99,7 +99,9 @@ export const Row = memo((props: RowProps) => {
         ) : isRating ? (
           commentOf(entry, people, t)
         ) : (
-          [!entry.mention && (marks?.subject ?? props.ticket?.subject), previewText(entry, people, me.agent, t)].filter(Boolean).join(' · ')
+          [!entry.mention && (marks?.subject ?? props.ticket?.subject), previewText(entry, people, me.agent, t)]
+            .filter(Boolean)
+            .join(' · ')
         )}
       </span>
       <span class="row-badges">
