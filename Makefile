@@ -249,7 +249,7 @@ channel-oracles: ## record again what other libraries sign, encrypt and parse fo
 	@scripts/channel-oracles.sh $(ARGS)
 
 .PHONY: imap-test
-imap-test: build-tests ## test the email channel against Dovecot (needs Debian's dovecot-imapd)
+imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
 
 .PHONY: acme-test

@@ -187,7 +187,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> SmtpSession<'_, S> {
             let reply = match verb.as_str() {
                 _ if refusal.is_some() => refusal.unwrap_or_default(),
                 "EHLO" if offers_tls => "250-sink.example\r\n250-8BITMIME\r\n250-STARTTLS\r\n250 SIZE 4194304",
-                "EHLO" => "250-sink.example\r\n250-8BITMIME\r\n250-AUTH PLAIN LOGIN\r\n250 SIZE 4194304",
+                "EHLO" => "250-sink.example\r\n250-8BITMIME\r\n250-AUTH PLAIN LOGIN XOAUTH2\r\n250 SIZE 4194304",
                 "STAR" if offers_tls => {
                     self.socket.write_all(b"220 go on\r\n").await?;
                     return Ok(true);

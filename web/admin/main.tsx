@@ -3,5 +3,7 @@ import { render } from 'preact'
 import { ownNode } from '../protocol/nodes.ts'
 import { preferredLocale } from '../ui/language.ts'
 import { App } from './app.tsx'
+import { forwardConsent } from './channels/consent.ts'
 
+forwardConsent()
 render(<App nodes={[ownNode('admin')]} locale={preferredLocale()} />, document.body)

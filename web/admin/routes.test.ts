@@ -13,7 +13,7 @@ const PAGES: Record<string, readonly string[]> = {
   link: [],
   channels: [
     ...['GET /v1/channel-accounts', 'PUT /v1/channel-accounts/{name}', 'DELETE /v1/channel-accounts/{name}'],
-    'POST /v1/channel-accounts/{name}/test',
+    ...['POST /v1/channel-accounts/{name}/test', 'POST /v1/channel-accounts/{name}/authorize'],
   ],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],

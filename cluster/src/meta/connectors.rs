@@ -71,6 +71,23 @@ impl MetaState {
         MetaReply::Done
     }
 
+    pub(super) fn swap_connector(
+        &mut self,
+        key: ConnectorKey,
+        old: &SecretBytes,
+        secret: SecretBytes,
+        settings: Option<String>,
+    ) -> MetaReply {
+        let Some(row) = self.connectors.get(&key) else { return refused("the connector was deleted") };
+        let stored = self.connector_secrets.get(&key).map(|row| row.secret.0.as_slice()).unwrap_or_default();
+        let settings = settings.unwrap_or_else(|| row.settings.clone());
+        let is_repeated = stored == secret.0 && settings == row.settings;
+        if stored != old.0 && !is_repeated {
+            return refused("the secrets were changed meanwhile: try again");
+        }
+        self.put_connector(key, settings, Some(secret))
+    }
+
     pub(super) fn remove_connector(&mut self, key: &ConnectorKey) -> MetaReply {
         self.connectors.remove(key);
         self.put_plugin(key, None);
@@ -119,6 +136,19 @@ mod tests {
         assert_eq!((restored.connectors.len(), restored.connector_secrets.len()), (1, 0));
         state.apply(2, MetaCommand::RemoveConnector { key: key("main") });
         assert!(state.connectors.is_empty() && state.connector_secrets.is_empty());
+    }
+
+    #[test]
+    fn swap_replaces_only_the_expected_secret() {
+        let mut state = cluster();
+        put(&mut state, "main", Some("r-1"));
+        let mut swap = |name: &str, old: &str, secret: &str| {
+            let (old, secret) = (SecretBytes(old.into()), SecretBytes(secret.into()));
+            state.apply(2, MetaCommand::SwapConnector { key: key(name), old, secret, settings: None }) == MetaReply::Done
+        };
+        assert!(swap("main", "r-1", "r-2") && swap("main", "r-1", "r-2"), "a repeated command succeeds");
+        assert!(!swap("main", "r-1", "r-3") && !swap("deleted", "", "r-3"));
+        assert_eq!(state.connector_secrets[&key("main")].secret.0, b"r-2");
     }
 
     #[test]

@@ -24,6 +24,8 @@ pub struct Settings {
     pub created_ms: u64,
     /// Set if the account was added at format version 5 or later. Older ones keep the keys of their queued messages.
     pub allows_timed_keys: bool,
+    /// When an admin last signed in at a mailbox's OAuth provider, in milliseconds since 1970.
+    pub authorized_ms: u64,
     pub fields: BTreeMap<String, String>,
 }
 

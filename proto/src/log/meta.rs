@@ -153,6 +153,9 @@ pub enum MetaCommand {
     DequeueAudit { chain: SiteId, act: u128, phase: AuditPhase },
     /// Records a backup location, or a change that a restore must repeat. Idempotent.
     RecordForRestore { record: RestoreRecord },
+    /// Replaces a connector's secret, and its settings if they are given.
+    /// Refused unless the stored secret is `old`. Idempotent.
+    SwapConnector { key: ConnectorKey, old: SecretBytes, secret: SecretBytes, settings: Option<String> },
 }
 
 /// Several changes of the cluster's settings, or of one site's.
@@ -218,6 +221,7 @@ impl MetaCommand {
             | MetaCommand::SetPluginModule { .. }
             | MetaCommand::PutConfig { .. } => 4,
             MetaCommand::ChangeKeyring { .. } => 4,
+            MetaCommand::SwapConnector { .. } => 5,
             MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => AUDIT_QUEUE_SINCE,
             MetaCommand::RecordForRestore { .. } => RESTORE_RECORDS_SINCE,
             // Builds of version 1 cannot read the role `Monitor`.

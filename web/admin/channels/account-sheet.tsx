@@ -9,6 +9,7 @@ import { useWords } from '../words.ts'
 import { CredentialField } from './credential-field.tsx'
 import { EmailCapacity } from './email-capacity.tsx'
 import { LeftOut } from './left-out.tsx'
+import { MailboxSteps } from './mailbox-steps.tsx'
 import {
   ACCOUNTS_PATH,
   type Account,
@@ -100,6 +101,7 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
   const t = useChannelWords()
   const site = useSite()
   const { platform, fields } = draft
+  if (platform === 'email') return <MailboxSteps draft={draft} change={change} saved={saved} isChanged={isChanged} />
   const saveFirst = <p class="muted">{t('channel_account.save_first')}</p>
   return (
     <ol class="channel-steps">
@@ -122,7 +124,7 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
       <li>
         <h3>{t('channel_account.connect')}</h3>
         {saved ? <p>{t(`connect_help.${platform}`)}</p> : saveFirst}
-        {saved && platform !== 'email' && (
+        {saved && (
           <>
             <p class="label">{t('channel_account.callback')}</p>
             <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={t('channel_account.callback')} />

@@ -54,6 +54,9 @@ export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
     optional({ name: 'smtp_server' }),
     optional({ name: 'username' }),
     optional(secret('password')),
+    optional({ name: 'tenant' }),
+    optional({ name: 'client_id' }),
+    optional(secret('client_secret')),
     optional({ name: 'trusted_authserv' }),
   ],
   api: [{ name: 'url' }, { ...secret('secret'), generate: signingSecret }],
@@ -69,6 +72,7 @@ export function newDraft(platform: Platform): Draft {
   const fields = Object.fromEntries(
     FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
   )
+  if (platform === 'email') fields.threading = 'THREADS'
   return { platform, on: true, base_url: '', use_proxy: false, handoff_text: '', away_text: '', fields }
 }
 
@@ -79,6 +83,6 @@ export function draftOf({ platform, on, base_url, use_proxy, handoff_text, away_
 /** If the server address changes, all secrets must be re-entered: the node never sends stored ones to a new server. */
 export function changesServer(draft: Draft, saved: Account): boolean {
   const servers = ({ base_url, fields }: Draft) =>
-    [base_url, fields.imap_server, fields.smtp_server].map(server => server?.trim() ?? '').join(' ')
+    [base_url, fields.imap_server, fields.smtp_server, fields.oauth].map(server => server?.trim() ?? '').join(' ')
   return servers(draft) !== servers(saved)
 }

@@ -273,6 +273,7 @@ export interface components {
             readonly text: string;
         };
         readonly ChannelAccount: {
+            readonly authorize_url?: string | null;
             readonly away_text: string;
             readonly base_url: string;
             readonly callback_path: string;
@@ -357,10 +358,13 @@ export interface components {
         readonly ChannelTest: {
             readonly error?: string | null;
             readonly ok: boolean;
+            readonly receiving?: components["schemas"]["MailboxCheck"] | null;
+            readonly sending?: components["schemas"]["MailboxCheck"] | null;
         };
         readonly ChannelTestBody: {
             readonly bot_token?: string | null;
             readonly public_url: string;
+            readonly send_email?: boolean;
         };
         readonly CloseBody: {
             readonly reason?: string;
@@ -972,6 +976,16 @@ export interface components {
             readonly on?: boolean | null;
             readonly sender?: string | null;
         };
+        readonly MailboxAuthorizeBody: {
+            readonly code: string;
+            readonly code_verifier: string;
+            readonly redirect_uri: string;
+        };
+        readonly MailboxCheck: {
+            readonly detail?: string | null;
+            readonly state: components["schemas"]["MailboxCheckState"];
+        };
+        readonly MailboxCheckState: "works" | "signed_in" | "not_tested" | "failed";
         readonly Mailboxes: {
             readonly mailboxes: readonly components["schemas"]["MailboxView"][];
         };

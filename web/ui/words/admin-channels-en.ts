@@ -91,6 +91,9 @@ export const adminChannelsEn = {
   'credential.username': 'Username',
   'credential.password': 'Password',
   'credential.trusted_authserv': 'Trusted mail server (authserv-id)',
+  'credential.tenant': 'Directory (tenant) ID',
+  'credential.client_id': 'Client ID',
+  'credential.client_secret': 'Client secret',
   'credential.url': 'URL for replies',
   'credential.secret': 'Signing secret',
   'credential_help.wechat':
@@ -101,7 +104,6 @@ export const adminChannelsEn = {
     'Create a custom app with a bot on the Feishu Open Platform, and copy its credentials and encryption settings.',
   'credential_help.telegram': 'Send /newbot to @BotFather in Telegram, and copy the token.',
   'credential_help.whatsapp': 'Add WhatsApp to a Meta app, and create a permanent access token for a system user.',
-  'credential_help.email': 'Enter the mailbox that customers write to. Enter servers as host or host:port.',
   'credential_help.api':
     'Enter the URL at which your app receives replies. Both sides sign their requests with the secret.',
   'connect_help.wechat':

@@ -128,6 +128,7 @@ impl Resources {
             "conversations resend" => json!({ "seq": 1 }),
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),
+            "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver.url(), "code_verifier": "b" }),
             "channels test" => json!({ "public_url": self.receiver.url() }),
             words if words.starts_with("end-to-end") => return end_to_end::sample_body(words),
             words => return sign_in_body(words),

@@ -1,10 +1,12 @@
 //! An IMAP server on loopback with one inbox. An email's UID is its position, from 1.
 
+use base64ct::{Base64, Encoding};
 use mail_parser::DateTime;
 use parking_lot::{Mutex, MutexGuard};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -25,6 +27,11 @@ pub struct State {
     pub fetched: Vec<usize>,
     /// The UID of an email that the server cannot return.
     pub refused: Option<usize>,
+    /// Whether the server offers `IDLE`, and how often a client has started it.
+    pub has_idle: bool,
+    pub idles: usize,
+    /// The `XOAUTH2` logins so far. An access token expires with its first use.
+    used_tokens: BTreeSet<Vec<u8>>,
     /// The time of arrival in IMAP's format, and the text.
     emails: Vec<(String, String)>,
 }
@@ -63,9 +70,36 @@ async fn serve(mut stream: TcpStream, state: Arc<Mutex<State>>) -> std::io::Resu
     let (reader, mut writer) = stream.split();
     let mut lines = BufReader::new(reader).lines();
     writer.write_all(b"* OK\r\n").await?;
+    // The number of emails that the client knows of.
+    let mut known = 0;
     while let Some(line) = lines.next_line().await? {
         let (tag, command) = line.split_once(' ').unwrap_or_default();
-        let response = state.lock().respond(command);
+        let response = match command {
+            "AUTHENTICATE XOAUTH2" => {
+                writer.write_all(b"+ \r\n").await?;
+                let login = Base64::decode_vec(&lines.next_line().await?.unwrap_or_default()).unwrap_or_default();
+                let has_token = String::from_utf8_lossy(&login).contains("\x01auth=Bearer access-");
+                (has_token && state.lock().used_tokens.insert(login)).then(String::new)
+            }
+            "IDLE" => {
+                state.lock().idles += 1;
+                writer.write_all(b"+ idling\r\n").await?;
+                while tokio::time::timeout(Duration::from_millis(50), lines.next_line()).await.is_err() {
+                    let count = state.lock().emails.len();
+                    if std::mem::replace(&mut known, count) != count {
+                        writer.write_all(format!("* {count} EXISTS\r\n").as_bytes()).await?;
+                    }
+                }
+                Some(String::new())
+            }
+            _ => {
+                let mut state = state.lock();
+                if command == "EXAMINE INBOX" {
+                    known = state.emails.len();
+                }
+                state.respond(command)
+            }
+        };
         let response = response.map_or_else(|| format!("{tag} NO try later\r\n"), |data| format!("{data}{tag} OK\r\n"));
         writer.write_all(response.as_bytes()).await?;
     }
@@ -86,6 +120,7 @@ impl State {
         });
         match command {
             "STARTTLS" => None,
+            "CAPABILITY" if self.has_idle => Some("* CAPABILITY IMAP4rev1 IDLE\r\n".into()),
             "EXAMINE INBOX" => Some(format!("* {} EXISTS\r\n* OK [UIDVALIDITY 7] ok\r\n", self.emails.len())),
             _ if command.contains("FETCH") => Some(listed.collect()),
             _ => Some(String::new()),

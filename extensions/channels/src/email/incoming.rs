@@ -17,6 +17,8 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of each part of a bounce that are examined.
 const BOUNCE_BYTES_MAX: usize = 64 << 10;
+/// As `trusted_authserv`, it selects the first `Authentication-Results` header. That of Microsoft 365 has no name.
+const TOPMOST: &str = "topmost";
 const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
 /// An email whose body has not been parsed yet.
@@ -123,11 +125,11 @@ impl Incoming {
         }
         let is_trusted = |value: &String| {
             let id = value.split(';').next().and_then(|start| start.split_whitespace().next());
-            id.is_some_and(|id| id.eq_ignore_ascii_case(authserv))
+            authserv == TOPMOST || id.is_some_and(|id| id.eq_ignore_ascii_case(authserv))
         };
         let mut headers = named("Authentication-Results").map(|(_, value)| without_comments(&value));
         let header = headers.find(is_trusted).unwrap_or_default();
-        let results = header.split(';').skip(1).map(str::trim);
+        let results = header.split(';').skip(usize::from(authserv != TOPMOST)).map(str::trim);
         let [dmarc] = results.filter(|result| result.starts_with("dmarc=")).collect::<Vec<_>>()[..] else {
             return false;
         };

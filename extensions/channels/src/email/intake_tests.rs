@@ -136,6 +136,15 @@ fn only_dmarc_pass_from_trusted_server_verifies_sender() {
 }
 
 #[test]
+fn nameless_header_of_microsoft_counts_only_at_the_top() {
+    let pass = "Authentication-Results: spf=pass (sender IP is 192.0.2.1)\r\n smtp.mailfrom=example.org;\
+        dmarc=pass action=none header.from=example.org;compauth=pass\r\n";
+    assert!(email(pass, 1, "").passes_dmarc("topmost"));
+    let forged = format!("{}{pass}{PASS}", pass.replace("dmarc=pass", "dmarc=fail"));
+    assert!(!email(&forged, 1, "").passes_dmarc("topmost") && !email("", 1, "").passes_dmarc("topmost"));
+}
+
+#[test]
 fn an_unverified_sender_gets_no_bot_and_agents_get_a_note() {
     let fixture = fixture();
     accept_after(&fixture, &[], email("", 1, "Hello"));

@@ -2,6 +2,7 @@
 //! callbacks and no API.
 
 use super::headers::address;
+use super::oauth::{self, Provider};
 use crate::{Account, Call, Client, Failure, Field, Inbound, Media, Part, Platform, Rejected, Spec};
 use host::{File, Request};
 use std::time::Duration;
@@ -14,6 +15,10 @@ static SPEC: Spec = Spec {
         Field::setting("smtp_server").optional(),
         Field::setting("username").optional(),
         Field::secret("password").optional(),
+        Field::setting("oauth").optional(),
+        Field::setting("tenant").optional(),
+        Field::setting("client_id").optional(),
+        Field::secret("client_secret").optional(),
         Field::setting("trusted_authserv").optional(),
     ],
     poll_interval: Some(Duration::from_secs(15)),
@@ -55,10 +60,9 @@ impl MailServer {
 }
 
 impl Mailbox {
-    /// The user name and password for the account's servers. `None`: it has no password.
-    pub fn login(account: &Account) -> Option<(&str, &str)> {
-        let user = Some(account.get("username")).filter(|user| !user.is_empty()).unwrap_or(account.get("address"));
-        Some((user, account.get("password"))).filter(|(_, password)| !password.is_empty())
+    /// The user name for the account's servers.
+    pub fn user(account: &Account) -> &str {
+        Some(account.get("username")).filter(|user| !user.is_empty()).unwrap_or(account.get("address"))
     }
 }
 
@@ -76,7 +80,9 @@ impl Platform for Mailbox {
                 return Err(format!("{name} must be a host, or a host and a port such as mail.example.com:587"));
             }
         }
-        if account.settings.on && MailServer::imap(account).is_some() && Mailbox::login(account).is_none() {
+        oauth::validate(account)?;
+        let has_login = Provider::of(account).is_some() || !account.get("password").is_empty();
+        if account.settings.on && MailServer::imap(account).is_some() && !has_login {
             return Err("password is required for imap_server".into());
         }
         Ok(())

@@ -5,12 +5,14 @@ use crate::bots::{NamePath, change_connector};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
+use channels::email::oauth::{self, Provider, REFRESH_TOKEN};
 use channels::{Account, Settings, platforms};
 use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::channels::accounts::{self, LiveAccount, key_of};
+use node_services::channels::email::{self, MailboxCheck, MailboxCheckState};
 use node_services::channels::refusals::{self, ChannelRefusals};
 use node_services::channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
 use node_services::extensions::NodeHost;
@@ -31,6 +33,8 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_024;
+/// The first format version in which every node can sign in to a mailbox with OAuth.
+const OAUTH_SINCE: u16 = 5;
 const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved bot token again to replace it";
 
 /// Omitted fields stay unchanged.
@@ -82,6 +86,8 @@ pub struct ChannelAccount {
     secrets: Vec<String>,
     /// The path that the platform calls, after the public URL of Everdesk.
     callback_path: String,
+    /// For a mailbox with OAuth, the provider's consent page. Add `redirect_uri`, `state` and a PKCE challenge.
+    authorize_url: Option<String>,
     /// About when the last message arrived, in milliseconds since 1970.
     received_ms: Option<u64>,
     /// The last error since the account was saved or passed a test.
@@ -114,12 +120,35 @@ pub struct ChannelTestBody {
     #[serde(default)]
     #[schema(max_length = 1024, format = "password", write_only)]
     bot_token: Option<String>,
+    /// For a mailbox, sends an email to it and waits up to 40 s for that email. Default: only signs in.
+    #[serde(default)]
+    send_email: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ChannelTest {
     ok: bool,
     error: Option<String>,
+    /// For a mailbox, the result for incoming emails.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    receiving: Option<MailboxCheck>,
+    /// For a mailbox, the result for replies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sending: Option<MailboxCheck>,
+}
+
+impl ChannelTest {
+    pub(super) fn new(error: Option<String>) -> ChannelTest {
+        ChannelTest { ok: error.is_none(), error, receiving: None, sending: None }
+    }
+
+    fn of_mailbox([receiving, sending]: [MailboxCheck; 2], sends_email: bool) -> ChannelTest {
+        let failed = [&receiving, &sending].into_iter().find(|check| check.state == MailboxCheckState::Failed);
+        let is_off = sends_email && receiving.state != MailboxCheckState::Works;
+        let off = || is_off.then(|| "the channel is off, so it receives no emails".to_owned());
+        let error = failed.map_or_else(off, |check| check.detail.clone());
+        ChannelTest { receiving: Some(receiving), sending: Some(sending), ..ChannelTest::new(error) }
+    }
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -143,14 +172,20 @@ pub async fn set(
     Json(body): Json<ChannelAccountBody>,
 ) -> Answer<ChannelAccount> {
     let old = find(&app, site, checked_name(&path.name)?).await;
+    let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
     let mut account =
-        old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(Account::clone(old)))?;
+        old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
     account.settings.allows_timed_keys |= old.is_none() && app.cluster.version() >= 5;
     update(&mut account, body)?;
     validate(&app, &account)?;
-    let settings = serde_json::to_string(&account.settings).expect("settings are plain data");
-    let secret = Some(super::encode_secrets(&account.secrets));
-    change_connector(&app, MetaCommand::PutConnector { key: key_of(site, &account.name), settings, secret }).await?;
+    // The provider may replace the refresh token at any time.
+    if let Some(old) = old.as_ref().filter(|_| account.secrets.contains_key(REFRESH_TOKEN)) {
+        accounts::swap(&app, old, &account, true).await?;
+    } else {
+        let settings = serde_json::to_string(&account.settings).expect("settings are plain data");
+        let (key, secret) = (key_of(site, &account.name), Some(super::encode_secrets(&account.secrets)));
+        change_connector(&app, MetaCommand::PutConnector { key, settings, secret }).await?;
+    }
     let is_same_app = old.is_some_and(|old| old.platform.app_id(&old) == account.platform.app_id(&account));
     let (all, error) = (format!("{}/", account.name), format!("{}/error", account.name));
     let is_outdated = |item: &str| item == error || !is_same_app && item.starts_with(&all);
@@ -178,20 +213,25 @@ pub async fn test(
     let url = format!("{}{}", body.public_url.trim().trim_end_matches('/'), callback_path(&app, &account)?);
     let host = NodeHost(app.clone());
     let result = match account.platform.spec().name {
-        "email" => Box::pin(node_services::channels::email::connect(&app, &account)).await,
+        "email" => {
+            let checks = Box::pin(email::test(&app, &account, body.send_email)).await;
+            let checks = checks.map_err(|error| Problem::unavailable(error.detail))?;
+            ChannelTest::of_mailbox(checks, body.send_email)
+        }
         _ => {
             let client = account.client(&host);
-            match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
+            let connected = match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
                 Ok(true) => client.connect(&url).await,
                 // The account may work with its present webhook, so its status stays as it is.
-                Ok(false) => return Ok(Json(ChannelTest { ok: false, error: Some(OTHER_WEBHOOK_TEXT.into()) })),
+                Ok(false) => return Ok(Json(ChannelTest::new(Some(OTHER_WEBHOOK_TEXT.into())))),
                 Err(failure) => Err(failure),
-            }
+            };
+            ChannelTest::new(connected.err().map(|failure| failure.to_string()))
         }
     };
-    let error = result.err().map(|failure| ChannelError { at_ms: now_ms(), detail: failure.to_string() });
+    let error = result.error.clone().map(|detail| ChannelError { at_ms: now_ms(), detail });
     status::put(&app, &account, "error", error.as_ref()).await?;
-    Ok(Json(ChannelTest { ok: error.is_none(), error: error.map(|error| error.detail) }))
+    Ok(Json(result))
 }
 
 pub async fn resend(
@@ -208,7 +248,7 @@ pub async fn resend(
     Ok(HttpResponse::NoContent().finish())
 }
 
-async fn find(app: &App, site: SiteId, name: &str) -> Option<Arc<LiveAccount>> {
+pub(super) async fn find(app: &App, site: SiteId, name: &str) -> Option<Arc<LiveAccount>> {
     catch_up(app).await;
     accounts::of_site(app, site).into_iter().find(|account| is_same(&account.name, name))
 }
@@ -223,6 +263,7 @@ fn new_account(site: SiteId, name: &str, body: &ChannelAccountBody) -> Result<Ac
 }
 
 fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem> {
+    let granted_to = oauth_client(account);
     let (spec, before, settings) = (account.platform.spec(), servers(&account.settings), &mut account.settings);
     if body.platform.is_some_and(|platform| platform.channel().name() != spec.name) {
         return Err(Problem::refused("platform cannot be changed: add another channel"));
@@ -246,6 +287,9 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         values.insert(name.clone(), value.to_owned());
         values.retain(|_, value| !value.is_empty());
     }
+    if servers(&account.settings) != before || oauth_client(account) != granted_to {
+        account.secrets.remove(REFRESH_TOKEN);
+    }
     match account.secrets.keys().find(|name| !body.fields.contains_key(*name)) {
         Some(name) if servers(&account.settings) != before => {
             Err(Problem::refused(format!("{name} must be entered again when you change a server's address")))
@@ -254,9 +298,15 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
     }
 }
 
+/// The settings to which a refresh token belongs.
+fn oauth_client(account: &Account) -> [String; 4] {
+    ["client_id", "tenant", "address", "username"].map(|name| account.get(name).to_owned())
+}
+
 /// The settings that decide where secrets are sent.
 fn servers(settings: &Settings) -> Vec<String> {
-    let hosts = settings.fields.iter().filter(|(name, _)| name.ends_with("_server")).map(|(_, value)| value);
+    let hosts = settings.fields.iter().filter(|(name, _)| name.ends_with("_server") || *name == "oauth");
+    let hosts = hosts.map(|(_, value)| value);
     hosts.chain([&settings.base_url]).cloned().collect()
 }
 
@@ -267,6 +317,9 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     }
     if [base_url, handoff_text, away_text].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
         return Err(Problem::refused(format!("base_url and the texts must be at most {TEXT_BYTES_MAX} bytes")));
+    }
+    if Provider::of(account).is_some() && app.cluster.version() < OAUTH_SINCE {
+        return Err(Problem::refused("oauth is available after the upgrade is finalized"));
     }
     // The proxy resolves names itself, so this node cannot check where a request would go.
     if *use_proxy && (!app.outbound.has_proxy() || !base_url.is_empty() || account.platform.spec().base_url.is_empty())
@@ -299,6 +352,7 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         fields,
         secrets: account.secrets.keys().cloned().collect(),
         callback_path: callback_path(app, account)?,
+        authorize_url: oauth::authorize_url(account),
         received_ms: statuses.get(&name, "received"),
         error: statuses.get(&name, "error"),
         failures: statuses.failures(&format!("{name}/")).into_iter().map(|(_, failure)| failure).collect(),

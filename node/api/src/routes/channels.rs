@@ -1,7 +1,7 @@
 //! The routes for messaging channels.
 
 use crate::integrations::channel_accounts::{ChannelAccount, ChannelAccountBody, ChannelTestBody};
-use crate::integrations::{channel_accounts as accounts, channel_outreach as outreach};
+use crate::integrations::{channel_accounts as accounts, channel_outreach as outreach, mailbox_oauth};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -26,6 +26,17 @@ pub fn channel_routes() -> Vec<Route<Access>> {
         .audited()
         .once()
         .takes::<ChannelTestBody>()
+        .answers::<accounts::ChannelTest>(200),
+        Route::post(
+            "/v1/channel-accounts/{name}/authorize",
+            write,
+            "channels authorize",
+            "Complete a mailbox's OAuth sign-in",
+            || web::post().to(mailbox_oauth::authorize),
+        )
+        .audited()
+        .once()
+        .takes::<mailbox_oauth::MailboxAuthorizeBody>()
         .answers::<accounts::ChannelTest>(200),
         Route::post(
             "/v1/conversations/{session}/resend",

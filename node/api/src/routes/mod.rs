@@ -421,6 +421,7 @@ mod tests {
                 "/v1/connectors/{name}",
                 "/v1/channel-accounts/{name}",
                 "/v1/channel-accounts/{name}/test",
+                "/v1/channel-accounts/{name}/authorize",
                 "/v1/plugins/{name}"
             ],
             "routes whose bodies contain secrets and must not be hashed"

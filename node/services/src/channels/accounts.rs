@@ -1,16 +1,22 @@
 //! Reads channel accounts from the meta group, and keeps this node's token and limits for each.
-//! Invariant: an account whose settings or secrets change starts again without a token.
+//! Invariant: an account whose settings or secrets change starts again without a token. A rotated refresh token
+//! is not such a change.
 
 use crate::app::App;
 use crate::extensions::NodeHost;
+use channels::email::oauth::REFRESH_TOKEN;
 use channels::{Account, Client, Settings, TokenCache, platforms};
 use lru::LruCache;
+use node_base::http::problem::Problem;
+use node_sockets::calls::meta::{catch_up, propose};
 use parking_lot::Mutex;
 use proto::ids::SiteId;
+use proto::log::command::{MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::Deref;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -29,8 +35,12 @@ static ACCOUNTS: LazyLock<Mutex<LruCache<ConnectorKey, Arc<LiveAccount>>>> =
 /// An account, with what this node keeps for it.
 pub struct LiveAccount {
     account: Account,
-    /// The hash of the stored settings and secrets.
+    /// The hash of the stored settings and secrets when this was created.
     pub revision: u64,
+    /// The same hash after the last rotation of the refresh token. [`stored`] has the new token.
+    latest_revision: AtomicU64,
+    /// A mailbox's OAuth access token, and until when it may be used.
+    pub(super) access_token: Arc<tokio::sync::Mutex<Option<(String, Instant)>>>,
     tokens: TokenCache,
     pub calls: Semaphore,
     pub callbacks: Semaphore,
@@ -66,14 +76,12 @@ impl LiveAccount {
         Client::new(host, &self.account, &self.tokens)
     }
 
-    /// `None`: this build does not know the platform.
-    fn parse(key: &ConnectorKey, settings: &str, secrets: &[u8], revision: u64) -> Option<LiveAccount> {
-        let settings: Settings = serde_json::from_str(settings).ok()?;
-        let (platform, secrets) = (platforms::by_name(&settings.platform)?, serde_json::from_slice(secrets));
-        let (site, name, secrets) = (key.site, key.name.clone(), secrets.unwrap_or_default());
-        Some(LiveAccount {
-            account: Account { site, name, platform, settings, secrets },
+    fn new(account: Account, revision: u64) -> LiveAccount {
+        LiveAccount {
+            account,
             revision,
+            latest_revision: AtomicU64::new(revision),
+            access_token: Arc::default(),
             tokens: TokenCache::default(),
             calls: Semaphore::new(CALLS_MAX),
             callbacks: Semaphore::new(CALLBACKS_MAX),
@@ -81,7 +89,12 @@ impl LiveAccount {
             listing: Semaphore::new(1),
             refused: Mutex::default(),
             reported: Mutex::default(),
-        })
+        }
+    }
+
+    fn differs_only_in_refresh_token(&self, newer: &Account) -> bool {
+        let is_kept = |(name, value): (&String, &String)| name == REFRESH_TOKEN || newer.get(name) == value.as_str();
+        self.settings == newer.settings && self.secrets.keys().eq(newer.secrets.keys()) && self.secrets.iter().all(is_kept)
     }
 }
 
@@ -92,19 +105,60 @@ pub fn key_of(site: SiteId, name: &str) -> ConnectorKey {
 /// The account with exactly this name, whether it is on or off.
 pub fn find(app: &App, site: SiteId, name: &str) -> Option<Arc<LiveAccount>> {
     let key = key_of(site, name);
-    let stored = app.cluster.with_meta(|state| {
-        let secrets = state.connector_secrets.get(&key).map(|row| row.secret.0.clone()).unwrap_or_default();
-        Some((state.connectors.get(&key)?.settings.clone(), secrets))
-    });
-    let Some((settings, secrets)) = stored.flatten() else {
+    let Some((settings, secrets)) = read(app, &key) else {
         ACCOUNTS.lock().pop(&key);
         return None;
     };
     let (revision, mut all) = (xxh3_64_with_seed(&secrets, xxh3_64(settings.as_bytes())), ACCOUNTS.lock());
-    if all.peek(&key).is_none_or(|known| known.revision != revision) {
-        all.put(key.clone(), Arc::new(LiveAccount::parse(&key, &settings, &secrets, revision)?));
+    if all.peek(&key).is_none_or(|known| known.latest_revision.load(Ordering::Relaxed) != revision) {
+        let account = parse(&key, &settings, &secrets)?;
+        if let Some(known) = all.peek(&key).filter(|known| known.differs_only_in_refresh_token(&account)) {
+            known.latest_revision.store(revision, Ordering::Relaxed);
+        } else {
+            all.put(key.clone(), Arc::new(LiveAccount::new(account, revision)));
+        }
     }
     all.get(&key).cloned()
+}
+
+/// Like [`find`], with the newest refresh token.
+pub fn stored(app: &App, site: SiteId, name: &str) -> Option<Account> {
+    let key = key_of(site, name);
+    let (settings, secrets) = read(app, &key)?;
+    parse(&key, &settings, &secrets)
+}
+
+/// Stores the secrets of `new`, and optionally its settings.
+/// # Errors
+/// 422: the stored secrets are no longer those of `old`.
+pub async fn swap(app: &App, old: &Account, new: &Account, with_settings: bool) -> Result<(), Problem> {
+    let settings = with_settings.then(|| serde_json::to_string(&new.settings).expect("settings are plain data"));
+    let (key, old, secret) = (key_of(new.site, &new.name), encode_secrets(&old.secrets), encode_secrets(&new.secrets));
+    let result = propose(app, MetaCommand::SwapConnector { key, old, secret, settings }).await;
+    catch_up(app).await;
+    result.map(drop)
+}
+
+/// Encodes the secrets of a channel or a plug-in. Without any, nothing is stored, so a restore does not ask for them.
+pub fn encode_secrets(secrets: &BTreeMap<String, String>) -> SecretBytes {
+    if secrets.is_empty() {
+        return SecretBytes(Vec::new());
+    }
+    SecretBytes(serde_json::to_vec(secrets).expect("secrets are plain data"))
+}
+
+fn read(app: &App, key: &ConnectorKey) -> Option<(String, Vec<u8>)> {
+    app.cluster.with_meta(|state| {
+        let secrets = state.connector_secrets.get(key).map(|row| row.secret.0.clone()).unwrap_or_default();
+        Some((state.connectors.get(key)?.settings.clone(), secrets))
+    })?
+}
+
+/// `None`: this build does not know the platform.
+fn parse(key: &ConnectorKey, settings: &str, secrets: &[u8]) -> Option<Account> {
+    let settings: Settings = serde_json::from_str(settings).ok()?;
+    let (platform, secrets) = (platforms::by_name(&settings.platform)?, serde_json::from_slice(secrets));
+    Some(Account { site: key.site, name: key.name.clone(), platform, settings, secrets: secrets.unwrap_or_default() })
 }
 
 /// A site's accounts, by name.

@@ -76,6 +76,10 @@ impl Worker {
     async fn run(self, task: ChannelTask) {
         let mut pause_ms = PAUSE_MS_MIN;
         while self.shard.serving() == Some(self.epoch) {
+            if task == ChannelTask::Send && email::is_sending(self.session) {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+                continue;
+            }
             let work = match self.shard.peek(|state, rows| state.channel_work(rows, self.session)) {
                 Ok(Some(work)) if task == ChannelTask::Send && !work.messages.is_empty() => work,
                 Ok(Some(work)) if task == ChannelTask::Download && !work.link.downloads.is_empty() => work,

@@ -2,10 +2,16 @@
 //! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in
 //! the operator's networks.
 
+mod check;
 mod imap;
+mod in_flight;
 mod polling;
+mod tokens;
 
-pub use polling::poll;
+pub use check::{MailboxCheck, MailboxCheckState, test};
+pub(super) use in_flight::is_sending;
+pub(super) use polling::poll;
+pub use tokens::authorize;
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record, report_deferred};
@@ -16,9 +22,9 @@ use crate::extensions::NodeHost;
 use crate::transcript::clock_and_names;
 use actix_web::web::Data;
 use bytes::Bytes;
-use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address};
+use channels::email::{Arrival, Batch, Incoming, MailServer, accept, address, probe};
 use channels::inbound::Outcome;
-use channels::{Account, Failure, OutboundFile};
+use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
 use chat::ChannelWork;
 use cluster::shard::now_ms;
 use host::{Error, Host};
@@ -27,13 +33,14 @@ use node_base::util::circuit_breaker::State;
 use node_base::util::egress::CheckedAddresses;
 use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::Command;
 use proto::model::channel::{ChannelChange, FailureReason};
 use std::time::Duration;
 
 /// How often a batch that is still open is checked.
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The time limit for testing one server.
-const TEST_TIMEOUT: Duration = Duration::from_secs(12);
+/// The pause after a mailbox has reached its provider's sending limit.
+const QUOTA_PAUSE: Duration = Duration::from_secs(600);
 
 /// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
 /// # Errors
@@ -63,6 +70,11 @@ pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option
 }
 
 async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
+    if let Some(id) = probe::id_of(&email)
+        && Box::pin(check::record_arrival(app, account, id)).await?
+    {
+        return Ok(Arrival::Ignored(LeftOut::new("test", Reason::Automatic, "this email is a connection test")));
+    }
     if let Some(mailer) = &app.mailer {
         email.ignore_notification_from(mailer.from().as_ref());
     }
@@ -89,21 +101,17 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
     arrival
 }
 
-/// Signs in to the account's servers.
-/// # Errors
-/// A server is unreachable or misconfigured. The error describes what an admin must fix.
-pub async fn connect(app: &Data<App>, account: &LiveAccount) -> Result<(), Failure> {
-    let late = |what: &str| Failure::retry(format!("the {what} server did not answer in time"));
-    if let Some(server) = MailServer::imap(account) {
-        let opened = tokio::time::timeout(TEST_TIMEOUT, Box::pin(polling::open(app, account, &server))).await;
-        opened.map_err(|_| late("IMAP"))?.map_err(Failure::Setup)?.log_out().await;
-    }
-    let from = sender(app, account)?;
-    if let Some(server) = smtp_server(app, account, &from).await? {
-        let checked = tokio::time::timeout(TEST_TIMEOUT, Box::pin(server.check())).await;
-        checked.map_err(|_| late("SMTP"))?.map_err(|failure| smtp_failure(account, &failure))?;
-    }
-    Ok(())
+/// Lets the cluster's mailer sign in with the tokens of the mailbox that `--smtp-oauth-mailbox` names.
+pub(super) fn provide_tokens(app: &Data<App>) {
+    let Some(mailer) = &app.mailer else { return };
+    let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
+    mailer.set_token_source(Box::new(move |mailbox, was_rejected| {
+        let app = weak.upgrade().map(Data::<App>::from);
+        Box::pin(async move {
+            let app = app.ok_or_else(|| Failure::retry("this node is shutting down"))?;
+            tokens::cluster_login(&app, &mailbox, was_rejected).await
+        })
+    }));
 }
 
 /// Sends the session's waiting messages as one email. `None`: further messages may still join it.
@@ -139,15 +147,34 @@ pub async fn send(
     let (name, rules) = site_email_settings(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
     let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
-    let server = smtp_server(app, account, &from).await?;
+    let server = Box::pin(smtp_server(app, account, &from)).await?;
     let name = if server.is_some() { site.sender() } else { site.sender_name() };
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
-    match server {
-        Some(server) => Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(account, &failure))?,
-        None => send_through_cluster(app, account.site, message).await?,
-    }
-    count(account, "out", "sent");
-    Ok(Some(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices: batch.choices }))
+    let sent = ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices: batch.choices };
+    Box::pin(deliver(app, account, session, (server, message), sent)).await
+}
+
+/// Sends an email and logs `sent`. Returns `sent` if the log has refused it.
+async fn deliver(
+    app: &Data<App>,
+    account: &LiveAccount,
+    session: SessionId,
+    (server, message): (Option<Server>, Message),
+    sent: ChannelChange,
+) -> Result<Option<ChannelChange>, Failure> {
+    let (site, task_app) = (account.site, app.clone());
+    let live = accounts::find(app, site, &account.name).ok_or_else(|| Failure::retry("the channel was deleted"))?;
+    let delivery = async move {
+        match server {
+            Some(server) => Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(&live, &failure))?,
+            None => send_through_cluster(&task_app, site, message).await?,
+        }
+        count(&live, "out", "sent");
+        Ok::<(), Failure>(())
+    };
+    let command = Command::Channel { session, site, account: account.name.clone(), change: Box::new(sent.clone()) };
+    let is_logged = in_flight::deliver(app, session, Box::pin(delivery), command).await?;
+    Ok((!is_logged).then_some(sent))
 }
 
 async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<(), Failure> {
@@ -182,10 +209,10 @@ fn no_mailer() -> Failure {
     Failure::Setup("replies cannot be sent: set smtp_server, or start the nodes with --smtp-url".into())
 }
 
-async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
+async fn smtp_server(app: &Data<App>, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
     let Some(server) = MailServer::smtp(account) else { return Ok(None) };
-    let checked = resolve(app, account, &server).await;
-    let created = checked.and_then(|checked| Server::for_mailbox(&server, checked, Mailbox::login(account), from));
+    let (login, checked) = (tokens::login(app, account).await?, resolve(app, account, &server).await);
+    let created = checked.and_then(|checked| Server::for_mailbox(&server, checked, login, from));
     created.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
 }
 
@@ -194,19 +221,22 @@ async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<Ch
     app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
 }
 
-fn smtp_failure(account: &Account, failure: &SmtpFailure) -> Failure {
-    let why = without_password(account, &failure.reason);
-    match (failure.stage, failure.is_unsupported || failure.code.is_some_and(|code| code >= 500)) {
+/// What a server's response means for the email. A rejected access token is not used again.
+fn smtp_failure(account: &LiveAccount, failure: &SmtpFailure) -> Failure {
+    let why = printable(&failure.reason);
+    if failure.stage == Stage::Login {
+        tokens::forget(account);
+    }
+    match (failure.stage, failure.is_permanent()) {
+        _ if failure.is_over_quota() => Failure::Retry(QUOTA_PAUSE, format!("SMTP: {why}")),
         (_, false) => Failure::retry(format!("SMTP: {why}")),
         (Stage::Recipient, true) => Failure::Refused(FailureReason::Unreachable, format!("SMTP: {why}")),
         (Stage::Text, true) => Failure::Refused(FailureReason::Unsupported, format!("SMTP: {why}")),
+        (_, true) if !account.get("oauth").is_empty() => {
+            Failure::Setup(format!("SMTP: check smtp_server, and that the mailbox may use SMTP: {why}"))
+        }
         (_, true) => Failure::Setup(format!("SMTP: check smtp_server, username and password: {why}")),
     }
-}
-
-/// A server's text for admins. Some servers repeat the command in their error.
-fn without_password(account: &Account, text: &str) -> String {
-    printable(&Mailbox::login(account).map_or_else(|| text.to_owned(), |(_, password)| text.replace(password, "***")))
 }
 
 fn printable(text: &str) -> String {

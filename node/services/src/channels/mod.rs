@@ -22,6 +22,7 @@ use std::time::Duration;
 
 /// Starts the background tasks, which run until the node stops. `day` is the length of a day.
 pub fn start(app: &Data<App>, day: Duration) {
+    email::provide_tokens(app);
     let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
     app.runtime.spawn(delivery::watch(weak.clone()));
     app.runtime.spawn(expiry::watch(weak.clone(), day));

@@ -51,14 +51,18 @@ pub async fn watch(weak: Weak<App>) {
 }
 
 async fn poll_regularly(app: Weak<App>, account: Arc<LiveAccount>, interval: Duration) {
-    let mut retry = RETRY_MIN;
+    let (mut retry, mut inbox) = (RETRY_MIN, None);
     while let Some(app) = app.upgrade() {
         // Errors are already shown on the account's page, and the next poll retries.
         let polled = match account.platform.spec().name {
-            "email" => Box::pin(email::poll(&app.into(), &account)).await,
+            "email" => Box::pin(email::poll(&app.into(), &account, &mut inbox)).await,
             _ => Box::pin(poll(app.into(), account.clone(), String::new())).await,
         };
-        tokio::time::sleep(if polled.is_ok() { interval } else { retry }).await;
+        let pause = if polled.is_ok() { interval } else { retry };
+        match inbox.take() {
+            Some(open) => inbox = Box::pin(open.wait_for_email(pause)).await,
+            None => tokio::time::sleep(pause).await,
+        }
         retry = if polled.is_ok() { RETRY_MIN } else { RETRY_MAX.min(retry * 2) };
     }
 }

@@ -4,7 +4,7 @@
 //! server has accepted it.
 
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
-use super::in_flight::InFlight;
+use super::in_flight::{InFlight, key_of, lease, result_of};
 use super::refusals::Fault;
 use super::sender::{Mailer, SendError};
 use super::{encrypted, presence};
@@ -27,6 +27,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
 
 /// Time between two checks when there was nothing to do.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -103,16 +104,15 @@ struct FeedProgress {
 }
 
 /// Runs until it is dropped, or until this node no longer leads the shard.
-pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>) {
+pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>, in_flight: Arc<InFlight>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
-    let mut in_flight = InFlight::default();
     while shard.serving() == Some(epoch) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { return };
         let sites = sites(&node);
         let worker = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
         // Emails are sent even if the feed cannot be read now.
-        let (found, sent) = (worker.find(&mut read).await, worker.send_due(&mut in_flight).await);
+        let (found, sent) = (worker.find(&mut read).await, worker.send_due(&in_flight).await);
         let mut has_more = false;
         for done in [found, sent] {
             match done {
@@ -232,15 +232,7 @@ impl EmailWorker {
 
     /// Handles the emails that are due. Returns true if a result was logged. An email in flight is not handled again
     /// before its result is logged.
-    async fn send_due(&self, in_flight: &mut InFlight) -> Result<bool, chat::ApplyError> {
-        let results = in_flight.ended();
-        if !results.is_empty() {
-            let is_logged = self.log_results(results).await;
-            if is_logged {
-                in_flight.clear_finished();
-            }
-            return Ok(is_logged);
-        }
+    async fn send_due(&self, in_flight: &Arc<InFlight>) -> Result<bool, chat::ApplyError> {
         self.requeue().await;
         if self.mailer.is_paused() && self.postpone().await? {
             return Ok(true);
@@ -250,46 +242,38 @@ impl EmailWorker {
             State::Trial => (true, 1),
             State::Closed => (false, DUE_MAX),
         };
-        let (now, count) = (now_ms(), in_flight.count());
-        let free_slots = limit.saturating_sub(count);
-        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, free_slots + count))?;
-        let due: Vec<Email> = due.into_iter().filter(|email| !in_flight.holds(email)).take(free_slots).collect();
+        let (now, held) = (now_ms(), in_flight.keys());
+        let free_slots = limit.saturating_sub(held.len());
+        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, free_slots + held.len()))?;
+        let due: Vec<Email> = due.into_iter().filter(|email| !held.contains(&key_of(email))).take(free_slots).collect();
         let next_steps = due.iter().map(|email| self.next_step(email, is_trial));
-        let mut results = Vec::new();
+        let (mut results, mut ready) = (Vec::new(), Vec::new());
         for (next, email) in futures_util::future::join_all(next_steps).await.into_iter().zip(due) {
             match next {
                 None => {}
                 Some(Next::Record(outcome)) => results.push(result_of(&email, outcome)),
-                Some(Next::Send(message)) => self.send(in_flight, email, *message, (is_trial, EmailOutcome::Finished)),
+                Some(Next::Send(message)) => ready.push((email, message, EmailOutcome::Finished)),
                 Some(Next::Ask(message)) => {
                     let request = EmailOutcome::ConfirmationRequested { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
-                    self.send(in_flight, email, *message, (is_trial, request));
+                    ready.push((email, message, request));
                 }
             }
         }
-        if results.is_empty() {
+        results.extend(ready.iter().map(|(email, ..)| lease(email)));
+        if results.is_empty() || !self.log_results(&results).await {
             return Ok(false);
         }
-        let is_logged = self.log_results(&results).await;
-        if !is_logged {
-            in_flight.keep(results);
+        for (email, message, on_success) in ready {
+            let sending = self.mailer.clone().send(*message, Some((email.session, email.number)), is_trial);
+            let attempt = email.clone();
+            let outcome = async move {
+                let sent = sending.await;
+                if sent.is_ok() { on_success } else { outcome_of(&attempt, sent) }
+            };
+            // A stopping node does not wait for a slow server.
+            Handle::current().spawn(in_flight.clone().begin((self.node.clone(), self.shard.id), email, outcome));
         }
-        Ok(is_logged)
-    }
-
-    /// Sends an email in the background. `on_success` is the result to log once the server has accepted it.
-    fn send(
-        &self,
-        in_flight: &mut InFlight,
-        email: Email,
-        message: lettre::Message,
-        (is_trial, on_success): (bool, EmailOutcome),
-    ) {
-        let sending = self.mailer.clone().send(message, Some((email.session, email.number)), is_trial);
-        in_flight.begin(email.clone(), async move {
-            let sent = sending.await;
-            result_of(&email, if sent.is_ok() { on_success } else { outcome_of(&email, sent) })
-        });
+        Ok(true)
     }
 
     async fn log_results(&self, results: &[EmailResult]) -> bool {
@@ -441,10 +425,6 @@ impl EmailWorker {
         let reply = self.shard.propose_and_wait(&Command::Email { change });
         matches!(tokio::time::timeout(COMMIT_TIMEOUT, reply).await, Ok(ShardReply::Done))
     }
-}
-
-fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {
-    EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, delivery_outcome }
 }
 
 /// The result of an attempt to send an email.

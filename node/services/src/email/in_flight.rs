@@ -1,71 +1,102 @@
-//! Tracks the emails of one shard that are being sent. The server may take ten minutes to respond, and other emails
-//! must not wait for it.
-//! Invariant: an email stays here until its result is in the log, so it is not sent a second time.
+//! Tracks the emails of one shard that this node is sending. The server may take ten minutes to respond, and the shard
+//! may get a new leader meanwhile.
+//! Invariant: until its result is in the log, an email stays here and its due time in the log is renewed as a lease.
+//! So no leader sends it again, unless this node stops or is cut off.
 
-use futures_util::future::{BoxFuture, FutureExt};
-use futures_util::stream::{FuturesUnordered, StreamExt};
-use proto::ids::SessionId;
-use proto::model::email::{Email, EmailKind, EmailResult};
+use cluster::node::ClusterNode;
+use cluster::shard::now_ms;
+use futures_util::future::{Either, select};
+use parking_lot::Mutex;
+use proto::ids::{SessionId, ShardId};
+use proto::log::command::Command;
+use proto::model::email::{Email, EmailChange, EmailKind, EmailOutcome, EmailResult};
+use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+/// How long other leaders wait for an email after its sender's last renewal.
+const LEASE_MS: u64 = 30_000;
+const RENEW_INTERVAL: Duration = Duration::from_secs(3);
+/// The maximum wait for a proposal, and the pause before it is repeated.
+const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
+const PROPOSE_PAUSE: Duration = Duration::from_millis(500);
 
 type Key = (SessionId, EmailKind, u64);
 
 #[derive(Default)]
 pub struct InFlight {
-    sending: FuturesUnordered<BoxFuture<'static, EmailResult>>,
-    /// Results that are not in the log yet.
-    ended: Vec<EmailResult>,
-    keys: BTreeSet<Key>,
+    keys: Mutex<BTreeSet<Key>>,
+    ended: Notify,
 }
 
 impl InFlight {
-    pub fn begin(&mut self, email: Email, sending: impl Future<Output = EmailResult> + Send + 'static) {
-        self.keys.insert((email.session, email.kind, email.number));
-        self.sending.push(sending.boxed());
-    }
-
-    /// Keeps results that may not have been logged, to log them again.
-    pub fn keep(&mut self, results: Vec<EmailResult>) {
-        self.keys.extend(results.iter().map(key_of));
-        self.ended.extend(results);
-    }
-
-    pub fn holds(&self, email: &Email) -> bool {
-        self.keys.contains(&(email.session, email.kind, email.number))
-    }
-
-    pub fn count(&self) -> usize {
-        self.keys.len()
-    }
-
-    /// The results of all emails that are no longer being sent, for the log.
-    pub fn ended(&mut self) -> &[EmailResult] {
-        while let Some(Some(result)) = self.sending.next().now_or_never() {
-            self.ended.push(result);
-        }
-        &self.ended
-    }
-
-    /// Removes the emails whose results are now in the log.
-    pub fn clear_finished(&mut self) {
-        for result in self.ended.drain(..) {
-            self.keys.remove(&key_of(&result));
+    /// Registers an email whose [`lease`] is in the log. The returned future sends it and logs the outcome, and must
+    /// outlive this node's leadership.
+    pub fn begin(
+        self: Arc<Self>,
+        (node, shard): (Arc<ClusterNode>, ShardId),
+        email: Email,
+        sending: impl Future<Output = EmailOutcome> + Send + 'static,
+    ) -> impl Future<Output = ()> + Send + 'static {
+        self.keys.lock().insert(key_of(&email));
+        async move {
+            let command = |result| Command::Email { change: EmailChange::Results(vec![result]) };
+            let mut sending = Box::pin(sending);
+            // A renewal is never interrupted, because it must not reach the log after the outcome.
+            let outcome = loop {
+                let pause = Box::pin(tokio::time::sleep(RENEW_INTERVAL));
+                if let Either::Left((outcome, _)) = select(sending.as_mut(), pause).await {
+                    break outcome;
+                }
+                propose(&node, shard, command(lease(&email))).await;
+            };
+            let is_dead = matches!(outcome, EmailOutcome::Dead { .. });
+            if propose_until_answered(&node, shard, command(result_of(&email, outcome))).await && is_dead {
+                metrics::counter!("chat_email_given_up_total").increment(1);
+            }
+            self.keys.lock().remove(&key_of(&email));
+            self.ended.notify_one();
         }
     }
 
-    /// Waits until one email has a result, but at most for `within`.
-    pub async fn wait(&mut self, within: Duration) {
-        // Without this, an empty stream would return at once.
-        if self.sending.is_empty() {
-            return tokio::time::sleep(within).await;
-        }
-        if let Ok(Some(result)) = tokio::time::timeout(within, self.sending.next()).await {
-            self.ended.push(result);
+    /// Call this before reading the due emails, because one of them may end in between.
+    pub fn keys(&self) -> BTreeSet<Key> {
+        self.keys.lock().clone()
+    }
+
+    /// Waits until one email has ended, but at most for `within`.
+    pub async fn wait(&self, within: Duration) {
+        let _ = timeout(within, self.ended.notified()).await;
+    }
+}
+
+pub fn key_of(email: &Email) -> Key {
+    (email.session, email.kind, email.number)
+}
+
+/// Keeps every leader from sending the email for a while.
+pub fn lease(email: &Email) -> EmailResult {
+    result_of(email, EmailOutcome::Postponed { due_ms: now_ms() + LEASE_MS })
+}
+
+pub fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {
+    EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, delivery_outcome }
+}
+
+/// Logs an idempotent command at whichever node leads the shard. Returns false if it was refused.
+pub async fn propose_until_answered(node: &ClusterNode, shard: ShardId, command: Command) -> bool {
+    loop {
+        match propose(node, shard, command.clone()).await {
+            Some(ShardReply::Done) => return true,
+            Some(ShardReply::Refused(_)) => return false,
+            _ => tokio::time::sleep(PROPOSE_PAUSE).await,
         }
     }
 }
 
-fn key_of(result: &EmailResult) -> Key {
-    (result.session, result.kind, result.number)
+async fn propose(node: &ClusterNode, shard: ShardId, command: Command) -> Option<ShardReply> {
+    timeout(PROPOSE_TIMEOUT, node.router.call(shard, ShardCall::Propose(command))).await.ok()
 }

@@ -31,6 +31,7 @@ pub(crate) mod downloads;
 pub use change_email::{ChangeEmail, Changed};
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
+pub(crate) use in_flight::propose_until_answered;
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;
@@ -40,13 +41,16 @@ pub use smtp::{Failure as SmtpFailure, Server, Stage};
 
 use crate::app::App;
 use cluster::shard::Shard;
+use in_flight::InFlight;
 use node_base::http::problem::Problem;
 use node_base::leader_tasks::LeaderTasks;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::push::Hub;
-use proto::ids::SiteId;
+use parking_lot::Mutex;
+use proto::ids::{ShardId, SiteId};
 use proto::model::email::EmailRules;
 use proto::peer::ShardReply;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -60,12 +64,17 @@ const LIST_MAX: usize = 1_000;
 pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     let Some(mailer) = mailer else { return };
     let mut tasks = LeaderTasks::default();
+    // An email in flight outlives the epoch in which it started.
+    let in_flight: Mutex<BTreeMap<ShardId, Arc<InFlight>>> = Mutex::default();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         if !node_base::isolation::is_active() {
-            tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
+            tasks.update(&hub, |shard, epoch| {
+                let in_flight = in_flight.lock().entry(shard.id).or_default().clone();
+                delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone(), in_flight)
+            });
         }
         let (mut waiting, mut dead) = (0, 0);
         for shard in node.router.led() {

@@ -53,11 +53,11 @@ struct Pause {
 impl Refusals {
     /// Finds the cause of a failure. `email` is set if the email is queued in a shard.
     pub fn classify(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
-        let is_permanent = failure.is_unsupported || failure.code.is_some_and(|code| code >= 500);
-        if !is_permanent {
+        if !failure.is_permanent() {
             return Fault::Transient;
         }
-        if matches!(failure.stage, Stage::Recipient | Stage::Text) && !self.is_streak(failure, to, email) {
+        let may_concern_email = matches!(failure.stage, Stage::Recipient | Stage::Text) && !failure.is_over_quota();
+        if may_concern_email && !self.is_streak(failure, to, email) {
             return Fault::Email;
         }
         let length = self.paused.as_ref().map_or(PAUSE_MIN, |pause| (pause.length * 2).min(PAUSE_MAX));
@@ -144,6 +144,8 @@ mod tests {
         assert_eq!(classify(Stage::Sender, 530, "5.7.0 Authentication required"), Fault::Account);
         assert_eq!(classify(Stage::Text, 554, "Message rejected: it looks like spam"), Fault::Email);
         assert_eq!(classify(Stage::Recipient, 550, "5.1.1 no such mailbox"), Fault::Email);
+        assert_eq!(classify(Stage::Text, 550, "5.4.5 Daily user sending limit exceeded."), Fault::Account);
+        assert_eq!(classify(Stage::Text, 554, "5.2.0 STOREDRV.Exception:SubmissionQuotaExceededException"), Fault::Account);
         assert_eq!(classify(Stage::Text, 451, "4.7.1 greylisted"), Fault::Transient);
         assert_eq!(classify(Stage::Login, 454, "4.7.0 temporary failure"), Fault::Transient);
     }

@@ -3,9 +3,11 @@
 //! senders pause.
 
 use super::refusals::{Fault, Refusals, Refused};
-use super::smtp::{Failure, Server};
+use super::smtp::{Failure, Server, Stage};
+use channels::email::oauth::Login;
 use channels::email::reply_address::{self, ReplyAddressConfig};
 use cluster::shard::now_ms;
+use futures_util::future::BoxFuture;
 use lettre::{Address, Message};
 use node_base::telemetry::warnings::{self, Warning};
 use node_base::util::circuit_breaker::{Breaker, State};
@@ -15,7 +17,7 @@ use parking_lot::Mutex;
 use proto::ids::SiteId;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -43,6 +45,14 @@ pub struct SmtpSettings {
     /// File that contains the SMTP password.
     #[arg(long, env = "EVERDESK_SMTP_PASSWORD_FILE", value_name = "FILE", requires = "smtp_url")]
     pub smtp_password_file: Option<PathBuf>,
+    /// Email channel whose OAuth tokens sign in to the SMTP server instead of a password, e.g. shop/support.
+    #[arg(
+        long,
+        env = "EVERDESK_SMTP_OAUTH_MAILBOX",
+        value_name = "SITE/NAME",
+        requires = "smtp_url"
+    )]
+    pub smtp_oauth_mailbox: Option<String>,
     /// Sender address for outgoing email, e.g. chat@example.com.
     #[arg(long, env = "EVERDESK_MAIL_FROM", value_name = "ADDRESS")]
     pub mail_from: Option<String>,
@@ -62,9 +72,14 @@ pub struct SmtpSettings {
     pub mail_replies_to: Vec<ReplyAddressConfig>,
 }
 
+/// Returns the login of a mailbox. The flag is set if the server has rejected the previous one.
+type TokenSource = Box<dyn Fn(String, bool) -> BoxFuture<'static, Result<Login, channels::Failure>> + Send + Sync>;
+
 /// Sends emails.
 pub struct Mailer {
     server: Server,
+    oauth_mailbox: Option<String>,
+    token_source: OnceLock<TokenSource>,
     runtime: Handle,
     from: Address,
     replies_to: Vec<ReplyAddressConfig>,
@@ -103,12 +118,17 @@ impl Mailer {
         if let Some(hint) = password.as_deref().and_then(password_hint) {
             tracing::warn!("SMTP: {hint}");
         }
+        if settings.smtp_oauth_mailbox.as_ref().is_some_and(|mailbox| !mailbox.contains('/')) {
+            return Err("--smtp-oauth-mailbox must be SITE/NAME, such as shop/support".into());
+        }
         let password = password.map(Secret::new);
         let server = Server::new(url, password, &from)?;
         // Start all counters at zero: an alert that compares them needs series that exist.
         RESULTS.iter().for_each(|result| metrics::counter!("chat_email_sent_total", "result" => *result).absolute(0));
         Ok(Some(Arc::new(Mailer {
             server,
+            oauth_mailbox: settings.smtp_oauth_mailbox.clone(),
+            token_source: OnceLock::new(),
             runtime: runtime.clone(),
             from,
             replies_to: settings.mail_replies_to.clone(),
@@ -118,6 +138,19 @@ impl Mailer {
             per_hour: settings.mails_per_hour,
             sent: Mutex::default(),
         })))
+    }
+
+    /// Only the first call has an effect.
+    pub fn set_token_source(&self, source: TokenSource) {
+        let _ = self.token_source.set(source);
+    }
+
+    /// Connects and signs in, without sending an email.
+    /// # Errors
+    /// `Failure`.
+    pub async fn check(&self) -> Result<(), Failure> {
+        let _permit = self.connections.acquire().await;
+        self.run(None).await
     }
 
     /// The address that emails come from. Its domain is also used in Message-IDs.
@@ -208,7 +241,7 @@ impl Mailer {
     async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
         let _permit = self.connections.acquire().await;
         let started = Instant::now();
-        let sent = self.server.deliver(&message).await;
+        let sent = Box::pin(self.run(Some(&message))).await;
         let outcome = self.classify(sent, &message, email, is_trial);
         let result = match &outcome {
             Ok(()) => "sent",
@@ -219,6 +252,29 @@ impl Mailer {
         metrics::counter!("chat_email_sent_total", "result" => result).increment(1);
         metrics::histogram!("chat_email_send_seconds").record(started.elapsed().as_secs_f64());
         outcome
+    }
+
+    async fn run(&self, message: Option<&Message>) -> Result<(), Failure> {
+        let mut was_rejected = false;
+        loop {
+            let login = self.oauth_login(was_rejected).await?;
+            match self.server.run(login.as_ref(), message).await {
+                Err(failure) if failure.stage == Stage::Login && login.is_some() && !was_rejected => was_rejected = true,
+                result => return result,
+            }
+        }
+    }
+
+    async fn oauth_login(&self, was_rejected: bool) -> Result<Option<Login>, Failure> {
+        let Some(mailbox) = &self.oauth_mailbox else { return Ok(None) };
+        let login = match self.token_source.get() {
+            Some(source) => source(mailbox.clone(), was_rejected).await,
+            None => Err(channels::Failure::retry("this node is still starting")),
+        };
+        login.map(Some).map_err(|failure| {
+            let is_unsupported = matches!(failure, channels::Failure::Setup(_));
+            Failure { stage: Stage::Login, code: None, is_unsupported, reason: failure.to_string() }
+        })
     }
 
     /// Determines what the server's response means for this email and for later ones.

@@ -2,9 +2,10 @@
 //! Invariant: a response always belongs to the last command, because a connection is never used for a second email.
 
 use channels::email::MailServer;
+use channels::email::oauth::Login;
 use chat::percent;
 use lettre::transport::smtp::Error;
-use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, MailBodyParameter, MailParameter};
@@ -51,6 +52,20 @@ pub struct Failure {
     pub reason: String,
 }
 
+impl Failure {
+    /// Whether the same attempt would fail again.
+    pub fn is_permanent(&self) -> bool {
+        self.is_unsupported || self.code.is_some_and(|code| code >= 500)
+    }
+
+    /// Whether the account has reached its sending limit. Gmail, Microsoft 365, QQ and NetEase report that with a
+    /// permanent code, although the limit ends within a day.
+    pub fn is_over_quota(&self) -> bool {
+        let signs = ["5.4.5 ", "SubmissionQuotaExceeded", "frequency limited", "RP:TRC", "RP:QRC"];
+        self.code.is_some() && signs.iter().any(|sign| self.reason.contains(sign))
+    }
+}
+
 enum Encryption {
     /// TLS begins with `STARTTLS`, before the login.
     StartTls(TlsParameters),
@@ -65,7 +80,7 @@ pub struct Server {
     /// Set if a user chose the server. Its name is then not resolved again.
     checked: Option<CheckedAddresses>,
     encryption: Encryption,
-    credentials: Option<Credentials>,
+    login: Option<Login>,
     hello: ClientId,
 }
 
@@ -88,18 +103,18 @@ impl Server {
             "smtp-plain" => (Encryption::Never, 25),
             _ => return Err(invalid("must start with smtp://, smtps:// or smtp-plain://")),
         };
-        let mut credentials = None;
+        let mut login = None;
         if !url.username().is_empty() {
             let user = String::from_utf8(percent::decoded(url.username()))
                 .map_err(|_| invalid("has a username that is not valid UTF-8"))?;
             let password = password.ok_or_else(|| {
                 invalid("has a username but no password is set: use --smtp-password-file or EVERDESK_SMTP_PASSWORD")
             })?;
-            credentials = Some(Credentials::new(user, password.expose().to_owned()));
+            login = Some(Login { user, secret: password.expose().to_owned(), is_token: false });
         }
         let (host, port) = (host.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(port));
         let hello = ClientId::Domain(from.domain().to_owned());
-        Ok(Server { host, port, checked: None, encryption, credentials, hello })
+        Ok(Server { host, port, checked: None, encryption, login, hello })
     }
 
     /// The server of an email channel.
@@ -108,7 +123,7 @@ impl Server {
     pub fn for_mailbox(
         server: &MailServer,
         checked: CheckedAddresses,
-        login: Option<(&str, &str)>,
+        login: Option<Login>,
         from: &Address,
     ) -> Result<Server, String> {
         let _ = rustls::crypto::ring::default_provider().install_default();
@@ -118,7 +133,7 @@ impl Server {
             port: server.port,
             checked: Some(checked),
             encryption: if server.is_implicit_tls { Encryption::ImplicitTls(tls) } else { Encryption::StartTls(tls) },
-            credentials: login.map(|(user, password)| Credentials::new(user.to_owned(), password.to_owned())),
+            login,
             hello: ClientId::Domain(from.domain().to_owned()),
         })
     }
@@ -127,18 +142,26 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn check(&self) -> Result<(), Failure> {
-        let mut connection = self.open().await?;
-        let signed_in = self.sign_in(&mut connection).await;
-        let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
-        signed_in
+        self.run(None, None).await
     }
 
     /// Delivers an email. When this returns `Ok`, the server has accepted it.
     /// # Errors
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
-        let mut connection = self.open().await?;
-        let sent = self.send_message(&mut connection, message).await;
+        self.run(None, Some(message)).await
+    }
+
+    /// Signs in, with `login` instead of the server's own if it is given, and delivers `message` if it is given.
+    pub(super) async fn run(&self, login: Option<&Login>, message: Option<&Message>) -> Result<(), Failure> {
+        let (login, mut connection) = (login.or(self.login.as_ref()), self.open().await?);
+        let mut sent = sign_in(&mut connection, login).await;
+        if let Some(message) = message.filter(|_| sent.is_ok()) {
+            sent = self.send_message(&mut connection, message).await;
+        }
+        if let (Err(failure), Some(login)) = (&mut sent, login.filter(|login| !login.secret.is_empty())) {
+            failure.reason = login.redact(&failure.reason);
+        }
         // The email's result is already known, so the response to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         sent
@@ -170,15 +193,7 @@ impl Server {
         Ok(connection)
     }
 
-    async fn sign_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), Failure> {
-        if let Some(credentials) = &self.credentials {
-            within(Stage::Login, RESPONSE_TIMEOUT, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
-        }
-        Ok(())
-    }
-
     async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
-        self.sign_in(connection).await?;
         let text = message.formatted();
         let envelope = message.envelope();
         let parameters = match text.is_ascii() {
@@ -194,6 +209,20 @@ impl Server {
         within(Stage::Text, RESPONSE_TIMEOUT, connection.command(Data)).await?;
         within(Stage::Text, DATA_TIMEOUT, connection.message(&text)).await?;
         Ok(())
+    }
+}
+
+async fn sign_in(connection: &mut AsyncSmtpConnection, login: Option<&Login>) -> Result<(), Failure> {
+    let Some(login) = login else { return Ok(()) };
+    let credentials = Credentials::new(login.user.clone(), login.secret.clone());
+    let mechanisms: &[Mechanism] = if login.is_token { &[Mechanism::Xoauth2] } else { DEFAULT_MECHANISMS };
+    match within(Stage::Login, RESPONSE_TIMEOUT, connection.auth(mechanisms, &credentials)).await {
+        Ok(_) => Ok(()),
+        // Gmail describes a rejected token in a challenge, which `lettre` does not expect.
+        Err(failure) if login.is_token && failure.is_unsupported => {
+            Err(Failure { reason: "the server rejected the access token, or does not offer XOAUTH2".into(), ..failure })
+        }
+        Err(failure) => Err(failure),
     }
 }
 

@@ -60,7 +60,7 @@ impl Outside {
     }
 }
 
-/// Waits for a response that has this text. A mailbox is polled only every 15 seconds.
+/// Waits for a response that has this text. A mailbox without `IDLE` is polled only every 15 seconds.
 async fn wait_for_text(shop: &Shop, path: &str, text: &str) -> anyhow::Result<Value> {
     let find = async || shop.get(path).await.ok().filter(|found| found.to_string().contains(text));
     wait::until(text, ARCHIVE_TIMEOUT, find).await

@@ -121,12 +121,15 @@ const CLOSED: [&str; 49] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 17] = [
+const SECRET: [&str; 20] = [
     "plugins_set body secrets{value}",
     "agents_add body password",
     "agents_mail_link body language",
     "appearance_set body logo",
     "bots_test body text",
+    "channels_authorize body code",
+    "channels_authorize body code_verifier",
+    "channels_authorize body redirect_uri",
     "channels_set body fields{value}",
     "channels_test body bot_token",
     "channels_test body public_url",
@@ -354,6 +357,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "fields": { "app_secret": "s3cret" } }),
         ],
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
+        "channels_authorize" => vec![json!({ "code": "a", "redirect_uri": at.llm_url, "code_verifier": "b" })],
         "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],
         "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1",
             "extra": { "reasoning_effort": "low" } })],

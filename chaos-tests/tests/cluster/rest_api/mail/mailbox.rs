@@ -1,5 +1,9 @@
 //! Tests of the email channel, in which an email starts a conversation.
 
+mod connection;
+mod dovecot_oauth;
+mod provider;
+
 use super::super::imap::ImapServer;
 use super::super::inbound_mail::{self, ACCOUNT, MAILBOX, add_mailbox};
 use super::replies::deliver;

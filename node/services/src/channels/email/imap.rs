@@ -1,8 +1,9 @@
-//! A read-only IMAP connection to a mailbox's inbox. Source: RFC 3501.
+//! A read-only IMAP connection to a mailbox's inbox. Sources: RFC 3501, RFC 2177.
 //! Invariant: a response is parsed only if it is within the limits on size and nesting, because `imap_proto` has none.
 
 use channels::email::MailServer;
-use imap_proto::{AttributeValue, MailboxDatum, Response, ResponseCode};
+use channels::email::oauth::Login;
+use imap_proto::{AttributeValue, Capability, MailboxDatum, Response, ResponseCode};
 use node_base::isolation;
 use node_base::util::egress::CheckedAddresses;
 use rustls::ClientConfig;
@@ -13,12 +14,16 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 /// The time limits for connecting and signing in, for a command, and for fetching an email.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(180);
+/// How long one `IDLE` lasts. This finds dead connections, and emails that the server did not announce.
+const IDLE_TIME: Duration = Duration::from_secs(60);
+/// The shortest time between two checks, even if the server announces emails without end.
+const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The maximum size of a response without an email, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// The maximum number of lists in one response, which also bounds their nesting.
@@ -41,6 +46,10 @@ pub struct Inbox {
     /// Changes when the server renumbers the emails.
     pub validity: u32,
     pub count: u32,
+    can_idle: bool,
+    /// Whether the server has announced an email since [`Inbox::examine`].
+    has_news: bool,
+    opened: Instant,
 }
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +70,14 @@ pub enum ImapError {
     Broken(String),
 }
 
+/// How the server has answered a command so far.
+#[derive(PartialEq, Eq)]
+enum Progress {
+    /// It waits for another line.
+    Continue,
+    Done,
+}
+
 impl From<std::io::Error> for ImapError {
     fn from(error: std::io::Error) -> ImapError {
         ImapError::Broken(error.to_string())
@@ -68,7 +85,7 @@ impl From<std::io::Error> for ImapError {
 }
 
 impl Inbox {
-    pub async fn open(server: &MailServer, to: &CheckedAddresses, login: (&str, &str)) -> Result<Inbox, ImapError> {
+    pub async fn open(server: &MailServer, to: &CheckedAddresses, login: &Login) -> Result<Inbox, ImapError> {
         isolation::check().map_err(|why| ImapError::Broken(why.into()))?;
         let opening = async {
             let mut inbox = Inbox::over(Box::new(TcpStream::connect(&to.addresses[..]).await?));
@@ -95,7 +112,8 @@ impl Inbox {
     }
 
     fn over(stream: Box<dyn Stream>) -> Inbox {
-        Inbox { stream: BufReader::new(stream), tag: 0, validity: 0, count: 0 }
+        let (stream, opened) = (BufReader::new(stream), Instant::now());
+        Inbox { stream, tag: 0, validity: 0, count: 0, can_idle: false, has_news: false, opened }
     }
 
     /// Starts TLS, and drops whatever was received before it.
@@ -106,12 +124,17 @@ impl Inbox {
         Ok(Inbox::over(Box::new(stream)))
     }
 
-    async fn sign_in(&mut self, (user, password): (&str, &str)) -> Result<(), ImapError> {
+    async fn sign_in(&mut self, login: &Login) -> Result<(), ImapError> {
         let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
-        let login = format!("LOGIN {} {}", quoted(user), quoted(password));
-        self.run(&login, RESPONSE_BYTES_MAX, |_| {}).await.map_err(|error| match error {
+        let (result, advice) = if login.is_token {
+            (self.authenticate(login).await, "the access token was rejected: check the address and its permissions")
+        } else {
+            let command = format!("LOGIN {} {}", quoted(&login.user), quoted(&login.secret));
+            (self.run(&command, RESPONSE_BYTES_MAX, |_| {}).await, "check username and password")
+        };
+        result.map_err(|error| match error {
             ImapError::Refused(reason) => {
-                ImapError::Refused(format!("check username and password: {}", reason.replace(&quoted(password), "***")))
+                ImapError::Refused(format!("{advice}: {}", reason.replace(&quoted(&login.secret), "***")))
             }
             error => error,
         })?;
@@ -121,15 +144,79 @@ impl Inbox {
             Ok(()) | Err(ImapError::Refused(_)) => {}
             Err(error) => return Err(error),
         }
-        let (mut validity, mut count) = (0, 0);
-        self.run("EXAMINE INBOX", RESPONSE_BYTES_MAX, |response| match response {
-            Response::Data { code: Some(ResponseCode::UidValidity(found)), .. } => validity = found,
-            Response::MailboxData(MailboxDatum::Exists(found)) => count = found,
-            _ => {}
-        })
-        .await?;
-        (self.validity, self.count) = (validity, count);
+        let mut can_idle = false;
+        let is_idle = |one: &Capability<'_>| matches!(one, Capability::Atom(name) if name.eq_ignore_ascii_case("IDLE"));
+        let listed = self.run("CAPABILITY", RESPONSE_BYTES_MAX, |response| {
+            can_idle |= matches!(response, Response::Capabilities(all) if all.iter().any(is_idle));
+        });
+        match listed.await {
+            Ok(()) | Err(ImapError::Refused(_)) => self.can_idle = can_idle,
+            Err(error) => return Err(error),
+        }
+        self.examine().await
+    }
+
+    async fn authenticate(&mut self, login: &Login) -> Result<(), ImapError> {
+        self.start("AUTHENTICATE XOAUTH2").await?;
+        // A second challenge describes an error, and the server refuses after an empty response.
+        let mut response = login.xoauth2();
+        while self.read_result().await? == Progress::Continue {
+            self.write_line(&std::mem::take(&mut response)).await?;
+        }
         Ok(())
+    }
+
+    /// Opens the inbox, or reads its state again.
+    pub async fn examine(&mut self) -> Result<(), ImapError> {
+        let mut validity = 0;
+        let examined = self.run("EXAMINE INBOX", RESPONSE_BYTES_MAX, |response| {
+            if let Response::Data { code: Some(ResponseCode::UidValidity(found)), .. } = response {
+                validity = found;
+            }
+        });
+        within(COMMAND_TIMEOUT, examined).await?;
+        (self.validity, self.has_news) = (validity, false);
+        Ok(())
+    }
+
+    /// Returns when the inbox should be checked again. Without `IDLE`, that is after `interval`. `None`: the connection
+    /// broke, and is at least `interval` old, so that a failing server gets no flood of logins.
+    pub async fn wait_for_email(mut self, interval: Duration) -> Option<Inbox> {
+        sleep(PAUSE_MIN).await;
+        let waited = if self.has_news {
+            Ok(())
+        } else if self.can_idle {
+            within(IDLE_TIME + COMMAND_TIMEOUT, self.idle()).await
+        } else {
+            sleep(interval).await;
+            within(COMMAND_TIMEOUT, self.run("NOOP", RESPONSE_BYTES_MAX, |_| {})).await
+        };
+        match waited {
+            Ok(()) => {}
+            Err(ImapError::Refused(_)) => self.can_idle = false,
+            Err(_) => {
+                sleep_until(self.opened + interval).await;
+                return None;
+            }
+        }
+        Some(self)
+    }
+
+    async fn idle(&mut self) -> Result<(), ImapError> {
+        self.start("IDLE").await?;
+        if self.read_result().await? == Progress::Done {
+            return Err(ImapError::Refused("the server ended IDLE at once".into()));
+        }
+        let until = Instant::now() + IDLE_TIME;
+        // The timeout interrupts only the wait for a first byte, never a response.
+        while !self.has_news && timeout_at(until, self.stream.fill_buf()).await.is_ok() {
+            let response = self.read_response(RESPONSE_BYTES_MAX).await?;
+            if self.handle(&response, |_| {})? == Some(Progress::Done) {
+                return Ok(());
+            }
+        }
+        self.write_line("DONE").await?;
+        self.read_result().await.map(drop)
     }
 
     /// The emails with the lowest UIDs that a command such as `UID FETCH 7:*` selects.
@@ -188,25 +275,60 @@ impl Inbox {
         bytes_max: usize,
         mut each: impl FnMut(Response<'_>),
     ) -> Result<(), ImapError> {
-        self.tag += 1;
-        let tag = format!("a{} ", self.tag);
-        self.stream.write_all(format!("{tag}{command}\r\n").as_bytes()).await?;
-        self.stream.flush().await?;
+        self.start(command).await?;
         loop {
             let response = self.read_response(bytes_max).await?;
-            if let Some(result) = response.strip_prefix(tag.as_bytes()) {
-                let is_ok = result.get(..2).is_some_and(|status| status.eq_ignore_ascii_case(b"OK"));
-                return if is_ok { Ok(()) } else { Err(ImapError::Refused(String::from_utf8_lossy(result).into())) };
-            }
-            match Response::from_bytes(&response) {
-                Ok((_, parsed)) => each(parsed),
-                // Skipping it could lose an email.
-                Err(_) if response.split(|byte| *byte == b' ').nth(2) == Some(b"FETCH".as_slice()) => {
-                    return Err(ImapError::Broken("the server sent a response that is not valid".into()));
-                }
-                Err(_) => {}
+            if self.handle(&response, &mut each)? == Some(Progress::Done) {
+                return Ok(());
             }
         }
+    }
+
+    async fn start(&mut self, command: &str) -> Result<(), ImapError> {
+        self.tag += 1;
+        let line = format!("a{} {command}", self.tag);
+        self.write_line(&line).await
+    }
+
+    async fn write_line(&mut self, line: &str) -> Result<(), ImapError> {
+        self.stream.write_all(format!("{line}\r\n").as_bytes()).await?;
+        Ok(self.stream.flush().await?)
+    }
+
+    /// Skips untagged responses.
+    async fn read_result(&mut self) -> Result<Progress, ImapError> {
+        loop {
+            let response = self.read_response(RESPONSE_BYTES_MAX).await?;
+            if let Some(progress) = self.handle(&response, |_| {})? {
+                return Ok(progress);
+            }
+        }
+    }
+
+    /// Passes an untagged response to `each`, and returns `None` for it.
+    fn handle(&mut self, response: &[u8], each: impl FnOnce(Response<'_>)) -> Result<Option<Progress>, ImapError> {
+        if let Some(result) = response.strip_prefix(format!("a{} ", self.tag).as_bytes()) {
+            if result.get(..2).is_some_and(|status| status.eq_ignore_ascii_case(b"OK")) {
+                return Ok(Some(Progress::Done));
+            }
+            return Err(ImapError::Refused(String::from_utf8_lossy(result).into()));
+        }
+        if response.starts_with(b"+") {
+            return Ok(Some(Progress::Continue));
+        }
+        match Response::from_bytes(response) {
+            Ok((_, Response::MailboxData(MailboxDatum::Exists(count)))) => {
+                (self.has_news, self.count) = (self.has_news || count != self.count, count);
+            }
+            Ok((_, Response::Expunge(_))) => self.count = self.count.saturating_sub(1),
+            Ok((_, parsed)) => each(parsed),
+            // Skipping it could lose an email.
+            Err(_) if response.split(|byte| *byte == b' ').nth(2) == Some(b"FETCH".as_slice()) => {
+                return Err(ImapError::Broken("the server sent a response that is not valid".into()));
+            }
+            Err(_) => {}
+        }
+        Ok(None)
     }
 
     /// Reads one response: a line, which continues after each literal that it announces with `{bytes}`.
@@ -261,6 +383,16 @@ mod tests {
     async fn an_email_that_looks_like_a_response_is_fetched_whole() {
         let fetched = inbox("* 1 FETCH (UID 7 BODY[] {12}\r\na1 OK\r\n{9}\r\n)\r\na1 OK\r\n").fetch(7, "", 12).await;
         assert_eq!(fetched, Ok(Some(b"a1 OK\r\n{9}\r\n".to_vec())));
+    }
+
+    #[tokio::test]
+    async fn idle_ends_at_a_new_email_and_a_refusal_selects_noop() {
+        let wait = |responses| Inbox { can_idle: true, ..inbox(responses) }.wait_for_email(Duration::ZERO);
+        let woken = wait("+ idling\r\n* OK Still here\r\n* 1 EXPUNGE\r\n* 1 EXISTS\r\na1 OK\r\n").await.unwrap();
+        assert!(woken.has_news && woken.can_idle);
+        let refused = wait("a1 BAD unknown command\r\na2 OK\r\n").await.unwrap();
+        assert!(!refused.can_idle && refused.wait_for_email(Duration::ZERO).await.is_some());
+        assert!(wait("+ idling\r\n* BYE AccessTokenExpired\r\n").await.is_none());
     }
 
     #[tokio::test]

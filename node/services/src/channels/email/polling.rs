@@ -2,7 +2,7 @@
 //! Invariant: the cursor passes an email only after it is acknowledged, or listed as left out or for a retry.
 
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
-use super::{resolve, store, without_password};
+use super::{printable, resolve, store, tokens};
 use crate::app::App;
 use crate::channels::accounts::LiveAccount;
 use crate::channels::receive::record;
@@ -63,35 +63,51 @@ impl Cursor {
     }
 }
 
-/// Stores the emails after the account's cursor. Does nothing if the account has no IMAP server.
+/// Stores the emails after the account's cursor. `connection` is reused if it still works, and is `None` after an
+/// error.
 /// # Errors
 /// The server or a shard is not available.
-pub async fn poll(app: &Data<App>, account: &LiveAccount) -> Result<(), Error> {
-    let Some(server) = MailServer::imap(account) else { return Ok(()) };
-    let _turn = account.polls.acquire().await;
-    let stored: Option<Cursor> = Statuses::read(app, account.site).await?.get(&account.name, "cursor");
-    let mut poll = Poll {
-        app,
-        account,
-        inbox: open(app, account, &server).await.map_err(|reason| report(app, account, &reason))?,
+pub async fn poll(app: &Data<App>, account: &LiveAccount, connection: &mut Option<Inbox>) -> Result<(), Error> {
+    let Some(server) = MailServer::imap(account) else {
+        // A refresh token expires if it is not used.
+        let login = tokens::login(app, account).await;
+        return login.map(drop).map_err(|failure| report(app, account, &failure.to_string()));
     };
-    let user = Mailbox::login(account).map_or("", |(user, _)| user);
-    let inbox = format!("{} {user} {}", server.host, poll.inbox.validity);
+    let (_turn, mut known) = (account.polls.acquire().await, connection.take());
+    let stored: Option<Cursor> = Statuses::read(app, account.site).await?.get(&account.name, "cursor");
+    // Servers close a connection after some time, or when its token expires.
+    if let Some(inbox) = &mut known
+        && inbox.examine().await.is_err()
+    {
+        known = None;
+    }
+    let inbox = match known {
+        Some(inbox) => inbox,
+        None => Box::pin(open(app, account, &server)).await.map_err(|reason| report(app, account, &reason))?,
+    };
+    let mut poll = Poll { app, account, inbox };
+    let inbox = format!("{} {} {}", server.host, Mailbox::user(account), poll.inbox.validity);
     let cursor = match stored {
         Some(cursor) if cursor.inbox == inbox => cursor,
         stored => poll.start(inbox, stored).await?,
     };
     Box::pin(poll.read_after(cursor)).await?;
-    poll.inbox.log_out().await;
+    *connection = Some(poll.inbox);
     Ok(())
 }
 
 /// # Errors
 /// The reason, for admins.
-pub async fn open(app: &App, account: &LiveAccount, server: &MailServer) -> Result<Inbox, String> {
-    let login = Mailbox::login(account).ok_or("IMAP: enter the password")?;
+pub async fn open(app: &Data<App>, account: &LiveAccount, server: &MailServer) -> Result<Inbox, String> {
+    let login = tokens::login(app, account).await.map_err(|failure| failure.to_string())?;
+    let login = login.ok_or("IMAP: enter the password")?;
     let checked = resolve(app, account, server).await.map_err(|reason| format!("IMAP: {reason}"))?;
-    Inbox::open(server, &checked, login).await.map_err(|error| describe(account, &error))
+    Inbox::open(server, &checked, &login).await.map_err(|error| {
+        if matches!(error, ImapError::Refused(_)) {
+            tokens::forget(account);
+        }
+        format!("IMAP: {}", printable(&login.redact(&error.to_string())))
+    })
 }
 
 struct Poll<'a> {
@@ -166,7 +182,7 @@ impl Poll<'_> {
         {
             Ok(Some(raw)) => raw,
             Ok(None) => return Ok(()),
-            Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(self.account, &error))),
+            Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(&error))),
             Err(error) => return Err(self.failed(&error)),
         };
         let mut email = NodeHost(self.app.clone()).parse(move || Incoming::read(raw.into())).await??;
@@ -181,12 +197,12 @@ impl Poll<'_> {
     }
 
     fn failed(&self, error: &ImapError) -> Error {
-        report(self.app, self.account, &describe(self.account, error))
+        report(self.app, self.account, &describe(error))
     }
 }
 
-fn describe(account: &LiveAccount, error: &ImapError) -> String {
-    format!("IMAP: {}", without_password(account, &error.to_string()))
+fn describe(error: &ImapError) -> String {
+    format!("IMAP: {}", printable(&error.to_string()))
 }
 
 fn report(app: &Data<App>, account: &LiveAccount, detail: &str) -> Error {

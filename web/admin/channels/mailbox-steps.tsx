@@ -1,0 +1,124 @@
+import { useState } from 'preact/hooks'
+import { Code } from '../components/code.tsx'
+import { Collapsible, SelectField, Switch } from '../components/form.tsx'
+import { CredentialField } from './credential-field.tsx'
+import { MailboxCheck } from './mailbox-check.tsx'
+import { type Method, methodOf, PRESETS, PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
+import { MailboxSignIn, useRedirectUri } from './mailbox-sign-in.tsx'
+import { useMailboxWords } from './mailbox-words.ts'
+import { type Account, changesServer, type Draft, type Field } from './platforms.ts'
+import { LastMessage } from './status.tsx'
+import { useChannelWords } from './words.ts'
+
+const CLIENT: readonly Field[] = [{ name: 'client_id' }, { name: 'client_secret', isSecret: true }]
+const OAUTH_FIELDS: Record<Exclude<Method, 'password'>, readonly Field[]> = {
+  google: CLIENT,
+  microsoft: [{ name: 'tenant' }, ...CLIENT],
+  microsoft_app: [{ name: 'tenant' }, ...CLIENT],
+}
+const SERVER_FIELDS = (['imap_server', 'smtp_server', 'username', 'trusted_authserv'] as const).map(
+  (name): Field => ({ name, isOptional: true }),
+)
+
+interface MailboxProps {
+  draft: Draft
+  change: (part: Partial<Draft>) => void
+  saved: Account | null
+}
+
+/** The steps that connect a mailbox. */
+export function MailboxSteps({ isChanged, ...props }: MailboxProps & { isChanged: boolean }) {
+  const t = useMailboxWords()
+  const tChannel = useChannelWords()
+  const { saved, draft } = props
+  const current = isChanged ? null : saved
+  const saveFirst = <p class="muted">{tChannel('channel_account.save_first')}</p>
+  return (
+    <ol class="channel-steps">
+      <li>
+        <h3>{t('mailbox.choose')}</h3>
+        <MailboxFields {...props} />
+      </li>
+      {needsConsent(methodOf(draft.fields)) && (
+        <li>
+          <h3>{t('mailbox.sign_in')}</h3>
+          {current?.authorize_url ? <MailboxSignIn account={current} url={current.authorize_url} /> : saveFirst}
+        </li>
+      )}
+      <li>
+        <h3>{t('mailbox.check')}</h3>
+        {saved && !saved.fields.imap_server && <p>{tChannel('connect_help.email')}</p>}
+        {current ? <MailboxCheck account={current} /> : saveFirst}
+      </li>
+      <li>
+        <h3>{tChannel('channel_account.first_message')}</h3>
+        {saved && !saved.received_ms && <p>{tChannel('channel_account.first_message_hint')}</p>}
+        <div role="status">{saved && <LastMessage account={saved} />}</div>
+      </li>
+    </ol>
+  )
+}
+
+const needsConsent = (method: Method) => method === 'google' || method === 'microsoft'
+
+function MailboxFields({ draft, change, saved }: MailboxProps) {
+  const t = useMailboxWords()
+  const redirectUri = useRedirectUri()
+  const { fields } = draft
+  const [provider, setProvider] = useState(() => providerOf(fields))
+  const method = methodOf(fields)
+  const password: Field = { name: 'password', isSecret: true, isOptional: !fields.imap_server }
+  const input = (field: Field) => (
+    <CredentialField
+      key={field.name}
+      field={field}
+      value={fields[field.name]}
+      isStored={saved?.secrets.includes(field.name) ?? false}
+      isOutdated={saved !== null && changesServer(draft, saved)}
+      onChange={value => change({ fields: { ...fields, [field.name]: value } })}
+    />
+  )
+  return (
+    <>
+      <div class="two-columns">
+        <SelectField
+          label={t('mailbox.provider')}
+          value={provider}
+          options={PROVIDERS.map(each => [each, t(`mailbox.provider.${each}`)] as const)}
+          onPick={picked => {
+            setProvider(picked)
+            change({ fields: withProvider(fields, picked) })
+          }}
+        />
+        {PRESETS[provider].methods.length > 1 && (
+          <SelectField
+            label={t('mailbox.method')}
+            value={method}
+            options={PRESETS[provider].methods.map(each => [each, t(`mailbox.method.${each}`)] as const)}
+            onPick={picked => change({ fields: withMethod(fields, picked) })}
+          />
+        )}
+      </div>
+      <p>{t(method === 'password' ? `mailbox.password_help.${provider}` : `mailbox.oauth_help.${method}`)}</p>
+      {needsConsent(method) && (
+        <>
+          <p class="label">{t('mailbox.redirect_uri')}</p>
+          <Code text={redirectUri} label={t('mailbox.redirect_uri')} />
+        </>
+      )}
+      <div class="two-columns">
+        {input({ name: 'address' })}
+        {(method === 'password' ? [password] : OAUTH_FIELDS[method]).map(input)}
+      </div>
+      <Collapsible key={provider} title={t('mailbox.servers')} isOpen={provider === 'other'}>
+        <div class="two-columns">{SERVER_FIELDS.map(input)}</div>
+      </Collapsible>
+      <Switch
+        label={t('mailbox.threads')}
+        hint={t('mailbox.threads_hint')}
+        isOn={fields.threading === 'THREADS'}
+        onSwitch={isOn => change({ fields: { ...fields, threading: isOn ? 'THREADS' : '' } })}
+      />
+    </>
+  )
+}
