@@ -144,7 +144,8 @@ mod tests {
         put(&mut state, "main", Some("r-1"));
         let mut swap = |name: &str, old: &str, secret: &str| {
             let (old, secret) = (SecretBytes(old.into()), SecretBytes(secret.into()));
-            state.apply(2, MetaCommand::SwapConnector { key: key(name), old, secret, settings: None }) == MetaReply::Done
+            state.apply(2, MetaCommand::SwapConnector { key: key(name), old, new: secret, settings: None })
+                == MetaReply::Done
         };
         assert!(swap("main", "r-1", "r-2") && swap("main", "r-1", "r-2"), "a repeated command succeeds");
         assert!(!swap("main", "r-1", "r-3") && !swap("deleted", "", "r-3"));

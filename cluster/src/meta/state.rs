@@ -171,7 +171,7 @@ impl MetaState {
             MetaCommand::SetOperatorPassword { password } => self.set_operator_password(password),
             MetaCommand::SetFounderToken { token } => self.set_founder_token(token),
             MetaCommand::PutConnector { key, settings, secret } => self.put_connector(key, settings, secret),
-            MetaCommand::SwapConnector { key, old, secret, settings } => self.swap_connector(key, &old, secret, settings),
+            MetaCommand::SwapConnector { key, old, new, settings } => self.swap_connector(key, &old, new, settings),
             MetaCommand::RemoveConnector { key } => self.remove_connector(&key),
             MetaCommand::PutAcme { revision, state } => self.put_acme(AcmeRow { revision, state }),
             MetaCommand::PutSignIn { owner, row, secret } => self.put_sign_in(owner, row, secret),

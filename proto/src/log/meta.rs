@@ -155,7 +155,7 @@ pub enum MetaCommand {
     RecordForRestore { record: RestoreRecord },
     /// Replaces a connector's secret, and its settings if they are given.
     /// Refused unless the stored secret is `old`. Idempotent.
-    SwapConnector { key: ConnectorKey, old: SecretBytes, secret: SecretBytes, settings: Option<String> },
+    SwapConnector { key: ConnectorKey, old: SecretBytes, new: SecretBytes, settings: Option<String> },
 }
 
 /// Several changes of the cluster's settings, or of one site's.

@@ -54,6 +54,13 @@ pub fn meta_samples() -> Vec<(&'static str, MetaCommand)> {
     ]
 }
 
+/// Version 5.
+pub fn swap_samples() -> Vec<(&'static str, MetaCommand)> {
+    let key = ConnectorKey { site: SITE, kind: ConnectorKind::Channel, name: "main".into() };
+    let (old, secret) = (SecretBytes(vec![1]), SecretBytes(vec![2, 3]));
+    vec![("swap connector", MetaCommand::SwapConnector { key, old, new: secret, settings: Some("{}".into()) })]
+}
+
 pub fn reply_samples() -> Vec<(&'static str, ShardReply)> {
     let record = Box::new(BotRecord { step: Some(Step::Plugin), ..BotRecord::default() });
     let body = EventBody::BotRecord { bot: super::bots::BOT, name: "".into(), record };

@@ -290,6 +290,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         meta::restore_samples(),
         super::expiry::meta_samples(),
         attachments::meta_samples(),
+        super::extensions::swap_samples(),
     ]
     .concat()
 }

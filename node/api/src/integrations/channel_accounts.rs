@@ -173,8 +173,7 @@ pub async fn set(
 ) -> Answer<ChannelAccount> {
     let old = find(&app, site, checked_name(&path.name)?).await;
     let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
-    let mut account =
-        old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
+    let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
     account.settings.allows_timed_keys |= old.is_none() && app.cluster.version() >= 5;
     update(&mut account, body)?;
     validate(&app, &account)?;
@@ -220,12 +219,13 @@ pub async fn test(
         }
         _ => {
             let client = account.client(&host);
-            let connected = match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
-                Ok(true) => client.connect(&url).await,
-                // The account may work with its present webhook, so its status stays as it is.
-                Ok(false) => return Ok(Json(ChannelTest::new(Some(OTHER_WEBHOOK_TEXT.into())))),
-                Err(failure) => Err(failure),
-            };
+            let connected =
+                match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
+                    Ok(true) => client.connect(&url).await,
+                    // The account may work with its present webhook, so its status stays as it is.
+                    Ok(false) => return Ok(Json(ChannelTest::new(Some(OTHER_WEBHOOK_TEXT.into())))),
+                    Err(failure) => Err(failure),
+                };
             ChannelTest::new(connected.err().map(|failure| failure.to_string()))
         }
     };

@@ -94,7 +94,9 @@ impl LiveAccount {
 
     fn differs_only_in_refresh_token(&self, newer: &Account) -> bool {
         let is_kept = |(name, value): (&String, &String)| name == REFRESH_TOKEN || newer.get(name) == value.as_str();
-        self.settings == newer.settings && self.secrets.keys().eq(newer.secrets.keys()) && self.secrets.iter().all(is_kept)
+        self.settings == newer.settings
+            && self.secrets.keys().eq(newer.secrets.keys())
+            && self.secrets.iter().all(is_kept)
     }
 }
 
@@ -134,7 +136,7 @@ pub fn stored(app: &App, site: SiteId, name: &str) -> Option<Account> {
 pub async fn swap(app: &App, old: &Account, new: &Account, with_settings: bool) -> Result<(), Problem> {
     let settings = with_settings.then(|| serde_json::to_string(&new.settings).expect("settings are plain data"));
     let (key, old, secret) = (key_of(new.site, &new.name), encode_secrets(&old.secrets), encode_secrets(&new.secrets));
-    let result = propose(app, MetaCommand::SwapConnector { key, old, secret, settings }).await;
+    let result = propose(app, MetaCommand::SwapConnector { key, old, new: secret, settings }).await;
     catch_up(app).await;
     result.map(drop)
 }

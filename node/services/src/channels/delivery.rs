@@ -50,14 +50,17 @@ pub async fn watch(weak: Weak<App>) {
 /// Runs a worker for each waiting task, so that a session that is being retried delays no other.
 async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
     let mut running: BTreeMap<(SessionId, ChannelTask), AbortOnDropHandle<()>> = BTreeMap::new();
+    // The first tasks of an epoch were left by an earlier leader.
+    let mut is_inherited = true;
     while let Some(app) = app.upgrade() {
         running.retain(|_, worker| !worker.is_finished());
         for (session, task) in shard.peek(|state, _| state.channel_tasks()) {
             running.entry((session, task)).or_insert_with(|| {
                 let worker = Worker { app: app.clone().into(), shard: shard.clone(), epoch, session };
-                AbortOnDropHandle::new(app.runtime.spawn(worker.run(task)))
+                AbortOnDropHandle::new(app.runtime.spawn(worker.run(task, is_inherited)))
             });
         }
+        is_inherited = false;
         let interval = if accounts::any(&app) { CHECK_INTERVAL } else { IDLE_INTERVAL };
         drop(app);
         tokio::time::sleep(interval).await;
@@ -73,7 +76,15 @@ struct Worker {
 
 impl Worker {
     /// Runs until the session has no such work, or this node no longer leads its shard.
-    async fn run(self, task: ChannelTask) {
+    async fn run(self, task: ChannelTask, is_inherited: bool) {
+        if is_inherited
+            && task == ChannelTask::Send
+            && let Ok(Some(work)) = self.shard.peek(|state, rows| state.channel_work(rows, self.session))
+            && let Some(account) = accounts::find(&self.app, work.site, &work.link.account)
+            && account.platform.spec().name == "email"
+        {
+            Box::pin(email::wait_for_earlier_leader(&self.app, &account, self.session)).await;
+        }
         let mut pause_ms = PAUSE_MS_MIN;
         while self.shard.serving() == Some(self.epoch) {
             if task == ChannelTask::Send && email::is_sending(self.session) {

@@ -9,7 +9,7 @@ mod polling;
 mod tokens;
 
 pub use check::{MailboxCheck, MailboxCheckState, test};
-pub(super) use in_flight::is_sending;
+pub(super) use in_flight::{is_sending, wait_for_earlier_leader};
 pub(super) use polling::poll;
 pub use tokens::authorize;
 
@@ -166,14 +166,16 @@ async fn deliver(
     let live = accounts::find(app, site, &account.name).ok_or_else(|| Failure::retry("the channel was deleted"))?;
     let delivery = async move {
         match server {
-            Some(server) => Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(&live, &failure))?,
+            Some(server) => {
+                Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(&live, &failure))?
+            }
             None => send_through_cluster(&task_app, site, message).await?,
         }
         count(&live, "out", "sent");
         Ok::<(), Failure>(())
     };
     let command = Command::Channel { session, site, account: account.name.clone(), change: Box::new(sent.clone()) };
-    let is_logged = in_flight::deliver(app, session, Box::pin(delivery), command).await?;
+    let is_logged = in_flight::deliver(app, (Account::clone(account), session), Box::pin(delivery), command).await?;
     Ok((!is_logged).then_some(sent))
 }
 

@@ -145,7 +145,10 @@ mod tests {
         assert_eq!(classify(Stage::Text, 554, "Message rejected: it looks like spam"), Fault::Email);
         assert_eq!(classify(Stage::Recipient, 550, "5.1.1 no such mailbox"), Fault::Email);
         assert_eq!(classify(Stage::Text, 550, "5.4.5 Daily user sending limit exceeded."), Fault::Account);
-        assert_eq!(classify(Stage::Text, 554, "5.2.0 STOREDRV.Exception:SubmissionQuotaExceededException"), Fault::Account);
+        assert_eq!(
+            classify(Stage::Text, 554, "5.2.0 STOREDRV.Exception:SubmissionQuotaExceededException"),
+            Fault::Account
+        );
         assert_eq!(classify(Stage::Text, 451, "4.7.1 greylisted"), Fault::Transient);
         assert_eq!(classify(Stage::Login, 454, "4.7.0 temporary failure"), Fault::Transient);
     }

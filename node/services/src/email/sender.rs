@@ -46,12 +46,7 @@ pub struct SmtpSettings {
     #[arg(long, env = "EVERDESK_SMTP_PASSWORD_FILE", value_name = "FILE", requires = "smtp_url")]
     pub smtp_password_file: Option<PathBuf>,
     /// Email channel whose OAuth tokens sign in to the SMTP server instead of a password, e.g. shop/support.
-    #[arg(
-        long,
-        env = "EVERDESK_SMTP_OAUTH_MAILBOX",
-        value_name = "SITE/NAME",
-        requires = "smtp_url"
-    )]
+    #[arg(long, env = "EVERDESK_SMTP_OAUTH_MAILBOX", value_name = "SITE/NAME", requires = "smtp_url")]
     pub smtp_oauth_mailbox: Option<String>,
     /// Sender address for outgoing email, e.g. chat@example.com.
     #[arg(long, env = "EVERDESK_MAIL_FROM", value_name = "ADDRESS")]
@@ -259,7 +254,9 @@ impl Mailer {
         loop {
             let login = self.oauth_login(was_rejected).await?;
             match self.server.run(login.as_ref(), message).await {
-                Err(failure) if failure.stage == Stage::Login && login.is_some() && !was_rejected => was_rejected = true,
+                Err(failure) if failure.stage == Stage::Login && login.is_some() && !was_rejected => {
+                    was_rejected = true
+                }
                 result => return result,
             }
         }

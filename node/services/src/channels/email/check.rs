@@ -121,7 +121,8 @@ async fn send(app: &Data<App>, account: &LiveAccount, id: Option<&str>) -> Resul
         (None, Some(message)) => send_through_cluster(app, account.site, message).await,
         (None, None) => {
             let checked = Box::pin(app.mailer.as_ref().ok_or_else(no_mailer)?.check()).await;
-            checked.map_err(|failure| Failure::retry(format!("the cluster's SMTP server: {}", printable(&failure.reason))))
+            checked
+                .map_err(|failure| Failure::retry(format!("the cluster's SMTP server: {}", printable(&failure.reason))))
         }
     }
 }

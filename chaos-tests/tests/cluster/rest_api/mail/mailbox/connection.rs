@@ -45,13 +45,14 @@ async fn oauth_mailbox_works_with_rotating_tokens_across_a_failover() -> anyhow:
     ensure!(saved["secrets"] == json!(["client_secret", "refresh_token"]), "{saved}");
     ensure!(!saved.to_string().contains("refresh-"), "{saved}");
 
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({})).await?;
+    let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
     let overview = mail.cluster.overview().await?;
     let desk = u64::from(Target::Desk(SiteId(1)).shard(overview.data_shards().count() as u32).0);
     mail.cluster.kill((1..=3).find(|node| overview.led_by(*node).contains(&desk)).unwrap_or(1));
     imap.receive(&[email("ada@example.org", 1, "after the failover")])?;
     let is_stored = async || {
-        let found = mail.call_ok("GET", "/v1/search?q=failover", None).await.ok()?;
-        found.to_string().contains("after the").then_some(())
+        history(&mail.cluster, &mail.owner, session).await.ok().filter(|events| events.contains("the failover"))
     };
     wait::until("the email is stored", EMAIL_TIMEOUT, is_stored).await?;
     let is_sent = async || {
@@ -100,7 +101,7 @@ async fn new_leaders_do_not_repeat_an_email_in_flight() -> anyhow::Result<()> {
     wait::until("the server has the body", EMAIL_TIMEOUT, has_body).await?;
     let shard = Target::Session(session).shard(mail.cluster.overview().await?.data_shards().count() as u32).to_string();
     let to = format!("n{}", mail.leader(session).await? % 3 + 1);
-    let is_moved = async || mail.cluster.command(&["admin", "shards", "MOVE", &shard, &to], "").await.ok();
+    let is_moved = async || mail.cluster.command(&["admin", "shards", "lead", &shard, "--to", &to], "").await.ok();
     wait::until("the shard has a new leader", DEFAULT_TIMEOUT, is_moved).await?;
     let is_sent = async || (mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?["total"] == 0).then_some(());
     wait::until("the email is marked as sent", EMAIL_TIMEOUT, is_sent).await?;

@@ -48,7 +48,8 @@ impl Provider {
         let saved = call_ok(cluster, owner, "PUT", ACCOUNT, Some(account)).await?;
         ensure!(saved["authorize_url"].as_str().is_some_and(|url| url.contains("/authorize?")), "{saved}");
         for (code, is_valid) in [("wrong", false), ("consent", true)] {
-            let body = json!({ "code": code, "redirect_uri": "https://chat.shop.example/admin/", "code_verifier": "v" });
+            let body =
+                json!({ "code": code, "redirect_uri": "https://chat.shop.example/admin/", "code_verifier": "v" });
             let result = call_ok(cluster, owner, "POST", &format!("{ACCOUNT}/authorize"), Some(body)).await?;
             ensure!(result["ok"] == is_valid, "{result}");
         }
