@@ -113,9 +113,6 @@ pub fn is_valid_name(name: &str) -> bool {
 impl MetaState {
     pub fn apply(&mut self, now_ms: u64, command: MetaCommand) -> MetaReply {
         match command {
-            MetaCommand::Bootstrap { shards, .. } if shards > SHARDS_MAX => {
-                refused("a cluster can have at most 64 shards")
-            }
             MetaCommand::Bootstrap { cluster, shards, address, admin_token, admin_password } => {
                 self.bootstrap(cluster, shards, address, admin_token, admin_password)
             }
@@ -196,6 +193,9 @@ impl MetaState {
         admin_token: TokenHash,
         admin_password: String,
     ) -> MetaReply {
+        if shards > SHARDS_MAX {
+            return refused("a cluster can have at most 64 shards");
+        }
         if let Some(row) = &self.cluster {
             return if row.cluster == cluster { MetaReply::Done } else { refused("the cluster already exists") };
         }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { savedAccount } from '../testing/fake-channels.ts'
 import { PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
 import { changesServer, newDraft } from './platforms.ts'
-import { savedAccount } from '../testing/fake-channels.ts'
 
 it('recognizes each preset in the fields that it fills in', () => {
   for (const provider of PROVIDERS) expect(providerOf(withProvider({}, provider))).toBe(provider)
@@ -17,5 +17,5 @@ it('deletes the password when a mailbox changes to OAuth', () => {
 })
 
 it('creates mailboxes with threads', () => {
-  expect(newDraft('email').fields.threading).toBe('THREADS')
+  expect(newDraft('email').fields.threading).toBe('threads')
 })

@@ -10,7 +10,12 @@ interface Preset {
   methods: readonly [Method, ...Method[]]
 }
 
-const preset = (imap_server: string, smtp_server: string, methods?: Preset['methods'], trusted_authserv = ''): Preset => ({
+const preset = (
+  imap_server: string,
+  smtp_server: string,
+  methods?: Preset['methods'],
+  trusted_authserv = '',
+): Preset => ({
   fields: { imap_server, smtp_server, trusted_authserv },
   methods: methods ?? ['password'],
 })

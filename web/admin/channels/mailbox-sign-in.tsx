@@ -28,11 +28,16 @@ export function MailboxSignIn({ account, url }: { account: Account; url: string 
   const channel = useRef<BroadcastChannel | null>(null)
   useEffect(() => () => channel.current?.close(), [])
   const finish = async (response: URLSearchParams, code_verifier: string) => {
-    const fail = (detail?: string | null) => setFailure({ text: t('mailbox.sign_in_failed'), detail: detail ?? undefined })
+    const fail = (detail?: string | null) =>
+      setFailure({ text: t('mailbox.sign_in_failed'), detail: detail ?? undefined })
     const code = response.get('code')
     if (!code) return fail(response.get('error_description') ?? response.get('error'))
     const path = `${accountPath(account.name)}/authorize`
-    const result = await slowRequest<SiteSchema<'ChannelTest'>>(site, 'POST', path, { code, redirect_uri, code_verifier })
+    const result = await slowRequest<SiteSchema<'ChannelTest'>>(site, 'POST', path, {
+      code,
+      redirect_uri,
+      code_verifier,
+    })
     if (!result.ok) fail(result.error)
     await site.refresh([ACCOUNTS_PATH])
   }

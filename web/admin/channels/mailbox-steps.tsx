@@ -116,8 +116,8 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
       <Switch
         label={t('mailbox.threads')}
         hint={t('mailbox.threads_hint')}
-        isOn={fields.threading === 'THREADS'}
-        onSwitch={isOn => change({ fields: { ...fields, threading: isOn ? 'THREADS' : '' } })}
+        isOn={fields.threading === 'threads'}
+        onSwitch={isOn => change({ fields: { ...fields, threading: isOn ? 'threads' : 'sender' } })}
       />
     </>
   )

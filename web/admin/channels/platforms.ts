@@ -72,7 +72,7 @@ export function newDraft(platform: Platform): Draft {
   const fields = Object.fromEntries(
     FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
   )
-  if (platform === 'email') fields.threading = 'THREADS'
+  if (platform === 'email') fields.threading = 'threads'
   return { platform, on: true, base_url: '', use_proxy: false, handoff_text: '', away_text: '', fields }
 }
 

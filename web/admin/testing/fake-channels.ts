@@ -5,7 +5,16 @@ import { type Account, type Accounts, FIELDS, newDraft } from '../channels/platf
 export function savedAccount(name: string, body: Partial<Account>): Account {
   const status = { callback_path: `/v1/channels/pinemoss/${name}`, received_ms: null, error: null, failures: [] }
   const leftOut = { left_out: [], left_out_dropped: 0, refused_callbacks: null }
-  const account = { ...newDraft('wechat'), name, ...status, ...leftOut, secrets: [], fields: {}, ...body }
+  const account = {
+    ...newDraft('wechat'),
+    name,
+    ...status,
+    ...leftOut,
+    authorize_url: null,
+    secrets: [],
+    fields: {},
+    ...body,
+  }
   const secrets: string[] = FIELDS[account.platform].filter(field => field.isSecret).map(field => field.name)
   const fields = Object.entries(account.fields).filter(([field]) => !secrets.includes(field))
   return { ...account, secrets, fields: Object.fromEntries(fields) as Account['fields'] }
