@@ -350,6 +350,11 @@ bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--e
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' bots $(ARGS)
 
+.PHONY: bench-dialog
+bench-dialog: build ## measure how a bot treats openers, acknowledgments and questions: make bench-dialog CORPORA=DIR
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' dialog-lines '$(CORPORA)/dialog-lines/test.jsonl' $(ARGS)
+
 .PHONY: bench-channels
 bench-channels: build ## measure 500 signed callbacks a second on three nodes, alone and beside a stalled platform
 	@$(SYNC_BINARIES)

@@ -111,6 +111,8 @@ enum BenchCommand {
     },
     /// Measure a bot's answers, its answer cache, and other messages while the encoder works.
     Bots(bots::BotsArgs),
+    /// Measure how a bot treats labelled openers, acknowledgments and questions.
+    DialogLines(bots::dialog_lines::DialogLinesArgs),
     /// Measure the callbacks of a messaging platform, alone and while another platform stalls.
     Channels(channels::ChannelsArgs),
     /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
@@ -250,6 +252,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::Guard(args)) => guard::run(&args).await,
         Some(BenchCommand::Flood { only }) => flood::run(&only).await,
         Some(BenchCommand::Bots(args)) => bots::run(&args).await,
+        Some(BenchCommand::DialogLines(args)) => bots::dialog_lines::run(&args).await,
         Some(BenchCommand::Channels(args)) => channels::run(args).await,
         Some(BenchCommand::Formats(args)) => formats::run(&args).await,
         Some(BenchCommand::Scenarios(args)) => scenarios::run(&args).await,

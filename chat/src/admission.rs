@@ -58,7 +58,10 @@ impl<'a> Message<'a> {
             // No node can read it.
             Command::SendEncrypted { .. } => None,
             // The site's own texts.
-            Command::BotAnswer { .. } | Command::Prompt { .. } | Command::CloseIfUnchanged { .. } => None,
+            Command::BotAnswer { .. }
+            | Command::BotTurn { .. }
+            | Command::Prompt { .. }
+            | Command::CloseIfUnchanged { .. } => None,
             // Its text is fixed.
             Command::Notice { .. } => None,
             // Details and files are not messages.

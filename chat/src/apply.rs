@@ -233,7 +233,8 @@ impl Shard {
     fn dispatch(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
         Ok(match command {
             Command::Experiment { session, step } => self.experiment_step(rows, session, *step)?,
-            Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer)?,
+            Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer, None)?,
+            Command::BotTurn { session, bot, answer, dialog } => self.bot_turn(rows, session, bot, *answer, *dialog)?,
             Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
             Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,
             Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens)?,

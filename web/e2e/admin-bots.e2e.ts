@@ -246,7 +246,7 @@ test('the reports and the entries count what the bot did', async () => {
   await admin.getByRole('link', { name: 'Reports' }).click()
   await row.waitFor()
   // Six conversations, five answers, none resolved, and all handed off when the bot was switched off.
-  await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '6'])
+  await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '0', '6'])
   await admin.goto(`${site.base}admin/#bots/knowledge`)
   await admin.getByRole('listitem').filter({ hasText: 'Returns' }).getByText('4 answered').waitFor()
 })

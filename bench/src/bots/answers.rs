@@ -22,14 +22,14 @@ const VISITORS: usize = 24;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const GOAL_SECONDS: &str = "0.02";
 
-struct Visitor {
-    session: SessionId,
-    chat: ChatClient,
+pub(super) struct Visitor {
+    pub session: SessionId,
+    pub chat: ChatClient,
     items: mpsc::Receiver<Item>,
 }
 
 impl Visitor {
-    async fn create(addr: &str) -> anyhow::Result<Visitor> {
+    pub async fn create(addr: &str) -> anyhow::Result<Visitor> {
         let created = everdesk_client::http::create_visitor(addr, SITE).await?;
         let resume = vec![ResumePoint { session: created.session, seq: 0, last_n: 0 }];
         let config = Config::new(vec![addr.to_owned()], created.token, Party::Visitor(created.visitor));

@@ -3,6 +3,7 @@
 //! Invariant: the bot has a site of its own, so the closed loop's messages go to no bot.
 
 mod answers;
+pub mod dialog_lines;
 pub mod questions;
 
 use std::path::{Path, PathBuf};

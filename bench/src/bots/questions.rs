@@ -42,7 +42,7 @@ pub fn knowledge_base(entries: usize) -> Value {
 
 /// The entry of rank n is asked for 1/n as often as the first, in its three phrasings at 60, 25 and 15 %.
 /// Questions come as written, in lower case, without the final punctuation, or with both changes.
-/// A unique one also has a greeting and a number.
+/// A unique one also has a greeting and a number. It ends in a question mark, so that a bot does not hold a miss.
 pub fn mix(entries: usize, count: usize) -> Vec<String> {
     let (mut rng, mut total) = (Rng::with_seed(1), 0.0);
     let add = |rank| {
@@ -64,7 +64,11 @@ pub fn mix(entries: usize, count: usize) -> Vec<String> {
         if rng.bool() {
             text.pop();
         }
-        if rng.u8(..100) < UNIQUE_PERCENT { format!("Hello, this is customer {number}. {text}") } else { text }
+        if rng.u8(..100) < UNIQUE_PERCENT {
+            format!("Hello, this is customer {number}. {}?", text.trim_end_matches(['?', '.']))
+        } else {
+            text
+        }
     };
     (0..count).map(question).collect()
 }

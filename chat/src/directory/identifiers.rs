@@ -86,6 +86,7 @@ fn affected_by(command: &Command) -> Option<SessionId> {
         | Command::SetVisitorInfo { session, .. }
         | Command::Act { session, act: Act::Attribute { whose: Whose::Visitor, .. }, .. }
         | Command::BotAnswer { session, .. }
+        | Command::BotTurn { session, .. }
         | Command::Merge { session, .. }
         | Command::Erase { session, .. }
         | Command::Expire { session, .. }

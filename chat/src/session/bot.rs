@@ -21,10 +21,14 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step};
 use proto::model::desk::RoutingRequest;
+use proto::model::dialog::{BotTurn, DIALOG_SINCE, DialogRecord, DialogStep};
 use proto::text::Text;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
+/// Reports count visitors' feedback as the highest and the lowest rating.
+const HELPED: Tally = Tally::Score(5, 1);
+const NOT_HELPED: Tally = Tally::Score(1, 1);
 
 /// The bot of the open conversation, in a separate row.
 #[derive(Default)]
@@ -157,6 +161,15 @@ impl Session {
         let Some(row) = self.bot.active() else { return };
         let question_seq = row.missed.last().copied().filter(|_| !row.has_question()).unwrap_or(row.asked_seq);
         let record = BotRecord { question_seq, handoff: Some(reason), ..BotRecord::default() };
+        // A visitor who asks for a person right after an entry did not get the answer that they needed.
+        let follows_entry = row.has_answered && row.missed.is_empty() && !row.entries.is_empty();
+        if work.version >= DIALOG_SINCE
+            && reason == HandoffReason::Requested
+            && follows_entry
+            && let Some(row) = self.bot.change()
+        {
+            row.record_miss(row.answered_seq);
+        }
         self.queue_from_bot(id, work, timers, record, team);
     }
 
@@ -188,8 +201,8 @@ impl Session {
         work.effect(Effect::Bot { session: id });
     }
 
-    /// Deletes the bot's row after the conversation was closed. If agents replied to questions that the bot missed,
-    /// admins get them for review.
+    /// Deletes the bot's row after the conversation was closed. Admins get the questions that the bot missed for
+    /// review. Before version 5, that needed an agent's reply.
     pub(crate) fn end_bot(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, has_reply: bool) {
         let Some(row) = self.bot.row.take() else { return };
         self.bot.mark.touch();
@@ -199,7 +212,8 @@ impl Session {
             if row.is_resolved() {
                 work.tally_bot(self.site, row.terms.bot, Tally::Closed);
             }
-        } else if has_reply {
+        }
+        if work.version >= DIALOG_SINCE || (has_reply && !row.is_active) {
             for question_seq in row.missed {
                 work.mail(Mail::Review { site: self.site, session: id, question_seq, closed_seq: self.log.head() });
             }
@@ -214,7 +228,14 @@ impl Session {
     }
 
     /// Updates the bot's row and the reports for an answer.
-    fn record_answer(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, answer: &BotAnswer) {
+    fn record_answer(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+        answer: &BotAnswer,
+        dialog: Option<&DialogRecord>,
+    ) {
         let (site, record) = (self.site, &answer.record);
         let Some(row) = self.bot.change() else { return };
         row.answered_seq = record.question_seq;
@@ -227,8 +248,24 @@ impl Session {
             row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::FromSystem));
         }
         let has_failed = matches!(record.handoff, Some(HandoffReason::LowConfidence | HandoffReason::Llm));
-        if has_failed || record.step == Some(Step::Suggestions) {
-            row.record_miss(record.question_seq);
+        let is_miss = has_failed || record.step == Some(Step::Suggestions);
+        if let Some(seq) = dialog.and_then(|dialog| dialog.missed_seq).or(is_miss.then_some(record.question_seq)) {
+            row.record_miss(seq);
+        }
+        match dialog.map(|dialog| &dialog.step) {
+            Some(DialogStep::Helped { is_first }) => {
+                if *is_first {
+                    work.tally_bot(site, row.terms.bot, HELPED);
+                }
+                row.entries.drain(..).for_each(|entry| work.tally_entry(site, &entry, HELPED));
+            }
+            Some(DialogStep::NotHelped) => {
+                work.tally_bot(site, row.terms.bot, NOT_HELPED);
+                row.entries.iter().for_each(|entry| work.tally_entry(site, entry, NOT_HELPED));
+            }
+            // The visitor has moved on, so a later handoff does not count against the entries.
+            Some(DialogStep::Greeting | DialogStep::Acknowledgment) => row.entries.clear(),
+            _ => {}
         }
     }
 }
@@ -246,12 +283,24 @@ fn check_answer(answer: &BotAnswer) -> Option<Rejection> {
 }
 
 impl Shard {
+    pub(crate) fn bot_turn(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        bot: BotId,
+        answer: BotAnswer,
+        dialog: DialogRecord,
+    ) -> Result<Reply, ApplyError> {
+        self.bot_answer(rows, id, bot, answer, Some(dialog))
+    }
+
     pub(crate) fn bot_answer(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         bot: BotId,
         answer: BotAnswer,
+        dialog: Option<DialogRecord>,
     ) -> Result<Reply, ApplyError> {
         let (work, timers) = (&mut self.work, &mut self.timers);
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
@@ -268,7 +317,7 @@ impl Shard {
             return Ok(Reply::Rejected(refusal));
         }
         let (session, from) = (guard.change(), Party::Bot(bot));
-        session.record_answer(id, work, timers, &answer);
+        session.record_answer(id, work, timers, &answer, dialog.as_ref());
         let BotAnswer { text, choices, acts, record, team, close, .. } = answer;
         let has_text = !text.is_empty();
         let act_body = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
@@ -296,7 +345,11 @@ impl Shard {
             return Ok(Reply::Done);
         }
         if has_text {
-            session.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
+            let body = match dialog {
+                Some(dialog) => EventBody::BotTurn(Box::new(BotTurn { bot, name, record, dialog })),
+                None => EventBody::BotRecord { bot, name, record: Box::new(record) },
+            };
+            session.append(id, work, timers, body);
         }
         let has_question = session.bot.active().is_some_and(BotRow::has_question);
         drop(guard);

@@ -56,6 +56,10 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
         }
         EventBody::Closed { reason, .. } => reason.len(),
         EventBody::Delivery(state) => size_of_val(&**state) + state.detail.len() + state.platform_id.len(),
+        EventBody::BotTurn(turn) => {
+            let choices = turn.dialog.choices.len() * crate::limits::CHOICE_BYTES_MAX;
+            size_of_val(&**turn) + choices + turn.record.entries.iter().map(String::len).sum::<usize>()
+        }
         EventBody::BotRecord { record, .. } => {
             size_of_val(&**record) + record.entries.iter().map(String::len).sum::<usize>()
         }

@@ -153,7 +153,7 @@ impl Shard {
                 EventBody::Closed { .. } => changes.push(Change::Closed),
                 EventBody::Assigned { agent, .. } => changes.push(Change::Assigned(agent)),
                 // A handoff leaves the conversation without an agent, as the caller saw it.
-                EventBody::Queued { by: Party::Bot(_), .. } | EventBody::BotRecord { .. } => {}
+                EventBody::Queued { by: Party::Bot(_), .. } | EventBody::BotRecord { .. } | EventBody::BotTurn(_) => {}
                 EventBody::Queued { .. } => changes.push(Change::Queued),
                 EventBody::Act { act: Act::Snooze { .. }, .. } => changes.push(Change::Snoozed),
                 EventBody::Act { .. }
@@ -182,6 +182,7 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         | EventBody::Gone
         | EventBody::Erased { .. }
         | EventBody::Delivery(_)
-        | EventBody::BotRecord { .. } => None,
+        | EventBody::BotRecord { .. }
+        | EventBody::BotTurn(_) => None,
     }
 }

@@ -101,8 +101,6 @@ pub struct BotView {
     pub answered_seq: u64,
     /// The deadline for that answer, in milliseconds since 1970.
     pub due_ms: u64,
-    /// Whether the bot found no answer to the previous question.
-    pub has_missed: bool,
 }
 
 /// The seqs up to which a party has received and read a session.
@@ -236,7 +234,6 @@ impl Shard {
                 asked_seq: row.asked_seq,
                 answered_seq: row.answered_seq,
                 due_ms: row.due_ms,
-                has_missed: !row.missed.is_empty(),
             }),
             team: session.team(),
             visitor_cursor: session.visitor_cursor.into(),

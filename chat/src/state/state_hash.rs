@@ -138,7 +138,11 @@ impl Journal {
                 self.bytes.push(6);
                 self.number(*upto);
             }
-            EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_) | EventBody::Encrypted(_) => {
+            EventBody::BotRecord { .. }
+            | EventBody::BotTurn(_)
+            | EventBody::Private(_)
+            | EventBody::Delivery(_)
+            | EventBody::Encrypted(_) => {
                 self.bytes.push(7);
                 self.text(&proto::codec::encode_bare(&event.body));
             }

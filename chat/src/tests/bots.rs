@@ -11,6 +11,7 @@ use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, BotCandidate, BotParameters, BotRecord, HandoffReason, Step};
 use proto::model::desk::{About, Condition, Predicate};
+use proto::model::dialog::{DialogRecord, DialogStep};
 use proto::model::resources::ItemKind;
 use proto::peer::report::{Metrics, ReportKind};
 use proto::peer::search::Standing;
@@ -222,7 +223,7 @@ fn invited_visitor_gets_the_agent() {
 }
 
 #[test]
-fn missed_question_is_reviewed_only_after_an_agents_reply() {
+fn version_4_reviews_a_miss_only_after_an_agents_reply() {
     for has_reply in [false, true] {
         let mut world = with_question();
         world.apply(answer_with(1, 1, Step::Suggestions, |answer| answer.choices = vec!["Talk to a person".into()]));
@@ -241,6 +242,36 @@ fn missed_question_is_reviewed_only_after_an_agents_reply() {
             .map(|one| (one.session, one.question_seq, one.closed_seq))
             .collect();
         assert_eq!(found, Vec::from_iter(has_reply.then_some((session(1), 1, 8))));
+    }
+}
+
+fn turn(question_seq: u64, step: Option<Step>, dialog: DialogRecord) -> Command {
+    let record = BotRecord { question_seq, step, ..BotRecord::default() };
+    let answer = Box::new(BotAnswer { text: "Noted.".into(), record, ..BotAnswer::default() });
+    Command::BotTurn { session: session(1), bot: BOT, answer, dialog: Box::new(dialog) }
+}
+
+#[test]
+fn feedback_is_counted_and_rejected_answers_are_reviewed() {
+    let dialog = |step, missed_seq| DialogRecord { step, choices: Vec::new(), missed_seq };
+    let helped = turn(4, None, dialog(DialogStep::Helped { is_first: true }, None));
+    let not_helped = turn(4, Some(Step::Suggestions), dialog(DialogStep::NotHelped, Some(1)));
+    for (commands, scores, resolved, reviewed) in [
+        (vec![ask(1, "q2"), helped.clone(), helped], [0, 0, 0, 0, 1], 1, None),
+        (vec![ask(1, "q2"), not_helped], [1, 0, 0, 0, 0], 0, Some(1)),
+        (vec![handoff(1, 3)], [0; 5], 0, Some(1)),
+    ] {
+        let mut world = with_question();
+        world.apply(Command::SetShardVersion { version: 5 });
+        for command in [vec![answer(1, 1)], commands, vec![close(1, Party::Visitor)]].concat() {
+            world.apply(command);
+            world.deliver_all();
+        }
+        let (bot, entry) = (metrics(&world, ReportKind::Bot), metrics(&world, ReportKind::Entry));
+        assert_eq!((bot.scores, entry.scores, bot.closed), (scores, scores, resolved));
+        let items = world.shard.items(&world.rows, SITE, ItemKind::Review).unwrap();
+        let seqs: Vec<u64> = items.into_iter().filter_map(Review::of).map(|review| review.question_seq).collect();
+        assert_eq!(seqs, Vec::<u64>::from_iter(reviewed));
     }
 }
 

@@ -290,7 +290,9 @@ impl Cluster {
                         moved += usize::from(owner.replace(*agent).is_some());
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
-                    EventBody::BotRecord { .. } | EventBody::Delivery(_) => panic!("there are no bots or channels"),
+                    EventBody::BotRecord { .. } | EventBody::BotTurn(_) | EventBody::Delivery(_) => {
+                        panic!("there are no bots or channels")
+                    }
                     EventBody::Private(_) => panic!("there are no notes"),
                     EventBody::Encrypted(_) => panic!("nothing is encrypted"),
                     EventBody::Closed { conversation, .. } => {

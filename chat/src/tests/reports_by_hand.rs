@@ -161,6 +161,7 @@ impl Conversation {
             EventBody::Gone
             | EventBody::Erased { .. }
             | EventBody::BotRecord { .. }
+            | EventBody::BotTurn(_)
             | EventBody::Private(_)
             | EventBody::Encrypted(_)
             | EventBody::Delivery(_) => {}

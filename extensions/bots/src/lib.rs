@@ -6,12 +6,19 @@
 mod base;
 #[cfg(test)]
 mod base_tests;
+mod dialog;
+#[cfg(test)]
+mod dialog_tests;
+mod entry_search;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;
+mod replies;
 mod text_index;
 mod texts;
 
 pub use base::{KnowledgeBase, LastTurn, TrainingSet};
-pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Services, Steps};
+pub use dialog::{BotMessage, Dialog, LastAnswer};
+pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 pub use text_index::{TextIndex, group_similar};
+pub use texts::{CustomText, TextName};

@@ -2,19 +2,20 @@
 //! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but
 //! answer or hand off.
 
-use crate::texts;
-use crate::{KnowledgeBase, LastTurn};
-use knowledge::detect::{self, Pattern, SmallTalk};
-use knowledge::{Action, Entry};
+use crate::texts::Texts;
+use crate::{CustomText, Dialog, KnowledgeBase, LastTurn, TextName};
+use knowledge::detect::{self, LineClass, Pattern, Phrases};
 use matcher::Ranking;
-use proto::client::limits::CHOICE_BYTES_MAX;
 use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
+use proto::model::dialog::{ChoiceTarget, DialogRecord};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The conversation attribute that holds Dify's id of the conversation.
 pub const CONVERSATION_ID: &str = "llm_conversation_id";
+/// A bot reads this much of each message.
+const MESSAGE_BYTES_MAX: usize = 4 << 10;
 
 /// The optional steps of a bot. A request for a person is always followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -45,11 +46,27 @@ pub struct Message {
     pub text: String,
 }
 
+impl Message {
+    pub fn new(seq: u64, text: &str) -> Message {
+        Message { seq, text: text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
+    }
+}
+
 pub struct Question {
     /// Oldest first, and at least one.
     pub messages: Vec<Message>,
-    /// Whether the bot found no answer to the previous question.
-    pub has_missed: bool,
+    pub dialog: Dialog,
+    /// The language of the visitor's browser, such as `de-AT`. It can be empty.
+    pub browser_language: String,
+}
+
+/// What a bot does about a question.
+#[derive(Debug, Clone, Default)]
+pub struct Response {
+    pub answer: BotAnswer,
+    pub dialog: DialogRecord,
+    /// The bot found no answer to a question, which further lines may complete.
+    pub is_miss: bool,
 }
 
 /// The result of asking an LLM.
@@ -66,10 +83,6 @@ pub trait Services: Sync {
     fn rank(&self, text: &str) -> impl Future<Output = Ranking> + Send;
     /// Asks about the conversation up to the message `question_seq`.
     fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> impl Future<Output = LlmOutcome> + Send;
-    /// What the pending messages may refer to.
-    fn last_turn(&self) -> LastTurn {
-        LastTurn::default()
-    }
     /// Lets the bot's plug-ins add to the answer. Returns whether one of them answered or handed off.
     fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> impl Future<Output = bool> + Send;
     /// Sends the question to a custom bot. Returns whether it was delivered.
@@ -85,175 +98,199 @@ pub struct Pipeline<'a> {
     pub has_llm: bool,
     pub has_webhook: bool,
     pub base: &'a KnowledgeBase,
+    pub feedback: bool,
+    /// The names of the entries that a greeting offers.
+    pub menu: &'a [String],
+    pub texts: &'a [CustomText],
+    pub phrases: &'a Phrases,
+    /// Whether the site is outside its business hours.
+    pub is_closed: bool,
+}
+
+/// A pipeline at work on one question.
+pub(crate) struct Turn<'a, S> {
+    pub bot: &'a Pipeline<'a>,
+    pub dialog: &'a Dialog,
+    pub texts: Texts<'a>,
+    pub services: &'a S,
 }
 
 impl Pipeline<'_> {
     /// Finds the bot's response. `None`: a custom bot has received the question and will answer it.
-    pub async fn run(&self, question: &Question, services: &impl Services) -> Option<BotAnswer> {
+    pub async fn run(&self, question: &Question, services: &impl Services) -> Option<Response> {
+        let texts = Texts::new(self.texts, question.dialog.language, &question.browser_language);
+        let turn = Turn { bot: self, dialog: &question.dialog, texts, services };
         let text = join_messages(&question.messages);
-        let texts = texts::for_message(&text);
-        let mut answer = BotAnswer::default();
-        answer.record.question_seq = question.messages.last()?.seq;
-        answer.record.steps.push(Step::HandoffIntent);
-        let requests_human = question.messages.iter().any(|message| detect::requests_human(&message.text));
+        let mut response = Response::default();
+        response.answer.record.question_seq = question.messages.last()?.seq;
+        response.answer.record.steps.push(Step::HandoffIntent);
         // Entities are saved before a handoff too, because the agent needs them most.
         if self.steps.entities {
-            answer.record.steps.push(Step::Entities);
-            answer.acts = detect::entities(&text, self.patterns).into_iter().map(attribute).collect();
+            response.answer.record.steps.push(Step::Entities);
+            response.answer.acts = detect::entities(&text, self.patterns).into_iter().map(attribute).collect();
         }
-        if requests_human {
-            return Some(handoff(answer, HandoffReason::Requested, texts.handoff));
+        if question.messages.iter().any(|message| turn.requests_person(&message.text)) {
+            return Some(turn.pass_to_person(response));
         }
         if self.steps.sentiment {
-            answer.record.steps.push(Step::Sentiment);
+            response.answer.record.steps.push(Step::Sentiment);
             if detect::is_upset(&text) {
-                return Some(handoff(answer, HandoffReason::Upset, texts.handoff));
+                return Some(turn.hand_off(HandoffReason::Upset, TextName::Handoff, response));
             }
         }
-        if services.run_plugins(&text, &mut answer).await {
-            if answer.text.is_empty() {
-                texts.handoff.clone_into(&mut answer.text);
+        if services.run_plugins(&text, &mut response.answer).await {
+            if response.answer.text.is_empty() {
+                response.answer.text =
+                    turn.texts.get(if self.is_closed { TextName::ClosedHandoff } else { TextName::Handoff });
             }
-            return Some(answer);
+            return Some(response);
         }
         if self.has_webhook {
-            answer.record.steps.push(Step::Webhook);
-            return (!services.call_webhook().await).then(|| handoff(answer, HandoffReason::Llm, texts.handoff));
+            response.answer.record.steps.push(Step::Webhook);
+            let is_delivered = services.call_webhook().await;
+            return (!is_delivered).then(|| turn.hand_off(HandoffReason::Llm, TextName::Handoff, response));
         }
-        Some(self.find_answer(question, answer, services).await)
+        Some(Box::pin(turn.respond(&question.messages, response)).await)
+    }
+}
+
+impl<S: Services> Turn<'_, S> {
+    fn requests_person(&self, text: &str) -> bool {
+        match self.dialog.choice(text) {
+            Some((_, target)) => *target == ChoiceTarget::Person,
+            None => detect::requests_human(text) || self.listed_class(text) == Some(LineClass::Person),
+        }
+    }
+
+    /// Responds to the first of the messages that need it. The pipeline runs again for the rest.
+    async fn respond(&self, mut messages: &[Message], mut response: Response) -> Response {
+        loop {
+            let (first, is_last) = (&messages[0], messages.len() == 1);
+            response.answer.record.question_seq = first.seq;
+            if let Some((_, target)) = self.dialog.choice(&first.text) {
+                return self.follow(target, response).await;
+            }
+            let Some(class) = self.class_of(&first.text).await else { break };
+            if is_last {
+                return self.respond_to_class(first, class, response).await;
+            }
+            messages = &messages[1..];
+        }
+        let messages = self.next_question(messages).await;
+        response.answer.record.question_seq = messages[messages.len() - 1].seq;
+        self.answer(&join_messages(messages), response).await
+    }
+
+    fn listed_class(&self, text: &str) -> Option<LineClass> {
+        self.bot.phrases.classify(text).map(|found| found.class)
+    }
+
+    /// Returns `None` for a question.
+    async fn class_of(&self, text: &str) -> Option<LineClass> {
+        let found = self.bot.phrases.classify(text)?;
+        // A line such as "hi, returns" is a question.
+        (found.rest.is_empty() || self.matching(&found.rest).await.is_none()).then_some(found.class)
+    }
+
+    async fn respond_to_class(&self, line: &Message, class: LineClass, mut response: Response) -> Response {
+        let last = self.dialog.last_turn.as_ref();
+        let llm_has_asked = last.is_some_and(|turn| turn.record.step == Some(Step::Llm) && turn.ends_with_question);
+        if llm_has_asked && matches!(class, LineClass::Yes | LineClass::No) {
+            return self.answer(&line.text, response).await;
+        }
+        response.answer.record.steps.extend(self.bot.steps.knowledge.then_some(Step::Knowledge));
+        // A site's own entry for such lines replaces the built-in reply.
+        if let Some(found) = self.matching(&line.text).await
+            && self.has_phrasing_of_class(&found.entries[0], class)
+        {
+            response.answer.record.confidence = Some(f64::from(found.confidence).into());
+            return self.send_entries(&found.entries, response);
+        }
+        self.reply_to(class, response).await
+    }
+
+    fn has_phrasing_of_class(&self, name: &str, class: LineClass) -> bool {
+        self.entry(name).is_some_and(|entry| entry.questions.iter().any(|text| self.listed_class(text) == Some(class)))
     }
 
     /// The messages that the next answer is for. Messages that arrive together usually form one question, but a message
-    /// that matches an entry by itself is a separate question. The pipeline runs again for the rest.
-    async fn next_question<'m>(&self, messages: &'m [Message], services: &impl Services) -> &'m [Message] {
-        let greetings = messages.iter().take_while(|message| detect::small_talk(&message.text).is_some()).count();
-        let messages = &messages[greetings.min(messages.len() - 1)..];
-        for (at, message) in messages.iter().enumerate().filter(|_| messages.len() > 1) {
-            if self.answer_from_entry(&services.rank(&message.text).await, &mut BotAnswer::default()) {
-                return &messages[..at.max(1)];
+    /// that matches an entry by itself is a separate question.
+    async fn next_question<'m>(&self, messages: &'m [Message]) -> &'m [Message] {
+        if messages.len() == 1 {
+            return messages;
+        }
+        for (at, message) in messages.iter().enumerate() {
+            if self.listed_class(&message.text).is_some() || self.matching(&message.text).await.is_none() {
+                continue;
             }
+            // Statements such as "I bought a tent" only lead up to the question. Files need a person.
+            let needs_answer = |line: &Message| line.text.is_empty() || detect::is_question(&line.text);
+            let is_separate = at > 0 && (self.bot.has_llm || messages[..at].iter().any(needs_answer));
+            return if is_separate { &messages[..at] } else { &messages[at..=at] };
         }
         messages
     }
 
-    async fn find_answer(&self, question: &Question, mut answer: BotAnswer, services: &impl Services) -> BotAnswer {
-        let messages = self.next_question(&question.messages, services).await;
-        let text = &join_messages(messages);
-        let (texts, seq) = (texts::for_message(text), messages[messages.len() - 1].seq);
-        answer.record.question_seq = seq;
+    async fn answer(&self, text: &str, mut response: Response) -> Response {
+        let record = &mut response.answer.record;
         if text.is_empty() {
-            answer.record.steps.push(Step::Fallback);
-            return handoff(answer, HandoffReason::LowConfidence, "");
+            record.steps.push(Step::Fallback);
+            record.handoff = Some(HandoffReason::LowConfidence);
+            return response;
         }
-        answer.record.steps.extend(self.steps.knowledge.then_some(Step::Knowledge));
-        let ranking = services.rank(text).await;
-        if self.answer_from_entry(&ranking, &mut answer) {
-            return answer;
+        record.steps.extend(self.bot.steps.knowledge.then_some(Step::Knowledge));
+        let ranking = self.services.rank(text).await;
+        let found = self.search(text, &ranking).await;
+        record.confidence = Some(f64::from(found.as_ref().map_or(ranking.confidence, |found| found.confidence)).into());
+        let seq = record.question_seq;
+        if let Some(found) = found {
+            if !found.is_follow_up && found.entries == self.sent_entries() {
+                return self.miss_again(&ranking, response);
+            }
+            return self.ask_for_feedback(self.send_entries(&found.entries, response));
         }
-        if let Some(rest) = strip_entity_clauses(text, self.patterns)
-            && self.answer_from_entry(&services.rank(&rest).await, &mut answer)
-        {
-            return answer;
-        }
-        if let Some(kind) = detect::small_talk(text) {
-            let text = if matches!(kind, SmallTalk::Greeting) { texts.greeting } else { texts.thanks };
-            return BotAnswer { text: text.to_owned(), ..answer };
-        }
-        if self.has_llm {
-            answer.record.steps.push(Step::Llm);
-            match services.ask_llm(seq, self.base.sources(text, &ranking, &services.last_turn(), Some(self.bot))).await
-            {
-                LlmOutcome::Reply(reply) => return self.answer_from_llm(reply, answer, texts),
-                LlmOutcome::Outage => return handoff(answer, HandoffReason::Llm, texts.no_answer),
+        if self.bot.has_llm {
+            response.answer.record.steps.push(Step::Llm);
+            let sources = self.bot.base.sources(text, &ranking, &self.last_turn(), Some(self.bot.bot));
+            match self.services.ask_llm(seq, sources).await {
+                LlmOutcome::Reply(reply) => return self.answer_from_llm(reply, response),
+                LlmOutcome::Outage => return self.hand_off(HandoffReason::Llm, TextName::NoAnswer, response),
                 LlmOutcome::Skipped => {}
             }
         }
-        if question.has_missed || !self.steps.suggestions {
-            answer.record.steps.push(Step::Fallback);
-            return handoff(answer, HandoffReason::LowConfidence, texts.no_answer);
-        }
-        for found in ranking.plausible_matches() {
-            let choice = self.base.answer(&found.name, Some(self.bot)).and_then(|entry| choice_label(entry, text));
-            if let Some(choice) = choice.filter(|choice| !answer.choices.contains(choice)) {
-                answer.choices.push(choice);
-                answer.record.entries.push(found.name.clone());
-            }
-        }
-        answer.text = if answer.choices.is_empty() { texts.rephrase } else { texts.suggestions }.to_owned();
-        answer.choices.push(texts.person.to_owned());
-        answer.record.steps.push(Step::Suggestions);
-        answer.record.step = Some(Step::Suggestions);
-        answer
+        Response { is_miss: true, ..self.miss(&ranking, response) }
     }
 
-    /// Fills in the best entry's answer and actions, if the matcher is sure.
-    fn answer_from_entry(&self, ranking: &Ranking, answer: &mut BotAnswer) -> bool {
-        answer.record.confidence = Some(f64::from(ranking.confidence).into());
-        let best = ranking.matches.first().filter(|_| self.steps.knowledge && ranking.confidence >= self.threshold);
-        // The model may be older than the knowledge base, or come from a file.
-        let Some((best, entry)) = best.and_then(|best| Some((best, self.base.answer(&best.name, Some(self.bot))?)))
-        else {
-            return false;
-        };
-        answer.text.clone_from(&entry.answer);
-        (answer.record.step, answer.record.entries) = (Some(Step::Knowledge), vec![best.name.clone()]);
-        for action in entry.actions.iter().cloned() {
-            match action {
-                Action::Label(label) => answer.acts.push(Act::Label { label, on: true }),
-                Action::Note(text) => answer.acts.push(Act::Note { text, mentions: Vec::new() }),
-                Action::Close(reason) => answer.close = Some(reason),
-                Action::Handoff { team } => {
-                    answer.record.handoff = Some(HandoffReason::Entry);
-                    answer.team = team.and_then(|team| team.parse().ok());
-                }
-            }
+    /// What a follow-up question refers to.
+    fn last_turn(&self) -> LastTurn {
+        let answer = self.dialog.last_answer.as_ref();
+        let question = self.dialog.unanswered.last().or(answer.map(|last| &last.question));
+        LastTurn {
+            question: question.map(|line| line.text.clone()).unwrap_or_default(),
+            entries: answer.map(|last| last.sources.clone()).unwrap_or_default(),
         }
-        true
     }
 
-    fn answer_from_llm(&self, reply: llm::Reply, mut answer: BotAnswer, texts: &texts::Texts) -> BotAnswer {
-        if reply.upset && self.steps.sentiment {
-            return handoff(answer, HandoffReason::Upset, texts.handoff);
+    fn answer_from_llm(&self, reply: llm::Reply, mut response: Response) -> Response {
+        if reply.upset && self.bot.steps.sentiment {
+            return self.hand_off(HandoffReason::Upset, TextName::Handoff, response);
         }
         if matches!(reply.action, llm::Action::Handoff) || reply.text.trim().is_empty() {
-            return handoff(answer, HandoffReason::Llm, texts.handoff);
+            return self.hand_off(HandoffReason::Llm, TextName::Handoff, response);
         }
+        let answer = &mut response.answer;
         answer.acts.extend(reply.conversation_id.map(|id| attribute((CONVERSATION_ID.to_owned(), id))));
         (answer.record.step, answer.record.entries) = (Some(Step::Llm), reply.sources);
-        BotAnswer { text: reply.text, is_clarification: matches!(reply.action, llm::Action::Clarify), ..answer }
+        (answer.text, answer.is_clarification) = (reply.text, matches!(reply.action, llm::Action::Clarify));
+        self.ask_for_feedback(response)
     }
 }
 
-fn join_messages(messages: &[Message]) -> String {
+pub(crate) fn join_messages(messages: &[Message]) -> String {
     let lines = messages.iter().map(|message| message.text.trim()).filter(|text| !text.is_empty());
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// The text without its clauses that contain an entity, such as "my order number is 10241855", because they weaken a
-/// match.
-/// `None` if no clause or every clause would be removed.
-fn strip_entity_clauses(text: &str, patterns: &[Pattern]) -> Option<String> {
-    // A period or comma without a space can be part of an address or an amount.
-    let text = text.replace(". ", ".\n").replace(", ", ",\n");
-    let clauses = text.split_inclusive(['\n', '?', '!', ';', '。', '？', '！', '，', '；']);
-    let rest: String = clauses.filter(|clause| detect::entities(clause, patterns).is_empty()).collect();
-    (!rest.trim().is_empty() && rest.len() < text.len()).then_some(rest)
-}
-
 fn attribute((name, value): (String, String)) -> Act {
     Act::Attribute { whose: Whose::Conversation, name, value: Some(value) }
-}
-
-fn handoff(mut answer: BotAnswer, reason: HandoffReason, text: &str) -> BotAnswer {
-    answer.record.handoff = Some(reason);
-    BotAnswer { text: text.to_owned(), ..answer }
-}
-
-/// The phrasing that is offered for an entry: the first that fits a choice, preferably in the visitor's language.
-/// Choosing it sends it as a message, which then matches exactly.
-fn choice_label(entry: &Entry, message: &str) -> Option<String> {
-    let fitting =
-        || entry.questions.iter().filter(|text| text.len() <= CHOICE_BYTES_MAX && !text.contains(char::is_control));
-    let in_language = fitting().find(|text| detect::is_chinese(text) == detect::is_chinese(message));
-    in_language.or_else(|| fitting().next()).cloned()
 }

@@ -1,7 +1,8 @@
 //! Runs the pipeline on the demo shop's entries with a real model.
 
-use crate::{KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Services, Steps};
+use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 use futures_util::FutureExt;
+use knowledge::detect::{Phrases, words};
 use matcher::{Model, Ranker, Ranking};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
@@ -9,18 +10,29 @@ use proto::model::resources::Item;
 use serde_json::{Value, json};
 use std::sync::Mutex;
 
-struct Shop {
-    base: KnowledgeBase,
-    model: Model,
-    steps: Steps,
+pub(crate) struct Shop {
+    pub base: KnowledgeBase,
+    pub model: Model,
+    pub steps: Steps,
+    pub threshold: f32,
+    pub feedback: bool,
+    pub is_closed: bool,
+    pub menu: Vec<String>,
+    pub texts: Vec<CustomText>,
     /// The LLM's next outcome. `None`: the bot has no LLM.
-    llm: Mutex<Option<LlmOutcome>>,
-    sources: Mutex<Vec<String>>,
+    pub llm: Mutex<Option<LlmOutcome>>,
+    pub sources: Mutex<Vec<String>>,
 }
 
 impl Services for Shop {
     async fn rank(&self, text: &str) -> Ranking {
-        Ranker { model: &self.model, index: Some(&self.base.index) }.rank(text, None).ranking
+        let mut ranking = Ranker { model: &self.model, index: Some(&self.base.index) }.rank(text, None).ranking;
+        // At the highest threshold, only a stored phrasing matches, however the ranking changes.
+        let mut phrasings = self.base.entries.values().flat_map(|entry| &entry.questions);
+        if self.threshold >= 1.0 && !phrasings.any(|phrasing| words(phrasing) == words(text)) {
+            ranking.confidence = 0.0;
+        }
+        ranking
     }
 
     async fn ask_llm(&self, _: u64, sources: Vec<llm::Source>) -> LlmOutcome {
@@ -38,24 +50,52 @@ impl Services for Shop {
 }
 
 impl Shop {
-    fn with(more: &[(&str, Value)]) -> Shop {
+    pub fn with(more: &[(&str, Value)]) -> Shop {
         let demo = knowledge::demo_entries().into_iter().map(|(name, entry)| (name, json!(entry)));
         let all = demo.chain(more.iter().map(|(name, entry)| ((*name).to_owned(), entry.clone())));
         let base = KnowledgeBase::new(1, all.map(|(name, entry)| Item { name, text: entry.to_string() }).collect());
         let model = Model::train(&base.training_set(Some("shop")).classes, None).unwrap();
-        Shop { base, model, steps: Steps::default(), llm: Mutex::default(), sources: Mutex::default() }
+        Shop {
+            base,
+            model,
+            steps: Steps::default(),
+            threshold: 0.3,
+            feedback: false,
+            is_closed: false,
+            menu: Vec::new(),
+            texts: Vec::new(),
+            llm: Mutex::default(),
+            sources: Mutex::default(),
+        }
     }
 
     fn ask(&self, messages: &[&str], has_missed: bool) -> BotAnswer {
         let messages = (1..).zip(messages).map(|(seq, text)| Message { seq, text: (*text).to_owned() }).collect();
-        let (base, steps, has_llm) = (&self.base, self.steps, self.llm.lock().unwrap().is_some());
-        let pipeline =
-            Pipeline { bot: "shop", steps, threshold: 0.3, patterns: &[], has_llm, has_webhook: false, base };
-        pipeline.run(&Question { messages, has_missed }, self).now_or_never().flatten().unwrap()
+        let dialog = Dialog { has_missed, ..Dialog::default() };
+        self.respond(&Question { messages, dialog, browser_language: String::new() }).answer
+    }
+
+    pub fn respond(&self, question: &Question) -> Response {
+        let (has_llm, phrases) = (self.llm.lock().unwrap().is_some(), Phrases::default());
+        let pipeline = Pipeline {
+            bot: "shop",
+            steps: self.steps,
+            threshold: self.threshold,
+            patterns: &[],
+            has_llm,
+            has_webhook: false,
+            base: &self.base,
+            feedback: self.feedback,
+            menu: &self.menu,
+            texts: &self.texts,
+            phrases: &phrases,
+            is_closed: self.is_closed,
+        };
+        pipeline.run(question, self).now_or_never().flatten().unwrap()
     }
 }
 
-const UNKNOWN: &str = "Which planet has the most moons?";
+pub(crate) const UNKNOWN: &str = "Which planet has the most moons?";
 
 fn parking() -> (&'static str, Value) {
     let actions = json!([{ "label": "visit" }, { "handoff": { "team": "t3" } }]);

@@ -3,15 +3,17 @@
 
 mod entities;
 mod intents;
+mod lines;
 #[cfg(test)]
 mod tests;
 
 pub use entities::{Pattern, entities};
-pub use intents::{SmallTalk, is_upset, requests_human, small_talk};
+pub use intents::{is_upset, requests_human};
+pub use lines::{Classified, LineClass, Phrases, has_question_mark, is_question, words};
 
 /// Compiles the built-in expressions, so that the first question does not wait for them.
 pub fn warm_up() {
-    let _ = (requests_human("a"), is_upset("a"), small_talk("a"), entities("1", &[]));
+    let _ = (requests_human("a"), is_upset("a"), Phrases::default().classify("a"), entities("1", &[]));
 }
 
 /// Whether the text is mainly Chinese. Product names and numbers in it do not count against that.

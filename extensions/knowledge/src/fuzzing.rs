@@ -36,8 +36,12 @@ pub fn run(bytes: &[u8]) {
     check_import(["", "a.csv", "a.md", "a.html"][bytes.len() % 4], bytes);
     let text = String::from_utf8_lossy(bytes);
     assert!(!markdown::to_html(&text).contains("<script"));
-    let _ =
-        (markdown::to_plain(&text), detect::requests_human(&text), detect::is_upset(&text), detect::small_talk(&text));
+    let _ = (
+        markdown::to_plain(&text),
+        detect::requests_human(&text),
+        detect::is_upset(&text),
+        detect::Phrases::default().classify(&text),
+    );
     assert!(detect::entities(&text, &[]).iter().all(|(_, value)| !value.contains(char::is_control)));
 }
 

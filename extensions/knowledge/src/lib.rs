@@ -8,7 +8,7 @@ pub mod fuzzing;
 mod import;
 pub mod markdown;
 
-pub use detect::{Pattern, SmallTalk};
+pub use detect::Pattern;
 pub use entry::{
     ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
     QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name,
@@ -39,7 +39,7 @@ mod tests {
             for question in &entry.questions {
                 assert!(seen.insert(question), "{question}");
                 assert!(!detect::requests_human(question) && !detect::is_upset(question), "{question}");
-                assert_eq!(detect::small_talk(question), None);
+                assert_eq!(detect::Phrases::default().classify(question), None, "{question}");
             }
         }
     }

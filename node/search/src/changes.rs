@@ -71,6 +71,7 @@ pub fn push_changes(
         | EventBody::Delivery(_)
         | EventBody::Encrypted(_)
         | EventBody::BotRecord { .. }
+        | EventBody::BotTurn(_)
         | EventBody::Closed { .. }
         | EventBody::Queued { .. } => {
             return Ok(());

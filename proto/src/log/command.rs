@@ -11,6 +11,7 @@ use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
+use crate::model::dialog::{DIALOG_SINCE, DialogRecord};
 use crate::model::directory::{DIRECTORY_SINCE, DirectoryChange};
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
@@ -266,6 +267,8 @@ pub enum Command {
     Ticket { session: SessionId, site: SiteId, by: Party, open: Option<u64>, change: TicketChange },
     /// Like `SetSla`, with targets per channel. Version 5.
     SetSiteSla { site: SiteId, sla: Box<SiteSla> },
+    /// Like `BotAnswer`, with the state of the dialog. Version 5.
+    BotTurn { session: SessionId, bot: BotId, answer: Box<BotAnswer>, dialog: Box<DialogRecord> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -285,6 +288,7 @@ impl Command {
             Command::Customer { change, .. } if **change == CustomerChange::Tombstone => DIRECTORY_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
+            Command::BotTurn { .. } => DIALOG_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }
@@ -336,6 +340,7 @@ impl Command {
             | Command::Prompt { session, .. }
             | Command::SendOpening { session, .. }
             | Command::BotAnswer { session, .. }
+            | Command::BotTurn { session, .. }
             | Command::Handoff { session, .. }
             | Command::VisitorLeft { session, .. }
             | Command::Ticket { session, .. }

@@ -7,6 +7,7 @@ use crate::model::action::{Act, PrivateAct};
 use crate::model::attachment::Attachment;
 use crate::model::bot::BotRecord;
 use crate::model::channel::Delivery;
+use crate::model::dialog::BotTurn;
 use crate::model::end_to_end::EncryptedEvent;
 use crate::text::Text;
 use bincode::{Decode, Encode};
@@ -75,6 +76,8 @@ pub enum EventBody {
     Delivery(Box<Delivery>),
     /// An end-to-end encrypted message or note. Version 4.
     Encrypted(Box<EncryptedEvent>),
+    /// Like `BotRecord`, with the state of the dialog. It is never a handoff. Version 5.
+    BotTurn(Box<BotTurn>),
 }
 
 impl EventBody {
@@ -83,7 +86,17 @@ impl EventBody {
         match self {
             EventBody::Act { act, .. } => act.is_internal(),
             EventBody::Encrypted(encrypted) => encrypted.envelope.note,
-            body => matches!(body, EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_)),
+            EventBody::BotRecord { .. } | EventBody::BotTurn(_) => true,
+            body => matches!(body, EventBody::Private(_) | EventBody::Delivery(_)),
+        }
+    }
+
+    /// The bot, its name and its record, if this explains an answer or a handoff.
+    pub fn bot_record(&self) -> Option<(BotId, &str, &BotRecord)> {
+        match self {
+            EventBody::BotRecord { bot, name, record } => Some((*bot, name.as_str(), &**record)),
+            EventBody::BotTurn(turn) => Some((turn.bot, turn.name.as_str(), &turn.record)),
+            _ => None,
         }
     }
 
@@ -140,6 +153,7 @@ impl EventBody {
             | EventBody::Gone
             | EventBody::Erased { .. }
             | EventBody::Delivery(_)
+            | EventBody::BotTurn(_)
             | EventBody::BotRecord { .. } => None,
         }
     }

@@ -10,6 +10,7 @@ pub mod channel;
 pub mod connector;
 pub mod customer;
 pub mod desk;
+pub mod dialog;
 pub mod directory;
 pub mod email;
 pub mod end_to_end;

@@ -115,6 +115,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         report::command(),
         proptest::sample::select(super::end_to_end::command_samples()).prop_map(|(_, command)| command),
         Just(super::end_to_end::notice_sample().1),
+        Just(bots::turn_samples().0.1),
         super::customers::command(),
         super::channels::command(),
         proptest::sample::select(super::extensions::command_samples()).prop_map(|(_, command)| command),
@@ -207,6 +208,7 @@ pub fn event() -> impl Strategy<Value = Event> {
         super::customers::body(),
         Just(super::channels::body_sample().1),
         Just(super::end_to_end::body_sample().1),
+        Just(bots::turn_samples().1.1),
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })

@@ -65,6 +65,20 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
     ]
 }
 
+/// Version 5: the command, and an event that has every kind of choice.
+pub fn turn_samples() -> ((&'static str, Command), (&'static str, EventBody)) {
+    use proto::model::dialog::ChoiceTarget::{Cancel, Confirm, Entry, Helped, NotHelped, Person, Value};
+    use proto::model::dialog::{BotTurn, DialogRecord, DialogStep};
+    let step = DialogStep::Ask { attribute: "size".into(), failures: 1 };
+    let command_dialog = Box::new(DialogRecord { step, choices: Vec::new(), missed_seq: None });
+    let command = Command::BotTurn { session: SESSION, bot: BOT, answer: Box::default(), dialog: command_dialog };
+    let choices = vec![Entry("Returns".into()), Person, Helped, NotHelped, Cancel, Value, Confirm];
+    let step = DialogStep::Action { name: "status".into(), status: Some(404) };
+    let dialog = DialogRecord { step, choices, missed_seq: Some(251) };
+    let turn = BotTurn { bot: BOT, name: "Ada".into(), record: record_sample(), dialog };
+    (("bot turn", command), ("bot turn", EventBody::BotTurn(Box::new(turn))))
+}
+
 pub fn mail_sample() -> (&'static str, Mail) {
     ("review", Mail::Review { site: SITE, session: SESSION, question_seq: 250, closed_seq: 251 })
 }

@@ -99,6 +99,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.push(crate::archive::confirm_used_sample());
     commands.extend(super::directory::command_samples());
     commands.extend(super::tickets::command_samples());
+    commands.push(bots::turn_samples().0);
     commands
 }
 
@@ -264,7 +265,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
     ];
     bodies.extend(acts().into_iter().map(act));
     bodies.extend([bots::body_sample(), super::customers::body_sample(), super::channels::body_sample()]);
-    [bodies, vec![super::end_to_end::body_sample()]].concat()
+    [bodies, vec![super::end_to_end::body_sample(), bots::turn_samples().1]].concat()
 }
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {

@@ -21,6 +21,7 @@ import {
   suggestName,
   titleOf,
 } from './bot.ts'
+import { DialogFields, TextsFields } from './dialog-fields.tsx'
 import { LlmFields } from './llm-fields.tsx'
 import { PluginFields } from './plugin-fields.tsx'
 import type { Bot } from './types.ts'
@@ -85,6 +86,12 @@ export function BotSheet({ bot, taken, onClose }: Props) {
       <Switch label={t('bots.enabled')} hint={t('bots.enabled_hint')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Collapsible title={t('bots.answering')}>
         <AnswerFields draft={draft} change={change} />
+      </Collapsible>
+      <Collapsible title={t('bots.dialog')}>
+        <DialogFields draft={draft} change={change} />
+      </Collapsible>
+      <Collapsible title={t('bots.texts')}>
+        <TextsFields draft={draft} change={change} />
       </Collapsible>
       <Collapsible title={t('bot_test.step_llm')} isOpen={initial.llm !== null}>
         <LlmFields draft={draft} change={change} />

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { DEFAULT_SETTINGS, draftOf, settingsFrom, suggestName } from './bot.ts'
+import { DEFAULT_SETTINGS, draftOf, settingsFrom, suggestName, withText } from './bot.ts'
 import type { BotSettings } from './types.ts'
 
 it('derives an API name from any display name', () => {
@@ -40,4 +40,11 @@ it("distinguishes no cooldown from the site's default", () => {
 
 it('shows a 32-bit threshold as it was entered', () => {
   expect(draftOf({ ...DEFAULT_SETTINGS, threshold: Math.fround(0.3) }).threshold).toBe('30')
+})
+
+it('replaces a text in one language, and restores it when it is cleared', () => {
+  const german = { language: 'de', name: 'greeting', text: 'Hallo' } as const
+  const both = withText([german], { ...german, language: 'en', text: 'Hi' })
+  expect(withText(both, { ...german, text: 'Moin' }).map(({ text }) => text)).toEqual(['Hi', 'Moin'])
+  expect(withText(both, { ...german, language: 'en', text: '' })).toEqual([german])
 })

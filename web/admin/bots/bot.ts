@@ -23,7 +23,34 @@ export const DEFAULT_SETTINGS: BotSettings = {
   instructions: '',
   allow_unsourced: false,
   webhook: false,
+  feedback: true,
+  menu: [],
+  texts: [],
+  phrases: [],
 }
+
+export const LINE_CLASSES = ['person', 'opener', 'yes', 'no', 'thanks', 'goodbye'] as const
+export const MESSAGE_TEXTS = [
+  'greeting',
+  'acknowledgment',
+  'thanks',
+  'goodbye',
+  'suggestions',
+  'which',
+  'rephrase',
+  'apology',
+  'handoff',
+  'no_answer',
+  'closed',
+  'closed_handoff',
+] as const
+export const BUTTON_TEXTS = ['person', 'helped', 'not_helped', 'leave_message', 'keep_asking'] as const
+
+/** Sets one text in one language. An empty text restores the built-in one. */
+export const withText = (texts: BotSettings['texts'], changed: BotSettings['texts'][number]) => [
+  ...texts.filter(({ language, name }) => language !== changed.language || name !== changed.name),
+  ...(changed.text ? [changed] : []),
+]
 
 export const botPath = (name: string) => `bots/${encodeURIComponent(name)}`
 
@@ -68,6 +95,8 @@ export const settingsFrom = ({ idle_min, cooldown_min, ...draft }: BotDraft): Bo
   priority: Number(draft.priority),
   threshold: Number(draft.threshold) / 100,
   patterns: draft.patterns.map(({ attribute, regex }) => ({ attribute: attribute.trim(), regex })),
+  menu: draft.menu.map(name => name.trim()),
+  texts: draft.texts.filter(({ text }) => text.trim()),
   answer_s: Number(draft.answer_s),
   idle_s: secondsOf(idle_min),
   cooldown_s: cooldown_min === '' ? null : secondsOf(cooldown_min),

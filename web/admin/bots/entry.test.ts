@@ -45,7 +45,7 @@ it('exports all pages, without the counts', async () => {
     name: `Q&A #${1000 + index}`,
     answer: 'a\n"b"',
   }))
-  const counted = all.map(entry => ({ ...entry, answered: 3, handed_off: 1 }))
+  const counted = all.map(entry => ({ ...entry, answered: 3, handed_off: 1, helped: 2, not_helped: 0 }))
   const get = async <Page>(path: string) => entryPage(counted, new URL(path, 'http://node/').searchParams) as Page
   expect(JSON.parse(await exportEntries({ get }))).toEqual({ entries: all })
 })

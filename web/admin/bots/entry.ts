@@ -19,8 +19,10 @@ export function pagePath(limit: number, query = '', after: string | null = null)
 }
 
 /** Drops the fields that responses add to an entry. */
-export function entryOf(response: Entry & { answered?: number; handed_off?: number; similar?: unknown }): Entry {
-  const { answered, handed_off, similar, ...entry } = response
+export function entryOf(
+  response: Entry & { answered?: number; handed_off?: number; helped?: number; not_helped?: number; similar?: unknown },
+): Entry {
+  const { answered, handed_off, helped, not_helped, similar, ...entry } = response
   return entry
 }
 

@@ -187,7 +187,7 @@ function EntryRow({
   onRemove: () => void
 }) {
   const t = useWords()
-  const { name, questions, answer, answered, handed_off } = entry
+  const { name, questions, answer, answered, handed_off, helped, not_helped } = entry
   return (
     <li>
       <div class="entry-row">
@@ -200,7 +200,10 @@ function EntryRow({
         </span>
       </div>
       {answered + handed_off > 0 && (
-        <span class="muted numeric entry-counts">{t('knowledge.stats', { n: answered, handed_off })}</span>
+        <span class="muted numeric entry-counts">
+          {t('knowledge.stats', { n: answered, handed_off })}
+          {helped + not_helped > 0 && t('knowledge.feedback', { helped, not_helped })}
+        </span>
       )}
       <span class="actions">
         <button type="button" class="icon-button small" aria-label={t('action.edit_named', { name })} onClick={onEdit}>

@@ -5,11 +5,12 @@ import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { formatPercent, ratio, reportPath } from './report.ts'
 
-const COLUMNS = ['conversations', 'answers', 'resolved', 'handed_off'] as const
+const COLUMNS = ['conversations', 'answers', 'resolved', 'confirmed', 'handed_off'] as const
 const NAMES = {
   conversations: 'reports.opened',
   answers: 'reports.answers',
   resolved: 'reports.resolved',
+  confirmed: 'reports.confirmed',
   handed_off: 'reports.handed_off',
 } as const
 
@@ -24,7 +25,7 @@ export function BotReport(period: { from: number; to: number; zone: string }) {
   if (rows.length === 0) return null
   const numbers = new Intl.NumberFormat(t.locale)
   const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)
-  // Both percentages are based on the conversations that bots finished, so that open ones do not lower them.
+  // The percentages are based on the conversations that bots finished, so that open ones do not lower them.
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
@@ -35,11 +36,11 @@ export function BotReport(period: { from: number; to: number; zone: string }) {
       <SectionTitle text={t('nav.bots')} level={2} />
       {report?.partial && <p class="hint">{t('reports.partial')}</p>}
       <dl class="kpi">
-        {(['resolved', 'handed_off'] as const).map(column => (
+        {(['resolved', 'confirmed', 'handed_off'] as const).map(column => (
           <div key={column}>
             <dt>{t(NAMES[column])}</dt>
             <dd>
-              {formatPercent(ratio(total(column), finished), t)}
+              {formatPercent(ratio(Math.min(total(column), finished), finished), t)}
               <small>{t('reports.bot_conversations', { n: total(column) })}</small>
             </dd>
           </div>

@@ -11,6 +11,8 @@ const entry = (name: string, questions: string[], answer: string, more: Partial<
   answer,
   answered: 0,
   handed_off: 0,
+  helped: 0,
+  not_helped: 0,
   ...more,
 })
 

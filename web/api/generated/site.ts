@@ -187,6 +187,10 @@ export interface components {
         readonly BotList: {
             readonly bots: readonly components["schemas"]["BotView"][];
         };
+        readonly BotPhrase: {
+            readonly class: components["schemas"]["LineClass"];
+            readonly text: string;
+        };
         readonly BotReport: {
             readonly bots: readonly components["schemas"]["BotFigures"][];
             readonly partial: boolean;
@@ -196,16 +200,20 @@ export interface components {
             readonly answer_s?: number;
             readonly cooldown_s?: number | null;
             readonly display_name?: string;
+            readonly feedback?: boolean;
             readonly hours?: components["schemas"]["BotHours"];
             readonly idle_s?: number;
             readonly instructions?: string;
             readonly llm?: string | null;
+            readonly menu?: readonly string[];
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly phrases?: readonly components["schemas"]["BotPhrase"][];
             readonly plugins?: readonly string[];
             readonly priority?: number;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
+            readonly texts?: readonly components["schemas"]["BotText"][];
             readonly threshold?: number;
             readonly webhook?: boolean;
             readonly when?: readonly components["schemas"]["ConditionView"][];
@@ -228,6 +236,12 @@ export interface components {
         readonly BotTestBody: {
             readonly text: string;
         };
+        readonly BotText: {
+            readonly language: string;
+            readonly name: components["schemas"]["BotTextName"];
+            readonly text: string;
+        };
+        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking";
         readonly BotThresholdRow: {
             readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
@@ -239,16 +253,20 @@ export interface components {
             readonly answer_s?: number;
             readonly cooldown_s?: number | null;
             readonly display_name?: string;
+            readonly feedback?: boolean;
             readonly hours?: components["schemas"]["BotHours"];
             readonly idle_s?: number;
             readonly instructions?: string;
             readonly llm?: string | null;
+            readonly menu?: readonly string[];
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly phrases?: readonly components["schemas"]["BotPhrase"][];
             readonly plugins?: readonly string[];
             readonly priority?: number;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
+            readonly texts?: readonly components["schemas"]["BotText"][];
             readonly threshold?: number;
             readonly webhook?: boolean;
             readonly when?: readonly components["schemas"]["ConditionView"][];
@@ -486,6 +504,8 @@ export interface components {
         readonly CountedEntry: components["schemas"]["NamedEntry"] & {
             readonly answered: number;
             readonly handed_off: number;
+            readonly helped: number;
+            readonly not_helped: number;
         };
         readonly CountedTrigger: components["schemas"]["TriggerView"] & {
             readonly answered: number;
@@ -890,6 +910,7 @@ export interface components {
             readonly why: string;
         };
         readonly Language: "en" | "zh";
+        readonly LineClass: "yes" | "opener" | "no" | "thanks" | "goodbye" | "person";
         readonly LinesView: {
             readonly lines: readonly components["schemas"]["InboxLine"][];
             readonly partial: boolean;

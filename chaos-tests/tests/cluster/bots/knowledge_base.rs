@@ -98,8 +98,8 @@ async fn reports_count_answers_and_handoffs() -> anyhow::Result<()> {
     shop.ask(&gave_up, UNKNOWN[0]).await?.expect_suggestions()?;
     gave_up.close().await?;
 
-    let expected =
-        json!({ "id": bot["id"], "name": "helper", "conversations": 3, "answers": 4, "resolved": 1, "handed_off": 1 });
+    let expected = json!({ "id": bot["id"], "name": "helper", "conversations": 3, "answers": 4, "resolved": 1,
+            "confirmed": 0, "not_helped": 0, "handed_off": 1 });
     shop.wait_for("/v1/reports/bots", |report| report["partial"] == false && report["bots"] == json!([expected]))
         .await?;
     let list = shop.get("/v1/knowledge").await?;
@@ -129,8 +129,12 @@ async fn erased_question_leaves_review_queue() -> anyhow::Result<()> {
         shop.post(&visitor.path("/close"), json!({})).await?;
         visitors.push(visitor);
     }
-    let queue = shop.wait_for("/v1/reviews", |queue| queue["groups"][0]["count"] == 2).await?;
-    ensure!(items(&queue["groups"]).len() == 1, "a question without a reply is not queued: {queue}");
+    let queue = shop
+        .wait_for("/v1/reviews", |queue| queue["groups"][0]["count"] == 2 && queue["groups"][1].is_object())
+        .await?;
+    let unreplied = &queue["groups"][1]["questions"][0];
+    ensure!(unreplied["question"] == UNKNOWN[2] && unreplied["reply"] == "", "{queue}");
+    shop.post("/v1/reviews/dismiss", json!({ "ids": [unreplied["id"]] })).await?;
 
     shop.delete(&format!("/v1/visitors/{}", visitors[1].created.visitor)).await?;
     let queue = shop.get("/v1/reviews").await?;

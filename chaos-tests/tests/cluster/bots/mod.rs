@@ -7,6 +7,8 @@ pub mod shop;
 
 /// Agent assist, with and without an LLM.
 mod assist;
+/// Menus, feedback and held misses.
+mod dialog;
 /// Experiments with bots, teams and greetings.
 mod experiments;
 /// Failover, restore and upgrade.

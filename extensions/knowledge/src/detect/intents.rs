@@ -1,23 +1,15 @@
-//! Recognizes a request for a person, anger, and small talk. The rules prefer a miss to a false alarm, because a match
+//! Recognizes a request for a person, and anger. The rules prefer a miss to a false alarm, because a match
 //! skips the knowledge base.
 
 use super::{builtin, half_width, is_han};
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// Longer messages are never small talk. Unit: bytes.
-const SMALL_TALK_BYTES_MAX: usize = 200;
 /// Pairs of a traditional character and its simplified form, for the characters in the rules.
 const SIMPLIFIED: &str = "轉转請请幫帮給给線线嗎吗務务員员聯联繫系絡络與与說说話话個个來来機机沒没別别無无須须費费時时間间幾几點点\
     麼么麽么這这們们經经專专溝沟對对換换電电訴诉氣气憤愤騙骗態态爛烂極极惡恶噁恶滿满協协監监師师報报評评離离譜谱過过夠够滾滚媽妈謝谢\
-    囉啰嘍喽親亲問问審审養养鑽钻會会還还實实詐诈舉举煩烦號号見见勁劲裡里裏里準准備备為为體体驗验樣样應应該该";
-
-/// A message that needs a polite reply instead of an answer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SmallTalk {
-    Greeting,
-    Thanks,
-}
+    囉啰嘍喽親亲問问審审養养鑽钻會会還还實实詐诈舉举煩烦號号見见勁劲裡里裏里準准備备為为體体驗验樣样應应該该\
+    錯错確确認认瞭了諮咨詢询擾扰決决單单";
 
 /// Matches a clause if `matches` finds something in it after the parts that `ignored` matches are removed.
 struct Rule {
@@ -42,14 +34,17 @@ const STAFF: &str = "(?:human(?: being)?|person|people|agent|representative|rep|
 static PERSON: LazyLock<Rule> = LazyLock::new(|| {
     Rule::new(
         &[
-            r"\b(?:talk|speak|chat|talking|speaking) (?:directly )?(?:to|with|2|w) (?:(?:an?|the|your|some|one of your|real|live|actual|human|sales|service) )*STAFF\b",
+            r"\b(?:talk|speak|chat|talking|speaking) (?:directly )?(?:to|with|2|w) (?:(?:an?|the|your|some|one of your|member of|real|live|actual|human|sales|service) )*STAFF\b",
             r"\b(?:(?:transfer|put|pass|switch|forward|hand) (?:me|us)|(?:^|please )transfer|(?:connect|escalate)(?: me| this| us)?)(?: through| over| in touch)? (?:to|with) (?:(?:an?|the|your|real|live|actual) )*STAFF\b",
             r"\b(?:real|live|actual|human) (?:human|person|agent|representative|rep|operator|support|help|assistance)s?\b",
-            r"\b(?:want|need|prefer|like|get|give|get me|give me|reach) (?:an? |the |your )?(?:human|agent|representative|operator|manager|supervisor|person)(?: please| pls| now| here| instead| asap| to (?:help|talk|speak)\b|$)",
+            r"\b(?:want|need|prefer|like|get|give|get me|give me|reach) (?:an? |the |your )?(?:human(?: being)?|agent|representative|operator|manager|supervisor|person)(?: please| pls| now| right (?:now|away)| immediately| here| instead| asap| to (?:help|talk|speak)\b|$)",
             r"\b(?:is there|are there|any) (?:an? |any )?(?:human|agent)s?(?: there| here| available| online| around| i can\b|$)",
             r"\b(?:some(?:one|body)|a person|a human) (?:real\b|(?:i can|to) (?:talk|speak) (?:to|with)\b)",
             r"^(?:(?:please|pls|just|an?|human|agent|representative|operator) )*(?:human|agent|representative|operator|customer (?:service|support))(?: (?:please|pls|plz|now|thanks))*$",
             r"\A(?:a )?(?:person|rep|manager|supervisor|support|staff|live chat)(?:\s(?:please|pls|plz|now))*\z",
+            r"^(?:please |i (?:want|need)(?: to)? |id like(?: to)? )?(?:(?:contact|reach) (?:customer )?(?:support|service)|customer (?:service|support))(?: please| now)?$",
+            r"\b(?:dont|do not) (?:want to|wanna) (?:talk|speak|chat) (?:to|with) (?:an? |the |this )?(?:bot|chatbot|robot|machine|ai)\b",
+            r"^(?:请|帮我)*联系(?:一下)?(?:在线)?客服$",
             r"(?:转|找|要|接|叫|换|切|呼叫|联系|来个|有没有)(?:接|到|成|一下|下|个|一个|你们的?)*(?:人工|真人|活人)",
             r"(?:人工|真人)(?:客服|服务|坐席|在线|在吗|在不在|在哪|呢|回复|接待)",
             r"(?:转|找|叫|呼叫|接通|要联系|想联系)(?:接|到|一下|下|个|一个|你们的?)*(?:在线)?(?:客服|专员|经理|主管|负责人|工作人员)",
@@ -61,11 +56,12 @@ static PERSON: LazyLock<Rule> = LazyLock::new(|| {
             r"\b(?:dont|do not|no need|never|not|without|didnt|wont)(?: (?:really|need|needs|want|wanna|have|to|for|trying|asking|looking|talk|speak|chat|talking|speaking|with|connect|transfer|me|an?|the|any|your|real|live|actual|human))* STAFF\b",
             // A question about the bot is not a request.
             r"\b(?:are you|you are|youre|is this|am i (?:talking|speaking|chatting) (?:to|with))(?: (?:really|an?|ai|bot|robot|computer|or|real|live|actual|human))* STAFF(?: real)?|(?:你|这)是(?:不是)?(?:机器人还是)?(?:真人|人工)(?:客服)?",
+            r"\b(?:talk|speak|chat) (?:to|with) people (?:in|on|through|using)\b",
             r"\bno (?:(?:real|live) )?(?:human|agent|person)(?: agent)? (?:needed|necessary|required)",
             r"\b(?:i|we) (?:was|were|have been|already) (?:talking|speaking) (?:to|with)(?: (?:an?|the|your|real|live))* STAFF",
             r"\b(?:real|live) (?:human hair|person review)|STAFF (?:hours|discount|fee)s?\b|\bhuman (?:hair|resources)|\bto (?:an?|some) ?(?:other|one else|body else)",
             r"(?:不用|不要|不需要|不必|无需|无须|别|不想|不找|不转|不是要)(?:再|帮我|给我|转|接|找|叫|到|联系|跟|和)*(?:人工|真人|客服)(?:客服|服务)?",
-            r"人工(?:智能|智慧|费|成本|合成|养殖|种植|钻|草|皮|色素|香精|添加|泪|耳蜗|湖|审核|制作|缝|打磨|安装)|真人(?:秀|图|照|实拍|试穿|模特|发|版|比例|上身)",
+            r"人工(?:智能|智慧|费|成本|合成|养殖|种植|钻|草|皮|色素|香精|添加|泪|耳蜗|湖|审核|制作|缝|打磨|安装|充气|打气|清洗|组装|操作|调节|搬运)|真人(?:秀|图|照|实拍|试穿|模特|发|版|比例|上身)",
             r"(?:人工|真人)?客服的?(?:电话|热线|邮箱|时间|几点|上班|下班|工作时间|什么时候)|人工服务的?(?:时间|几点)|(?:跟|和|找)客服(?:说|聊|沟通|确认|问)(?:过|好|了)",
         ],
     )
@@ -93,26 +89,10 @@ static UPSET: LazyLock<Rule> = LazyLock::new(|| {
             r"\b(?:not|dont|do not|never|isnt|wasnt|arent|wont|no need to|hate to)(?: (?:so|very|really|that|at all|even|want|mean|trying|going|to|be|sound|get|getting|an?|the|think|saying|this|is|its))* (?:angry|mad|upset|furious|frustrated|annoyed|disappointed|unhappy|complain|unacceptable|pissed|scam|worst|terrible|useless|sue|report|(?:file|make|filing|making) a complaint)\b",
             r"\b(?:is (?:this|it|that)|if (?:this is|its|it is)|whether (?:this is|its)) (?:an? )?(?:scam|fraud|unacceptable)|\bmad about (?:camping|hiking|your)|f+u+c+king (?:love|great|awesome|amazing|good)",
             r"(?:不是|没有|没|不会|不想|不用|不要|不打算|别|不)(?:要|想|来|去|很|太|在|给)*(?:生气|投诉|举报|差评|失望|不满|骗子|坑人|黑店|起诉)(?:你们)?",
+            r"\bjoke (?:gift|present|book|item|toy|card|shop)s?\b|报警(?:器|灯|功能|装置|系统)",
             r"垃圾(?:袋|桶|箱|邮件|分类|短信|处理)|(?:什么|啥)破(?:损|洞|了)|(?:会|要|就|再)(?:曝光|报警)(?:吗|么|的|声|提示)|不满(?:[0-9一两三]|足|额)|骗子(?:短信|电话|冒充)|遇到骗子",
         ],
     )
-});
-
-static GREETING: LazyLock<Regex> = LazyLock::new(|| {
-    let greeting = "hi+|hello+|hey+|hiya|howdy|yo|greetings|good(?:morning|afternoon|evening|day)|morning|\
-        (?:is)?(?:any|some)(?:one|body)(?:there|here)|areyouthere|howareyou(?:doing|today)?|\
-        你好|您好|你们好|大家好|嗨|哈喽|哈啰|喂|在吗|在么|在嘛|在不在?|在线吗|有人在?[吗么]|早上好|上午好|中午好|下午好|晚上好|早安|午安";
-    let filler = "there|all|team|everyone|guys|again|bot|亲亲?|客服|老板|请问|你|呀|啊|哦|哈";
-    builtin(&format!("^(?:{filler})*(?:{greeting})(?:{greeting}|{filler})*$"))
-});
-
-static THANKS: LazyLock<Regex> = LazyLock::new(|| {
-    let thanks =
-        "thanks?|thanx|thx|ty|tysm|cheers|(?:much|i)?appreciated?(?:it)?|谢谢|多谢|感谢|谢了|谢啦|辛苦了?|感恩|3q";
-    let filler = "ok|okay|great|perfect|cool|awesome|alright|gotit|isee|many|you|u|(?:so|very)much|alot|again|bye|\
-        for(?:your|the)(?:help|info|answer)|that(?:helps|helped|sall)|\
-        好的?|好[嘞滴吧]|嗯|哦|行|收到|明白了?|知道了|了解了?|非常|十分|太|了|你们?|您|亲|啦|啊|呀|哈|的?(?:帮助|解答)|再见|拜拜";
-    builtin(&format!("^(?:{filler})*(?:{thanks})(?:{thanks}|{filler})*$"))
 });
 
 /// Whether the visitor asks for a person.
@@ -125,19 +105,9 @@ pub fn is_upset(text: &str) -> bool {
     UPSET.is_match(&clauses(text)) || text.contains(['🤬', '😡', '🖕'])
 }
 
-/// Classifies a message that consists only of a greeting or thanks.
-pub fn small_talk(text: &str) -> Option<SmallTalk> {
-    if text.len() > SMALL_TALK_BYTES_MAX {
-        return None;
-    }
-    let letters = clauses(text).replace([' ', '\n'], "");
-    let (is_greeting, is_thanks) = (GREETING.is_match(&letters), THANKS.is_match(&letters));
-    is_thanks.then_some(SmallTalk::Thanks).or(is_greeting.then_some(SmallTalk::Greeting))
-}
-
 /// Returns one clause per line, in lower case and simplified Chinese, without punctuation. Single spaces separate
 /// words.
-fn clauses(text: &str) -> String {
+pub(super) fn clauses(text: &str) -> String {
     let mut clauses = String::with_capacity(text.len());
     let mut separator = None;
     for c in text.chars().map(half_width) {

@@ -19,14 +19,17 @@ fn requests_for_a_human_are_recognized() {
          why can't I talk to a person|transfer me to support|\
          representative representative|ｈｕｍａｎ|no I want a real person|\
          转人工|人工|人工客服|找客服|轉人工|我要找真人|請幫我轉接客服|转 人 工|人工人工人工|客服|有人工吗|\
-         不要机器人，转人工|能不能转人工|我想和真人聊|怎么转人工啊|叫你们经理来",
+         不要机器人，转人工|能不能转人工|我想和真人聊|怎么转人工啊|叫你们经理来|联系客服|contact support|\
+         I need an agent right now|I need a human being|I'd like to speak to a member of staff|\
+         I don't want to talk to a bot|I want customer service",
         "is this bag for one person|travel agent discount|I don't need a human|no need to talk to an agent|\
          I do not want to speak to a real person|what's the price per person|I need a 2 person tent|\
          I need a person tent|is it real human hair|can I transfer to someone else|what are your customer service hours|\
          Can someone else pick it up?|are you a real person?|I made a transfer to someone|你是人工客服吗|\
          my user agent is Firefox|I was talking to an agent yesterday about sizes|\
          人工智能|人工费|不用转人工|不需要人工客服|不用轉人工|要人工费吗|你是人工智能吗|这是人工合成的吗|客服几点上班|\
-         客服电话是多少|有没有真人试穿图|客服你好，运费多少|客服，运费多少|我跟客服说过了|工人工资|",
+         客服电话是多少|有没有真人试穿图|客服你好，运费多少|客服，运费多少|我跟客服说过了|工人工资|\
+         需要人工充气吗|Can I chat with people in the app?|How do I contact support by phone?|",
     );
 }
 
@@ -40,22 +43,43 @@ fn anger_is_recognized_but_problems_are_not() {
         "my item is broken|I'm not angry, just curious|I don't want to complain but it's late|is this a scam?|\
          I want a refund|not the worst service|It never arrived|will it hold in the worst weather|no complaints|\
          I'm not really upset|my name is Sue|东西坏了|我不是要投诉|没有生气|有垃圾袋吗|邮件在垃圾箱里|我要退款|\
-         有什么破损可以退吗|订单号 9912315001|不会给差评的|透气性好吗|不满100包邮吗|漏气会报警吗|",
+         有什么破损可以退吗|订单号 9912315001|不会给差评的|透气性好吗|不满100包邮吗|漏气会报警吗|\
+         我要报警器|It's a joke gift, can you wrap it?|",
     );
 }
 
 #[test]
-fn small_talk_must_match_the_whole_message() {
-    check(
-        |text| small_talk(text) == Some(SmallTalk::Greeting),
-        "hi|Hello there!|Good morning 👋|hiii|anyone there?|在吗|你好，在嗎？|亲，在不在|您好呀",
-        "hi, where is my order|high|你好，怎么退货|there|thanks||?|你",
-    );
-    check(
-        |text| small_talk(text) == Some(SmallTalk::Thanks),
-        "thanks|Thank you so much!|ok thx|Great, thanks for your help|好的谢谢|謝謝|非常感谢您的帮助|嗯嗯，辛苦了",
-        "no thanks|thanks, but it's still broken|ok|好的|谢谢，那运费呢|thanks for nothing|hi",
-    );
+fn lines_get_the_class_of_their_phrases() {
+    use LineClass::*;
+    for (class, lines) in [
+        (
+            Some(Opener),
+            "hi|Hello there!|Good morning 👋|hiii|anyone there?|Hi, I have a question|/start|/start order_42",
+        ),
+        (Some(Opener), "在吗|你好，在嗎？|亲，在不在|您好呀|？|Hola|こんにちは"),
+        (Some(Yes), "ok|great|👍|Yes, please|好的呢|嗯嗯|是的"),
+        (Some(No), "no|none of these|thanks for nothing|Thanks, that didn't help|都不是"),
+        (Some(Thanks), "Thank you so much!|ok thx|no thanks|Great, thanks for your help|好的谢谢|謝謝|嗯嗯，辛苦了"),
+        (Some(Goodbye), "bye|thanks, that's all|再见"),
+        (None, "hi, where is my order|high|there||thanks, but it's still broken|is it ok|ok 48213|no delivery date"),
+        (None, "你好，怎么退货|你|谢谢，那运费呢|行李|wrong size|收到的坏了|可以退货吗"),
+    ] {
+        for line in lines.split('|') {
+            assert_eq!(Phrases::default().classify(line).map(|found| found.class), class, "{line}");
+        }
+    }
+}
+
+#[test]
+fn site_phrases_extend_and_override_built_in_ones() {
+    let mut phrases = Phrases::default();
+    assert!(phrases.add("Mitarbeiter bitte", LineClass::Person) && phrases.add("help", LineClass::Person));
+    assert!(!phrases.add("!!", LineClass::Yes));
+    for line in ["Hallo, Mitarbeiter bitte!", "help"] {
+        assert_eq!(phrases.classify(line).map(|found| found.class), Some(LineClass::Person), "{line}");
+    }
+    assert_eq!(phrases.classify("help returns"), None);
+    assert_eq!(phrases.classify("hi, returns").map(|found| found.rest), Some("returns".to_owned()));
 }
 
 #[test]

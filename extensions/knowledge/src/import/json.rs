@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 type Object = Map<String, Value>;
 
 /// Fields of an export that are not part of an entry.
-const READ_ONLY: [&str; 4] = ["name", "answered", "handed_off", "similar"];
+const READ_ONLY: [&str; 6] = ["name", "answered", "handed_off", "helped", "not_helped", "similar"];
 
 /// Whether the text starts like JSON, and not like a Markdown link or a template.
 pub fn is_json(text: &str) -> bool {

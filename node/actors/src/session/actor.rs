@@ -157,6 +157,9 @@ impl SessionActorState {
                 if !can_send_typing(context, *party) {
                     return reply.send(ShardReply::Refused(Refused::NotYours));
                 }
+                if *party == Party::Visitor {
+                    context.bots.on_visitor_typing(*session, *on);
+                }
                 // A filter cannot recognize a half-typed card number, so sites with filters get no typing previews.
                 let draft = if self.site_filters().is_some() { Default::default() } else { draft.clone() };
                 let context = &self.context;

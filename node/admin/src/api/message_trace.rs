@@ -115,7 +115,7 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
         EventBody::Assigned { .. } => ("assigned", None),
         EventBody::Closed { .. } => ("closed", None),
         EventBody::Queued { .. } => ("queued", None),
-        EventBody::BotRecord { .. } | EventBody::Private(_) => ("note", None),
+        EventBody::BotRecord { .. } | EventBody::BotTurn(_) | EventBody::Private(_) => ("note", None),
         EventBody::Delivery(_) => ("hidden", None),
         EventBody::Gone | EventBody::Erased { .. } => ("erased", None),
         EventBody::Act { from, act, .. } => (proto::client::acts::kind(act), Some(party_text(*from))),

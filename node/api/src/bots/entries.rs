@@ -57,6 +57,10 @@ pub struct EntryWithStats {
     pub answered: u64,
     /// How often it was a bot's last answer before a handoff, in the last 30 days.
     pub handed_off: u64,
+    /// How often visitors chose "That helped" in the last 30 days.
+    pub helped: u64,
+    /// How often visitors chose "That didn't help" in the last 30 days.
+    pub not_helped: u64,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -116,8 +120,9 @@ pub async fn list(
     let next = page.last().filter(|_| has_more).map(|last| last.name.clone());
     let counts = reports::entry_stats(&app, site).await;
     let counted = |entry: EntryView| {
-        let (answered, handed_off) = counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
-        EntryWithStats { entry, answered, handed_off }
+        let (answered, handed_off, (helped, not_helped)) =
+            counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
+        EntryWithStats { entry, answered, handed_off, helped, not_helped }
     };
     Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next }))
 }

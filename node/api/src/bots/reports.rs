@@ -50,6 +50,10 @@ pub struct BotMetrics {
     pub answers: u64,
     /// Conversations that closed with the bot after an answer.
     pub resolved: u64,
+    /// Conversations in which the visitor chose "That helped".
+    pub confirmed: u64,
+    /// Answers after which the visitor chose "That didn't help".
+    pub not_helped: u64,
     pub handed_off: u64,
 }
 
@@ -65,17 +69,33 @@ pub async fn bot_report(
     let row = |(id, metrics): (u128, Metrics)| {
         let id = BotId(id as u64);
         let name = known.iter().find(|bot| bot.id == id).map(|bot| bot.name.clone());
+        let (confirmed, not_helped) = feedback(&metrics);
         let Metrics { opened, from_system, closed, requeued, .. } = metrics;
-        BotMetrics { id, name, conversations: opened, answers: from_system, resolved: closed, handed_off: requeued }
+        BotMetrics {
+            id,
+            name,
+            conversations: opened,
+            answers: from_system,
+            resolved: closed,
+            confirmed,
+            not_helped,
+            handed_off: requeued,
+        }
     };
     Ok(Json(BotReport { partial, bots: sums.into_iter().map(row).collect() }))
 }
 
-/// The answers and handoffs of the last 30 days, by the hash of the entry's name.
-pub(crate) async fn entry_stats(app: &Data<App>, site: SiteId) -> BTreeMap<u128, (u64, u64)> {
+/// How often visitors said that an answer helped, and that it did not.
+fn feedback(metrics: &Metrics) -> (u64, u64) {
+    let [lowest, .., highest] = metrics.scores;
+    (highest.unsigned_abs(), lowest.unsigned_abs())
+}
+
+/// The answers, handoffs and both kinds of feedback of the last 30 days, by the hash of the entry's name.
+pub(crate) async fn entry_stats(app: &Data<App>, site: SiteId) -> BTreeMap<u128, (u64, u64, (u64, u64))> {
     let from = QueryTime::At(cluster::shard::now_ms().saturating_sub(ENTRY_PERIOD_MS));
     // The counts are optional, so the list is shown without them if there are too many rows.
     let (sums, _) =
         totals(app, site, ReportKind::Entry, ReportQuery::for_period(Some(from), None, None)).await.unwrap_or_default();
-    sums.into_iter().map(|(id, metrics)| (id, (metrics.from_system, metrics.requeued))).collect()
+    sums.into_iter().map(|(id, metrics)| (id, (metrics.from_system, metrics.requeued, feedback(&metrics)))).collect()
 }

@@ -52,13 +52,14 @@ pub struct ReviewQuestion {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub question: String,
-    /// The agents' messages after the question, separated by blank lines.
+    /// The agents' messages after the question, separated by blank lines. Empty if no agent replied.
     pub reply: String,
     /// When the visitor asked, in milliseconds since 1970.
     pub at: u64,
 }
 
-/// Reads a question and its reply. Returns `Ok(None)` if either no longer exists.
+/// Reads a question and its reply. Returns `Ok(None)` if the question no longer exists, or is only the number of a
+/// choice.
 async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQuestion>, Problem> {
     let Review { id, session, question_seq, closed_seq } = review.clone();
     let limit = (closed_seq + 1).saturating_sub(question_seq).clamp(1, EVENTS_MAX) as u32;
@@ -78,7 +79,7 @@ async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQ
     question.truncate(question.floor_char_boundary(QUESTION_BYTES_MAX));
     reply.truncate(reply.floor_char_boundary(REPLY_BYTES_MAX));
     let at = events.first().map_or(0, |event| event.ts_ms);
-    Ok((!question.is_empty() && !reply.is_empty()).then_some(ReviewQuestion { id, session, question, reply, at }))
+    Ok(question.contains(char::is_alphabetic).then_some(ReviewQuestion { id, session, question, reply, at }))
 }
 
 pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {

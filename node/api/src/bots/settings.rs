@@ -19,6 +19,7 @@ use proto::log::command::MetaCommand;
 use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::model::dialog::DIALOG_SINCE;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -72,6 +73,9 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot
 }
 
 async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: StoredBot) -> Answer<BotView> {
+    if stored.settings.uses_dialog() && app.cluster.version() < DIALOG_SINCE {
+        return Err(Problem::refused("feedback, menu, texts and phrases are available after the upgrade is finalized"));
+    }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: name.to_owned() };
     change_connector(app, MetaCommand::PutConnector { key, settings: bot.json.clone(), secret: None }).await?;

@@ -5,7 +5,6 @@ use super::Bots;
 use chat::Effect;
 use cluster::shard::Shard;
 use proto::ids::{BotId, Epoch, SessionId, ShardId};
-use proto::log::command::EventBody;
 use proto::model::bot::{BotRecord, HandoffReason};
 use proto::model::connector::ConnectorKind;
 use std::collections::BTreeSet;
@@ -22,13 +21,13 @@ impl Bots {
         match effect {
             Effect::Bot { session } => self.restart(shard, *session),
             Effect::Event { session, event } => {
-                let EventBody::BotRecord { bot, record, .. } = &event.body else { return };
+                let Some((bot, _, record)) = event.body.bot_record() else { return };
                 count(record);
                 if record
                     .handoff
                     .is_some_and(|reason| !matches!(reason, HandoffReason::Disabled | HandoffReason::Timeout))
                 {
-                    let (bots, shard, session, bot, seq) = (self.clone(), shard.clone(), *session, *bot, event.seq);
+                    let (bots, shard, session, bot, seq) = (self.clone(), shard.clone(), *session, bot, event.seq);
                     self.spawn(async move { _ = bots.summarize(&shard, session, bot, seq).await });
                 }
             }
@@ -47,12 +46,16 @@ impl Bots {
         if let Some((_, earlier)) = self.running.lock().insert(session, (shard.id, token.clone())) {
             earlier.cancel();
         }
+        self.typing_until.lock().remove(&session);
         let (bots, shard) = (self.clone(), shard.clone());
         self.spawn(async move {
             token.run_until_cancelled(Box::pin(bots.handle_question(&shard, session))).await;
             let mut running = bots.running.lock();
             if running.get(&session).is_some_and(|(_, current)| Arc::ptr_eq(current, &token)) {
                 running.remove(&session);
+            }
+            if !running.contains_key(&session) {
+                bots.typing_until.lock().remove(&session);
             }
         });
     }

@@ -7,6 +7,7 @@ mod conversations;
 mod demo;
 pub mod document_parser;
 pub mod encoder;
+mod held_misses;
 pub mod llm_calls;
 mod models;
 mod opening;
@@ -26,6 +27,7 @@ pub use webhook::QUESTION_KIND;
 
 use crate::extensions::Outbound;
 use crate::plugins::Plugins;
+use bots::Response;
 use cluster::node::ClusterNode;
 use futures_util::StreamExt;
 use lru::LruCache;
@@ -36,7 +38,6 @@ use node_sockets::push::Subscribers;
 use parking_lot::{Mutex, RwLock};
 use proto::ids::{BotId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
-use proto::model::bot::BotAnswer;
 use proto::model::connector::ConnectorKind;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,9 +73,11 @@ pub struct Bots {
     encoder: encoder::Slot,
     /// The tasks that are answering questions.
     running: Mutex<BTreeMap<SessionId, (ShardId, Arc<CancellationToken>)>>,
+    /// Until when visitors are typing. It has only sessions in `running`, which is locked first.
+    typing_until: Mutex<BTreeMap<SessionId, tokio::time::Instant>>,
     /// The bots that were offered a conversation since the last check for bots that were turned off.
     offered: Mutex<BTreeSet<(SiteId, BotId)>>,
-    answers: Mutex<LruCache<u128, BotAnswer>>,
+    answers: Mutex<LruCache<u128, Response>>,
     /// Word-based and encoder-based training each have one permit, so that minutes of encoding never delay a site's
     /// first model.
     trainings: [Semaphore; 2],
@@ -93,6 +96,7 @@ impl Bots {
             sites: RwLock::default(),
             encoder: encoder::Slot::default(),
             running: Mutex::default(),
+            typing_until: Mutex::default(),
             offered: Mutex::default(),
             answers: Mutex::new(LruCache::sparse(CACHED_ANSWERS_MAX)),
             trainings: [Semaphore::new(1), Semaphore::new(1)],

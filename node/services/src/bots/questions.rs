@@ -6,16 +6,17 @@ use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
 use crate::transcript::{Line, lines};
-use bots::{CONVERSATION_ID, KnowledgeBase, LastTurn, LlmOutcome, Message, Pipeline, Question, Services};
+use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
 use llm::{Call, Format, Task, Turn};
 use matcher::Ranking;
 use node_base::telemetry::cpu_time;
 use proto::ids::{BotId, SessionId};
-use proto::log::command::{Command, Event, EventBody, Party, Target};
+use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::{Act, Whose};
-use proto::model::bot::{BotAnswer, BotRecord, HandoffReason, Step};
+use proto::model::bot::{BotAnswer, HandoffReason, Step};
+use proto::model::dialog::{DIALOG_SINCE, DialogRecord};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -23,9 +24,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 /// How many of a conversation's newest events a bot reads.
 const EVENTS_MAX: u64 = 100;
-/// The maximum number of pending messages that a bot reads, and the maximum size of each.
+/// The maximum number of pending messages that a bot reads.
 const MESSAGES_MAX: usize = 10;
-const MESSAGE_BYTES_MAX: usize = 4 << 10;
 /// An LLM is asked after this long without a further message, so that several lines form one question.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(600);
 const META_TIMEOUT: Duration = Duration::from_secs(3);
@@ -44,8 +44,6 @@ struct Run<'a> {
     question: Question,
     /// The messages of the conversation so far, with their seqs.
     history: Vec<(u64, Turn)>,
-    /// The entries of the bot's last answer.
-    last_entries: Vec<String>,
     /// `None` for a test in the admin pages.
     conversation: Option<(&'a Arc<Shard>, SessionId, &'a SessionView)>,
 }
@@ -62,14 +60,6 @@ pub fn turns(events: &[Event]) -> Vec<Turn> {
 
 fn turn(line: Line) -> Option<(u64, Turn)> {
     Some((line.seq, Turn { from_visitor: line.from == VISITOR, text: line.text.filter(|text| !text.is_empty())? }))
-}
-
-fn last_entries(events: &[Event]) -> Vec<String> {
-    let entries = events.iter().rev().find_map(|event| match &event.body {
-        EventBody::BotRecord { record, .. } if !record.entries.is_empty() => Some(record.entries.clone()),
-        _ => None,
-    });
-    entries.unwrap_or_default()
 }
 
 /// The session, and the newest events of its last conversation.
@@ -90,7 +80,7 @@ impl Bots {
     /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the
     /// question's deadline.
     pub(super) async fn handle_question(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
-        let (started, epoch) = (Instant::now(), shard.serving());
+        let (mut started, epoch) = (Instant::now(), shard.serving());
         while epoch.is_some() && shard.serving() == epoch {
             let Some((view, events)) = read(shard, session) else { return };
             let Some(state) = &view.bot else { return };
@@ -108,30 +98,38 @@ impl Bots {
             };
             let lines = visible(&events);
             let pending = lines.iter().filter(|line| line.from == VISITOR && line.seq > state.answered_seq);
-            let messages =
-                pending.filter_map(|line| Some(message(line.seq, line.text.as_deref()?))).take(MESSAGES_MAX).collect();
+            let messages = pending
+                .filter_map(|line| Some(Message::new(line.seq, line.text.as_deref()?)))
+                .take(MESSAGES_MAX)
+                .collect();
             let run = Run {
                 bots: self,
                 site: &site,
                 bot: &bot,
                 model: self.model_of(&site, Some(&bot.name)).await,
                 llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
-                question: Question { messages, has_missed: state.has_missed },
+                question: question(messages, &events, &view),
                 history: lines.into_iter().filter_map(turn).collect(),
-                last_entries: last_entries(&events),
                 conversation: Some((shard, session, &view)),
             };
-            let answer = match run.question.messages.is_empty() {
-                // The question was recalled.
-                true => Some(BotAnswer {
-                    record: BotRecord { question_seq: state.asked_seq, ..Default::default() },
-                    ..Default::default()
-                }),
-                false => run.cached_answer(&base).await,
-            };
-            let Some(answer) = answer else { return };
+            let mut recalled = Response::default();
+            recalled.answer.record.question_seq = state.asked_seq;
+            let response =
+                if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
+            let Some(Response { answer, dialog, is_miss }) = response else { return };
+            let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
+            if is_miss && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
+                let held = Instant::now();
+                self.hold_miss(session, Duration::from_millis(state.due_ms.saturating_sub(now_ms()))).await;
+                // The metric measures the bot's work, not its wait for the visitor.
+                started += held.elapsed();
+            }
             let step = answer.record.step.or(answer.record.steps.last().copied()).unwrap_or(Step::Fallback);
-            let command = Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) };
+            let command = if dialog == DialogRecord::default() || !run.stores_dialog() {
+                Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) }
+            } else {
+                Command::BotTurn { session, bot: bot.id, answer: Box::new(answer), dialog: Box::new(dialog) }
+            };
             match self.call(Target::Session(session), ShardCall::Propose(command)).await {
                 ShardReply::Done => {
                     return metrics::histogram!("chat_bot_answer_seconds", "step" => step.name())
@@ -163,7 +161,8 @@ impl Bots {
         base: &KnowledgeBase,
         text: String,
     ) -> (Option<BotAnswer>, Ranking) {
-        let message = message(1, &text);
+        let (message, mut dialog) = (Message::new(1, &text), Dialog::default());
+        dialog.note_language(&text);
         let run = Run {
             bots: self,
             site,
@@ -171,11 +170,10 @@ impl Bots {
             model: site.model(Some(&bot.name)).unwrap_or_default(),
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
             history: vec![(1, Turn { from_visitor: true, text })],
-            question: Question { messages: vec![message], has_missed: false },
-            last_entries: Vec::new(),
+            question: Question { messages: vec![message], dialog, browser_language: String::new() },
             conversation: None,
         };
-        (run.answer(base).await, run.rank(&run.question.messages[0].text).await)
+        (run.answer(base).await.map(|response| response.answer), run.rank(&run.question.messages[0].text).await)
     }
 
     /// Adds a private note with a summary after a handoff, if the bot has an LLM. The handoff never waits for it.
@@ -209,8 +207,12 @@ impl Bots {
     }
 }
 
-fn message(seq: u64, text: &str) -> Message {
-    Message { seq, text: text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
+fn question(messages: Vec<Message>, events: &[Event], view: &SessionView) -> Question {
+    let mut dialog = Dialog::from_events(events);
+    // An earlier confirmation may be outside these events, and a conversation must not count twice.
+    dialog.has_confirmed |= events.len() as u64 >= EVENTS_MAX;
+    let language = view.facts.iter().find(|(name, _)| name == "language");
+    Question { messages, dialog, browser_language: language.map(|(_, value)| value.to_lowercase()).unwrap_or_default() }
 }
 
 /// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so
@@ -226,7 +228,13 @@ fn cache_key_text(text: &str) -> String {
 }
 
 impl Run<'_> {
-    async fn answer(&self, base: &KnowledgeBase) -> Option<BotAnswer> {
+    /// Until the upgrade is finalized, the dialog has only what a `BotRecord` shows.
+    fn stores_dialog(&self) -> bool {
+        self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| state.version()) >= DIALOG_SINCE)
+    }
+
+    async fn answer(&self, base: &KnowledgeBase) -> Option<Response> {
+        let is_closed = self.site.desk.lock().is_closed;
         let settings = self.bot.settings();
         let pipeline = Pipeline {
             bot: &self.bot.name,
@@ -236,14 +244,19 @@ impl Run<'_> {
             has_llm: self.llm.is_some(),
             has_webhook: settings.webhook,
             base,
+            feedback: settings.feedback,
+            menu: &settings.menu,
+            texts: &settings.texts,
+            phrases: &self.bot.phrases,
+            is_closed: is_closed && self.stores_dialog(),
         };
         pipeline.run(&self.question, self).await
     }
 
     /// Uses the cache for a conversation's first question, whose answer depends on nothing but its text.
-    async fn cached_answer(&self, base: &KnowledgeBase) -> Option<BotAnswer> {
-        let is_first =
-            self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1 && !self.question.has_missed;
+    async fn cached_answer(&self, base: &KnowledgeBase) -> Option<Response> {
+        let is_first = self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1
+            && self.question.dialog.last_turn.is_none();
         // Dify and Coze keep their own knowledge and memory, and plug-ins look things up.
         let is_stateless = self.llm.as_ref().is_none_or(|llm| llm.settings.format == Format::Openai)
             && self.bot.settings().plugins.is_empty();
@@ -253,21 +266,24 @@ impl Run<'_> {
         let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
         let made_from = (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, self.model.key);
         let history: Vec<String> = self.history.iter().map(|(_, turn)| cache_key_text(&turn.text)).collect();
-        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, history, cache_key_text(&message.text))));
-        if let Some(mut answer) = self.bots.answers.lock().get(&key).cloned() {
+        // The labels of the feedback buttons depend on the language.
+        let language = (!self.bot.settings().texts.is_empty()).then_some(&self.question.browser_language);
+        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, language, history, cache_key_text(&message.text))));
+        if let Some(mut response) = self.bots.answers.lock().get(&key).cloned() {
             metrics::counter!("chat_bot_cache_hits_total").increment(1);
-            answer.record.question_seq = message.seq;
-            return Some(answer);
+            response.answer.record.question_seq = message.seq;
+            return Some(response);
         }
-        let answer = self.answer(base).await?;
+        let response = self.answer(base).await?;
+        let answer = &response.answer;
         let has_entities = answer.acts.iter().any(|act| matches!(act, Act::Attribute { .. }));
         if matches!(answer.record.step, Some(Step::Knowledge | Step::Llm))
             && !has_entities
             && answer.text.len() <= CACHED_BYTES_MAX
         {
-            self.bots.answers.lock().put(key, answer.clone());
+            self.bots.answers.lock().put(key, response.clone());
         }
-        Some(answer)
+        Some(response)
     }
 }
 
@@ -276,13 +292,6 @@ impl Services for Run<'_> {
         let base = self.site.base().filter(|_| self.bot.stored.model_file.is_none());
         let ranking = std::pin::pin!(self.bots.rank(&self.model, base, text, self.bot.settings().threshold as f32));
         cpu_time::measure_future((self.site.id, None), ranking).await
-    }
-
-    fn last_turn(&self) -> LastTurn {
-        let first_seq = self.question.messages.first().map_or(0, |message| message.seq);
-        let before = self.history.iter().rfind(|(seq, turn)| turn.from_visitor && *seq < first_seq);
-        let question = before.map(|(_, turn)| turn.text.clone()).unwrap_or_default();
-        LastTurn { question, entries: self.last_entries.clone() }
     }
 
     async fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> LlmOutcome {

@@ -1,9 +1,9 @@
 //! The settings of bots and LLMs, as the API exposes them and the meta group stores them.
 //! Invariant: settings that this build cannot read count as a bot or LLM that does not exist.
 
-use bots::Steps;
-use chat::limits::DEVICE_BYTES_MAX;
-use knowledge::detect::Pattern;
+use bots::{CustomText, Steps};
+use chat::limits::{CHOICES_MAX, DEVICE_BYTES_MAX};
+use knowledge::detect::{LineClass, Pattern, Phrases};
 use node_sockets::site::routing::ConditionView;
 use proto::ids::{BotId, TeamId};
 use proto::model::bot::{BotCandidate, BotDesk, BotParameters};
@@ -18,6 +18,9 @@ const CONDITIONS_BYTES_MAX: usize = 2 << 10;
 /// The format version from which LLM connectors have extra request fields and a last error.
 pub const LLM_EXTRA_SINCE: u16 = 5;
 const PATTERNS_MAX: usize = 16;
+const TEXTS_MAX: usize = 100;
+const PHRASES_MAX: usize = 100;
+const PHRASE_BYTES_MAX: usize = 100;
 const INSTRUCTIONS_BYTES_MAX: usize = 4 << 10;
 
 /// A bot's settings. In a request, omitted fields stay unchanged, or get their defaults in a new bot.
@@ -65,6 +68,25 @@ pub struct BotSettings {
     /// The names of plug-ins that get each question, in this order, before the knowledge base does.
     #[schema(max_items = 4)]
     pub plugins: Vec<String>,
+    /// Adds the buttons "That helped" and "That didn't help" to answers.
+    pub feedback: bool,
+    /// The names of the entries that the bot offers as buttons when it greets a visitor.
+    #[schema(max_items = 6)]
+    pub menu: Vec<String>,
+    /// Replacements for the built-in texts.
+    #[schema(max_items = 100)]
+    pub texts: Vec<CustomText>,
+    /// Additional phrases for lines that are not questions.
+    #[schema(max_items = 100)]
+    pub phrases: Vec<BotPhrase>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BotPhrase {
+    pub class: LineClass,
+    /// Up to 100 bytes. Case and punctuation do not matter.
+    pub text: String,
 }
 
 impl Default for BotSettings {
@@ -87,6 +109,10 @@ impl Default for BotSettings {
             allow_unsourced: false,
             webhook: false,
             plugins: Vec::new(),
+            feedback: false,
+            menu: Vec::new(),
+            texts: Vec::new(),
+            phrases: Vec::new(),
         }
     }
 }
@@ -112,9 +138,19 @@ pub struct EntityPattern {
 /// What the meta group stores for a bot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct StoredBot {
+    #[serde(serialize_with = "without_unused_dialog")]
     pub settings: BotSettings,
     /// The hash of an uploaded model file.
     pub model_file: Option<String>,
+}
+
+/// Nodes of earlier releases cannot read a bot that has fields they do not know.
+fn without_unused_dialog<S: serde::Serializer>(settings: &BotSettings, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut json = serde_json::to_value(settings).map_err(serde::ser::Error::custom)?;
+    if let Some(fields) = json.as_object_mut().filter(|_| !settings.uses_dialog()) {
+        fields.retain(|name, _| !["feedback", "menu", "texts", "phrases"].contains(&name.as_str()));
+    }
+    json.serialize(serializer)
 }
 
 /// A bot whose settings were checked.
@@ -125,6 +161,7 @@ pub struct Bot {
     /// The stored JSON, which shows whether the settings have changed.
     pub json: String,
     pub patterns: Vec<Pattern>,
+    pub phrases: Phrases,
     when: Vec<Condition>,
 }
 
@@ -157,8 +194,14 @@ impl Bot {
         let when = conditions(&settings.when)?;
         let pattern = |pattern: &EntityPattern| Pattern::new(&pattern.attribute, &pattern.regex);
         let patterns = settings.patterns.iter().map(pattern).collect::<Result<_, _>>()?;
+        let mut phrases = Phrases::default();
+        for BotPhrase { class, text } in &settings.phrases {
+            if text.len() > PHRASE_BYTES_MAX || !phrases.add(text, *class) {
+                return Err("phrases: text must contain a word, and be at most 100 bytes".to_owned());
+            }
+        }
         let json = serde_json::to_string(&stored).expect("settings are plain data");
-        Ok(Bot { name: name.to_owned(), id: bot_id(name), stored, json, patterns, when })
+        Ok(Bot { name: name.to_owned(), id: bot_id(name), stored, json, patterns, phrases, when })
     }
 
     pub fn parse(name: &str, json: &str) -> Option<Bot> {
@@ -190,6 +233,11 @@ impl Bot {
 }
 
 impl BotSettings {
+    /// Whether the settings need format version 5.
+    pub fn uses_dialog(&self) -> bool {
+        self.feedback || !(self.menu.is_empty() && self.texts.is_empty() && self.phrases.is_empty())
+    }
+
     fn fault(&self) -> Option<&'static str> {
         Some(match () {
             () if self.display_name.len() > DEVICE_BYTES_MAX || self.display_name.contains(char::is_control) => {
@@ -203,7 +251,13 @@ impl BotSettings {
             () if !(60..=86_400).contains(&self.idle_s) => "idle_s must be 60 to 86400",
             () if self.cooldown_s.is_some_and(|seconds| seconds > 604_800) => "cooldown_s must be at most 604800",
             () if self.instructions.len() > INSTRUCTIONS_BYTES_MAX => "instructions must be at most 4096 bytes",
-            () => return None,
+            () if self.menu.len() > CHOICES_MAX => "menu can have at most 6 entries",
+            () if self.menu.iter().any(|name| knowledge::check_name(name).is_err()) => {
+                "menu must list names of entries"
+            }
+            () if self.texts.len() > TEXTS_MAX => "a bot can have at most 100 texts",
+            () if self.phrases.len() > PHRASES_MAX => "a bot can have at most 100 phrases",
+            () => return self.texts.iter().find_map(CustomText::fault),
         })
     }
 }
@@ -234,5 +288,35 @@ impl Default for LlmSettings {
     fn default() -> LlmSettings {
         let (url, model, extra) = (String::new(), String::new(), Map::new());
         LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false, extra }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn bot(settings: serde_json::Value) -> Result<Bot, String> {
+        Bot::new("shop", StoredBot { settings: serde_json::from_value(settings).unwrap(), model_file: None })
+    }
+
+    #[test]
+    fn dialog_settings_are_stored_only_when_used() {
+        assert!(!bot(json!({})).unwrap().json.contains("feedback"));
+        let stored = bot(json!({ "feedback": true })).unwrap().json;
+        assert!(Bot::parse("shop", &stored).unwrap().settings().feedback);
+    }
+
+    #[test]
+    fn unusable_dialog_settings_are_refused() {
+        for settings in [
+            json!({ "menu": vec!["Returns"; 7] }),
+            json!({ "phrases": [{ "class": "yes", "text": "!" }] }),
+            json!({ "texts": [{ "language": "en-US", "name": "greeting", "text": "Hi" }] }),
+            json!({ "texts": [{ "language": "en", "name": "greeting", "text": " " }] }),
+            json!({ "texts": [{ "language": "en", "name": "person", "text": "two\nlines" }] }),
+        ] {
+            assert!(bot(settings.clone()).is_err(), "{settings}");
+        }
     }
 }

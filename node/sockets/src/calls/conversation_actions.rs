@@ -237,6 +237,7 @@ fn keeps_assignment(body: &EventBody) -> bool {
     match body {
         EventBody::Message { .. }
         | EventBody::BotRecord { .. }
+        | EventBody::BotTurn(_)
         | EventBody::Private(_)
         | EventBody::Delivery(_)
         | EventBody::Encrypted(_) => true,

@@ -56,8 +56,9 @@ pub fn client_event(
         EventBody::Delivery(_) => EventKind::Hidden,
         EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
         // Clients that do not know bots show the record as a note.
-        EventBody::BotRecord { record, .. } => {
-            let act = Act::Note { text: record.text(), mentions: Vec::new() };
+        EventBody::BotRecord { .. } | EventBody::BotTurn(_) => {
+            let text = event.body.bot_record().map(|(_, _, record)| record.text()).unwrap_or_default();
+            let act = Act::Note { text, mentions: Vec::new() };
             EventKind::Act { from: proto::client::Party::System, act, cid: None }
         }
     };
@@ -74,9 +75,9 @@ pub fn client_event(
 }
 
 fn bot_of(body: &EventBody) -> Option<Box<Bot>> {
-    let (id, name, record) = match body {
-        EventBody::BotRecord { bot, name, record } => (*bot, &**name, Some((**record).clone())),
-        body => match body.sent_by()? {
+    let (id, name, record) = match body.bot_record() {
+        Some((bot, name, record)) => (bot, name, Some(record.clone())),
+        None => match body.sent_by()? {
             (Party::Bot(bot), name, _) => (bot, name, None),
             _ => return None,
         },

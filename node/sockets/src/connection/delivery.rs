@@ -189,7 +189,8 @@ impl Subscription {
             | EventBody::Gone
             | EventBody::Erased { .. }
             | EventBody::Delivery(_)
-            | EventBody::BotRecord { .. } => {}
+            | EventBody::BotRecord { .. }
+            | EventBody::BotTurn(_) => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
             EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waiting { last_sent: None }),

@@ -67,7 +67,8 @@ const QUERIES: [&str; 15] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 49] = [
+const CLOSED: [&str; 50] = [
+    "bots_set body texts[].language",
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",
@@ -349,7 +350,8 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "bots_set" => vec![
             json!({ "on": false, "display_name": "Ada", "when": rules()["routes"][0]["when"], "hours": "open", "team": "t9",
-                "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief.", "plugins": ["main"] }),
+                "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief.", "plugins": ["main"],
+                "menu": ["Hours"], "texts": [{ "language": "en", "name": "greeting", "text": "Hi" }], "phrases": [{ "class": "yes", "text": "aye" }] }),
         ],
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
         "channels_set" => vec![

@@ -1,0 +1,40 @@
+//! Tests that a bot's dialog settings reach visitors, and that feedback reaches the reports and the review queue.
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    let texts = json!([{ "language": "en", "name": "greeting", "text": "Welcome!" }]);
+    let phrases = json!([{ "class": "opener", "text": "moin" }]);
+    let settings = json!({ "feedback": true, "menu": ["Returns", "Hours"], "texts": texts, "phrases": phrases });
+    shop.set_bot("helper", settings).await?;
+
+    let happy = shop.visitor().await?;
+    let menu = shop.ask(&happy, "Moin!").await?.message;
+    ensure!(menu["text"] == "Welcome!" && menu["choices"] == json!([RETURNS_QUESTION, HOURS_QUESTION]), "{menu}");
+    let chosen = shop.ask(&happy, "2").await?;
+    chosen.expect_answer("knowledge", HOURS_ANSWER)?;
+    ensure!(chosen.message["choices"] == json!(["That helped", "That didn't help"]), "{chosen:?}");
+    shop.ask(&happy, "That helped").await?;
+    happy.close().await?;
+
+    // The question is answered whether or not the first line is still held when the second arrives.
+    let unhappy = shop.visitor().await?;
+    unhappy.send("I bought a kettle last week").await?;
+    shop.ask(&unhappy, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
+    shop.ask(&unhappy, "That didn't help").await?.expect_suggestions()?;
+    let held = shop.ask(&unhappy, "It is made of copper").await?;
+    held.expect_handoff("low_confidence")?;
+    let events = shop.events(&unhappy).await?;
+    let asked = events.iter().find(|event| event["seq"] == held.record["question_seq"]).context("no question")?;
+    let held_ms = held.message["ts"].as_u64().context("no time")? - asked["ts"].as_u64().context("no time")?;
+    ensure!(held_ms >= 2_000, "the miss was held for {held_ms} ms");
+    unhappy.close().await?;
+
+    let is_counted = |bot: &Value| bot["confirmed"] == 1 && bot["resolved"] == 1 && bot["not_helped"] == 1;
+    shop.wait_for("/v1/reports/bots", |report| is_counted(&report["bots"][0])).await?;
+    shop.wait_for("/v1/knowledge?q=Returns", |list| items(&list["entries"]).iter().any(|one| one["not_helped"] == 1))
+        .await?;
+    shop.wait_for("/v1/reviews", |queue| queue.to_string().contains(RETURNS_QUESTION)).await.map(drop)
+}

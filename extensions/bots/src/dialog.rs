@@ -1,0 +1,179 @@
+//! The state of a bot's conversation.
+//! Invariant: it is a pure function of the conversation's events, so a new leader computes the same state.
+
+use crate::Message;
+use knowledge::detect;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::bot::{BotRecord, Step};
+use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
+
+/// The words for the position of each choice.
+const ORDINALS: [[&str; 5]; 6] = [
+    ["1", "1st", "one", "first", "一"],
+    ["2", "2nd", "two", "second", "二"],
+    ["3", "3rd", "three", "third", "三"],
+    ["4", "4th", "four", "fourth", "四"],
+    ["5", "5th", "five", "fifth", "五"],
+    ["6", "6th", "six", "sixth", "六"],
+];
+/// The words that can surround a position, as in "the first one, please".
+const AROUND_ORDINALS: [&str; 16] =
+    ["the", "option", "number", "choice", "please", "yes", "ok", "第", "个", "個", "项", "条", "选", "是", "我", "吧"];
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Dialog {
+    /// The bot's latest message.
+    pub last_turn: Option<BotMessage>,
+    /// The bot's latest answer to a question.
+    pub last_answer: Option<LastAnswer>,
+    /// The lines that the bot missed since then, oldest first.
+    pub unanswered: Vec<Message>,
+    /// Whether the bot has missed a question since its last answer.
+    pub has_missed: bool,
+    /// Whether the visitor has said that an answer helped.
+    pub has_confirmed: bool,
+    /// The visitor's language, if their script shows it.
+    pub language: Option<&'static str>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BotMessage {
+    /// The seq and time of the event with the message's record.
+    pub seq: u64,
+    pub ts_ms: u64,
+    pub record: BotRecord,
+    pub step: DialogStep,
+    /// The open choices, with their labels.
+    pub choices: Vec<(String, ChoiceTarget)>,
+    pub ends_with_question: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LastAnswer {
+    /// For a chosen suggestion, this is the question that led to the suggestions.
+    pub question: Message,
+    /// The entries that were sent verbatim.
+    pub entries: Vec<String>,
+    /// The entries that the answer is based on, also if an LLM wrote it.
+    pub sources: Vec<String>,
+    /// How many answers in a row had these entries.
+    pub count: usize,
+}
+
+impl Dialog {
+    /// Reads the events of one conversation, oldest first.
+    pub fn from_events(events: &[Event]) -> Dialog {
+        let (mut dialog, mut lines) = (Dialog::default(), Vec::<Message>::new());
+        let mut sent: (&str, &[String]) = ("", &[]);
+        for event in events {
+            let (record, stored) = match &event.body {
+                EventBody::BotRecord { record, .. } => (&**record, released_dialog(record)),
+                EventBody::BotTurn(turn) => (&turn.record, turn.dialog.clone()),
+                body => {
+                    match body {
+                        EventBody::Message { from: Party::Visitor, text, .. } => {
+                            dialog.note_language(text);
+                            lines.push(Message::new(event.seq, text));
+                        }
+                        EventBody::Act { from: Party::Visitor, act: Act::Edit { seq, text }, .. } => {
+                            let edited = lines.iter_mut().chain(&mut dialog.unanswered);
+                            for line in edited.filter(|line| line.seq == *seq && !line.text.is_empty()) {
+                                *line = Message::new(*seq, text);
+                            }
+                        }
+                        EventBody::Message { from: Party::Bot(_), text, .. } => sent = (text.as_str(), &[]),
+                        EventBody::Act { from: Party::Bot(_), act: Act::Ask { text, choices }, .. } => {
+                            sent = (text.as_str(), choices.as_slice());
+                        }
+                        _ => {}
+                    }
+                    continue;
+                }
+            };
+            let count = lines.partition_point(|line| line.seq <= record.question_seq);
+            dialog.add_turn(record, &stored, lines.drain(..count).collect());
+            dialog.last_turn = Some(BotMessage {
+                seq: event.seq,
+                ts_ms: event.ts_ms,
+                record: record.clone(),
+                step: stored.step,
+                choices: sent.1.iter().cloned().zip(stored.choices).collect(),
+                ends_with_question: sent.0.trim_end().ends_with(['?', '？']),
+            });
+        }
+        dialog
+    }
+
+    /// Updates the language. A line such as "ok" or an order number does not change it.
+    pub fn note_language(&mut self, text: &str) {
+        let is_word = |word: &&str| word.contains(char::is_alphabetic) && !word.contains(char::is_numeric);
+        if detect::is_chinese(text) {
+            self.language = Some("zh");
+        } else if text.contains(|c: char| matches!(c, 'ぁ'..='ヺ')) {
+            self.language = Some("ja");
+        } else if text.contains(|c: char| matches!(c, '가'..='힣')) {
+            self.language = Some("ko");
+        } else if text.split_whitespace().filter(is_word).nth(1).is_some() {
+            self.language = None;
+        }
+    }
+
+    pub fn step(&self) -> Option<&DialogStep> {
+        self.last_turn.as_ref().map(|turn| &turn.step)
+    }
+
+    pub fn choices(&self) -> &[(String, ChoiceTarget)] {
+        self.last_turn.as_ref().map(|turn| turn.choices.as_slice()).unwrap_or_default()
+    }
+
+    /// The open choice that a line names by its label, number or ordinal.
+    pub fn choice(&self, text: &str) -> Option<&(String, ChoiceTarget)> {
+        let (choices, lower) = (self.choices(), text.trim().to_lowercase());
+        choices.first()?;
+        if let Some(choice) = choices.iter().find(|(label, _)| label.trim().to_lowercase() == lower) {
+            return Some(choice);
+        }
+        let mut words = detect::words(text);
+        words.retain(|word| !AROUND_ORDINALS.contains(&word.as_str()));
+        match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+            [word] | [word, "one"] => choices.get(ORDINALS.iter().position(|names| names.contains(word))?),
+            _ => None,
+        }
+    }
+
+    /// The last answer, if the bot has sent nothing after it.
+    pub fn fresh_answer(&self) -> Option<&LastAnswer> {
+        self.last_answer.as_ref().filter(|_| self.last_turn.as_ref().is_some_and(|turn| is_answer(&turn.record)))
+    }
+
+    /// `lines` are the visitor's lines that the turn responds to.
+    fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
+        self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
+        if is_answer(record) {
+            let missed = self.unanswered.pop().filter(|_| stored.step == DialogStep::Chosen);
+            let question = missed.or_else(|| lines.pop()).unwrap_or_else(|| Message::new(record.question_seq, ""));
+            let entries = if record.step == Some(Step::Knowledge) { record.entries.clone() } else { Vec::new() };
+            let count = self.last_answer.as_ref().filter(|last| last.entries == entries).map_or(0, |last| last.count);
+            self.last_answer =
+                Some(LastAnswer { question, entries, sources: record.entries.clone(), count: count + 1 });
+            (self.unanswered, self.has_missed) = (Vec::new(), false);
+        } else if record.step == Some(Step::Suggestions) {
+            self.has_missed = true;
+            if stored.missed_seq.is_none() {
+                self.unanswered.append(&mut lines);
+            }
+        }
+    }
+}
+
+fn is_answer(record: &BotRecord) -> bool {
+    matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin))
+}
+
+/// Before format version 5, only suggestions had choices of the bot's own: their entries, and then a person.
+fn released_dialog(record: &BotRecord) -> DialogRecord {
+    let targets = record.entries.iter().cloned().map(ChoiceTarget::Entry).chain([ChoiceTarget::Person]);
+    let choices = if record.step == Some(Step::Suggestions) { targets.collect() } else { Vec::new() };
+    DialogRecord { choices, ..DialogRecord::default() }
+}

@@ -1,0 +1,205 @@
+//! Plays dialogs as tables. The state comes from events, as on a node.
+
+use crate::pipeline_tests::{Shop, UNKNOWN};
+use crate::{CustomText, Dialog, LlmOutcome, Message, Question, Response, TextName};
+use proto::ids::BotId;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::bot::Step;
+use proto::model::dialog::{BotTurn, ChoiceTarget, DialogStep};
+use serde_json::json;
+
+const BIKE: &str = "Where can I park my bike?";
+const DOG: &str = "Can I bring a dog?";
+
+/// Only a stored phrasing matches, so the dialogs do not depend on the ranking.
+fn shop() -> Shop {
+    let entries = [
+        ("Parking", json!({ "questions": [BIKE, "My bike\nneeds a space"], "answer": "In the yard." })),
+        ("Dogs", json!({ "questions": [DOG, "Dogs is it allowed?"], "answer": "On a leash." })),
+        ("停车", json!({ "questions": ["自行车停哪里", "取消车位"], "answer": "停在院子里。" })),
+    ];
+    Shop { threshold: 1.0, ..Shop::with(&entries) }
+}
+
+struct Chat<'a> {
+    shop: &'a Shop,
+    events: Vec<Event>,
+}
+
+impl Chat<'_> {
+    fn append(&mut self, body: EventBody) -> u64 {
+        let seq = self.events.len() as u64 + 1;
+        self.events.push(Event { seq, ts_ms: seq, body });
+        seq
+    }
+
+    /// Sends lines together. They are separated by `|`.
+    fn say(&mut self, lines: &str) -> Response {
+        let mut messages = Vec::new();
+        for line in lines.split('|') {
+            let (from, device, cid, text) = (Party::Visitor, "".into(), "".into(), line.to_owned().into());
+            let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() };
+            messages.push(Message::new(self.append(body), line));
+        }
+        let dialog = Dialog::from_events(&self.events);
+        let response = self.shop.respond(&Question { messages, dialog, browser_language: "de-at".into() });
+        let Response { answer, dialog, .. } = response.clone();
+        if !answer.text.is_empty() {
+            let (bot, act) = (BotId(1), Act::Ask { text: answer.text, choices: answer.choices });
+            self.append(EventBody::Act { from: Party::Bot(bot), device: "".into(), n: 0, cid: "".into(), act });
+            self.append(EventBody::BotTurn(Box::new(BotTurn { bot, name: "".into(), record: answer.record, dialog })));
+        }
+        response
+    }
+}
+
+/// Each row has the visitor's lines, and the start of the bot's response. Returns the last response.
+fn play(shop: &Shop, rows: &[(&str, &str)]) -> Response {
+    let (mut chat, mut last) = (Chat { shop, events: Vec::new() }, Response::default());
+    for (lines, expected) in rows {
+        last = chat.say(lines);
+        let text = &last.answer.text;
+        assert!(text.starts_with(expected) && text.is_empty() == expected.is_empty(), "{lines}: {last:?}");
+    }
+    last
+}
+
+/// The texts after a miss depend on whether an entry is close, so this makes them the same.
+fn with_miss_text(shop: Shop) -> Shop {
+    let text = |name| CustomText { language: "en".into(), name, text: "Miss".into() };
+    Shop { texts: vec![text(TextName::Suggestions), text(TextName::Rephrase)], ..shop }
+}
+
+#[test]
+fn acknowledgments_get_one_short_reply_and_are_no_miss() {
+    let shop = shop();
+    for rows in [
+        [("/start", "Hi!"), (BIKE, "In the yard."), ("ok", "OK."), ("bye", "")],
+        [("在吗", "您好"), ("自行车停哪里", "停在院子里"), ("ok", "好的"), ("谢谢", "")],
+    ] {
+        let last = play(&shop, &rows);
+        assert_eq!((last.answer.record.step, last.answer.record.handoff, last.is_miss), (None, None, false));
+    }
+}
+
+#[test]
+fn split_questions_are_answered() {
+    let shop = with_miss_text(shop());
+    let last = play(&shop, &[("Hi, I have a question|I came by bike|Where can I park my bike?", "In the yard.")]);
+    assert_eq!(last.answer.record.question_seq, 3);
+    assert!(play(&shop, &[("My bike", "Miss")]).is_miss);
+    play(&shop, &[("My bike", "Miss"), ("needs a space", "In the yard.")]);
+}
+
+#[test]
+fn entry_is_not_repeated() {
+    let last = play(&shop(), &[(BIKE, "In the yard."), (BIKE, "Sorry that"), (BIKE, "Sorry, I can't answer")]);
+    assert!(last.answer.record.handoff.is_some());
+}
+
+#[test]
+fn choices_are_picked_by_label_number_or_ordinal() {
+    let shop = Shop { menu: vec!["Gone".into(), "Parking".into(), "Dogs".into()], ..shop() };
+    assert_eq!(play(&shop, &[("hi", "Hi!")]).answer.choices, [BIKE, DOG]);
+    for line in ["2", "the second one", "第二个", DOG] {
+        assert_eq!(play(&shop, &[("hi", "Hi!"), (line, "On a leash.")]).dialog.step, DialogStep::Chosen);
+    }
+}
+
+#[test]
+fn yes_picks_the_only_suggestion() {
+    let (shop, mut suggested) = (shop(), Response::default());
+    suggested.answer.record.step = Some(Step::Suggestions);
+    suggested.answer.record.entries = vec!["Dogs".into()];
+    for line in ["yes", "是的"] {
+        let mut chat = Chat { shop: &shop, events: Vec::new() };
+        let (bot, act) = (BotId(1), Act::Ask { text: "This?".into(), choices: vec!["Dogs".into(), "Person".into()] });
+        chat.append(EventBody::Act { from: Party::Bot(bot), device: "".into(), n: 0, cid: "".into(), act });
+        // This is how format version 4 stored suggestions.
+        chat.append(EventBody::BotRecord { bot, name: "".into(), record: Box::new(suggested.answer.record.clone()) });
+        assert_eq!(chat.say(line).answer.text, "On a leash.");
+    }
+}
+
+#[test]
+fn long_phrasing_is_shortened_for_its_button() {
+    let entry = json!({ "questions": ["很长的问题".repeat(20)], "answer": "Long." });
+    let shop = Shop { menu: vec!["Long".into()], ..Shop::with(&[("Long", entry)]) };
+    let label = play(&shop, &[("hi", "Hi!")]).answer.choices.remove(0);
+    assert!(label.len() <= 200 && label.ends_with('…'));
+    play(&shop, &[("hi", "Hi!"), (label.as_str(), "Long.")]);
+}
+
+#[test]
+fn texts_follow_the_visitors_language() {
+    let text = |language: &str, text: &str| CustomText {
+        language: language.into(),
+        name: TextName::Greeting,
+        text: text.into(),
+    };
+    let shop = Shop { texts: vec![text("de", "Guten Tag"), text("ja", "ようこそ")], ..shop() };
+    play(
+        &shop,
+        &[("Hallo", "Guten Tag"), ("こんにちは", "ようこそ"), ("你好", "您好"), ("？", "您好"), ("ok", "好的")],
+    );
+}
+
+#[test]
+fn closed_site_offers_a_message_or_more_questions() {
+    let shop = Shop { is_closed: true, ..with_miss_text(shop()) };
+    let kept = [(UNKNOWN, "Miss"), (UNKNOWN, "Our team can"), ("2", "Hi!"), (BIKE, "In the yard.")];
+    assert_eq!(play(&shop, &kept).answer.record.handoff, None);
+    assert!(play(&shop, &[("转人工", "这需要人工"), ("留言", "现在是非工作时间")]).answer.record.handoff.is_some());
+}
+
+#[test]
+fn clauses_and_the_last_entry_are_used() {
+    let shop = shop();
+    play(&shop, &[("where can I park my bike and can I bring a dog", "In the yard.\n\nOn a leash.")]);
+    play(&shop, &[(DOG, "On a leash."), ("is it allowed?", "On a leash.")]);
+}
+
+#[test]
+fn negated_request_gets_no_entry() {
+    let shop = Shop { threshold: 0.0, ..shop() };
+    assert_ne!(Chat { shop: &shop, events: Vec::new() }.say("我不想取消车位").answer.text, "停在院子里。");
+}
+
+#[test]
+fn feedback_confirms_once_and_reviews_the_question() {
+    let shop = Shop { feedback: true, ..shop() };
+    let mut rows = vec![(BIKE, "In the yard."), ("That helped", "You're welcome")];
+    assert_eq!(play(&shop, &rows).dialog.step, DialogStep::Helped { is_first: true });
+    rows.extend([(DOG, "On a leash."), ("1", "You're welcome")]);
+    assert_eq!(play(&shop, &rows).dialog.step, DialogStep::Helped { is_first: false });
+
+    let last = play(&shop, &[(BIKE, "In the yard."), ("That didn't help", "Sorry that")]);
+    assert_eq!((last.dialog.step, last.dialog.missed_seq), (DialogStep::NotHelped, Some(1)));
+    assert_eq!(last.dialog.choices.last(), Some(&ChoiceTarget::Person));
+    assert!(!last.answer.choices.contains(&BIKE.to_owned()));
+    for (line, reply) in [("no", "Sorry that"), ("agent please", "I'll pass")] {
+        assert_eq!(play(&shop, &[(BIKE, "In the yard."), (line, reply)]).dialog.missed_seq, Some(1));
+    }
+}
+
+#[test]
+fn sites_own_entry_replaces_the_built_in_reply() {
+    let shop = Shop::with(&[("Welcome", json!({ "questions": ["hello"], "answer": "Welcome!" }))]);
+    play(&shop, &[("hello", "Welcome!"), ("hello", "Welcome!")]);
+}
+
+#[test]
+fn llm_gets_a_yes_only_after_its_question() {
+    let shop = shop();
+    for (asked, calls_llm) in [("Is it a road bike?", true), ("Use the rack.", false)] {
+        let mut chat = Chat { shop: &shop, events: Vec::new() };
+        let mut record = Response::default().answer.record;
+        record.step = Some(Step::Llm);
+        let (bot, act) = (BotId(1), Act::Ask { text: asked.into(), choices: Vec::new() });
+        chat.append(EventBody::Act { from: Party::Bot(bot), device: "".into(), n: 0, cid: "".into(), act });
+        chat.append(EventBody::BotRecord { bot, name: "".into(), record: Box::new(record) });
+        *shop.llm.lock().unwrap() = Some(LlmOutcome::Outage);
+        assert_eq!(chat.say("yes").answer.record.steps.contains(&Step::Llm), calls_llm);
+    }
+}

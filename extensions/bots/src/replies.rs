@@ -1,0 +1,207 @@
+//! Builds a bot's responses: entries, offers after a miss, and replies to lines that are not questions.
+
+use crate::TextName;
+use crate::pipeline::{Response, Services, Turn};
+use knowledge::detect::{self, LineClass};
+use knowledge::{Action, Entry};
+use matcher::Ranking;
+use proto::client::limits::{CHOICE_BYTES_MAX, CHOICES_MAX};
+use proto::model::action::Act;
+use proto::model::bot::{HandoffReason, Step};
+use proto::model::dialog::{ChoiceTarget, DialogStep};
+
+impl Response {
+    /// Adds a choice, unless there is no room or another has the same label.
+    pub(crate) fn offer(&mut self, label: String, target: ChoiceTarget) -> bool {
+        let fits = self.answer.choices.len() < CHOICES_MAX && !self.answer.choices.contains(&label);
+        if fits {
+            self.answer.choices.push(label);
+            self.dialog.choices.push(target);
+        }
+        fits
+    }
+}
+
+impl<S: Services> Turn<'_, S> {
+    /// Responds to a choice.
+    pub(crate) async fn follow(&self, target: &ChoiceTarget, mut response: Response) -> Response {
+        match target {
+            ChoiceTarget::Entry(name) if self.entry(name).is_some() => {
+                response.dialog.step = DialogStep::Chosen;
+                self.ask_for_feedback(self.send_entries(std::slice::from_ref(name), response))
+            }
+            // The entry was removed after it was offered.
+            ChoiceTarget::Entry(_) => self.miss(&Ranking::default(), response),
+            ChoiceTarget::Person => self.pass_to_person(response),
+            ChoiceTarget::Helped => {
+                self.say(TextName::Thanks, DialogStep::Helped { is_first: !self.dialog.has_confirmed }, response)
+            }
+            ChoiceTarget::NotHelped => {
+                let question = self.dialog.last_answer.as_ref().map(|last| last.question.text.as_str());
+                let ranking = self.services.rank(question.unwrap_or_default()).await;
+                self.apologize(DialogStep::NotHelped, &ranking, response)
+            }
+            ChoiceTarget::Cancel | ChoiceTarget::Value | ChoiceTarget::Confirm => self.greet(response),
+        }
+    }
+
+    /// Responds to a line that is not a question.
+    pub(crate) async fn reply_to(&self, class: LineClass, mut response: Response) -> Response {
+        let (choices, is_greeted) = (self.dialog.choices(), self.dialog.step() == Some(&DialogStep::Greeting));
+        let suggested = choices.iter().filter(|(_, target)| matches!(target, ChoiceTarget::Entry(_))).count();
+        let is_open = !is_greeted && self.dialog.has_missed && !choices.is_empty();
+        let is_closed = self.dialog.step() == Some(&DialogStep::Closed);
+        match class {
+            LineClass::Person => self.pass_to_person(response),
+            LineClass::Opener => self.greet(response),
+            LineClass::Yes if is_open && suggested == 1 => self.follow(&choices[0].1, response).await,
+            LineClass::Yes if is_open && suggested > 1 => {
+                for (label, target) in choices {
+                    response.offer(label.clone(), target.clone());
+                }
+                self.say(TextName::Which, DialogStep::Plain, response)
+            }
+            LineClass::No if !is_closed && (is_open || self.dialog.fresh_answer().is_some()) => {
+                self.apologize(DialogStep::Plain, &Ranking::default(), response)
+            }
+            _ if matches!(self.dialog.step(), Some(DialogStep::Acknowledgment | DialogStep::Helped { .. })) => {
+                response.dialog.step = DialogStep::Acknowledgment;
+                response
+            }
+            LineClass::Yes | LineClass::No => self.say(TextName::Acknowledgment, DialogStep::Acknowledgment, response),
+            LineClass::Thanks => self.say(TextName::Thanks, DialogStep::Acknowledgment, response),
+            LineClass::Goodbye => self.say(TextName::Goodbye, DialogStep::Acknowledgment, response),
+        }
+    }
+
+    /// Fills in the answers and actions of entries.
+    pub(crate) fn send_entries(&self, names: &[String], mut response: Response) -> Response {
+        let (answer, entries) = (&mut response.answer, names.iter().filter_map(|name| self.entry(name)));
+        answer.text = entries.clone().map(|entry| entry.answer.as_str()).collect::<Vec<_>>().join("\n\n");
+        (answer.record.step, answer.record.entries) = (Some(Step::Knowledge), names.to_vec());
+        if !answer.record.steps.contains(&Step::Knowledge) {
+            answer.record.steps.push(Step::Knowledge);
+        }
+        for action in entries.flat_map(|entry| entry.actions.iter().cloned()) {
+            match action {
+                Action::Label(label) => answer.acts.push(Act::Label { label, on: true }),
+                Action::Note(text) => answer.acts.push(Act::Note { text, mentions: Vec::new() }),
+                Action::Close(reason) => answer.close = Some(reason),
+                Action::Handoff { team } => {
+                    answer.record.handoff = Some(HandoffReason::Entry);
+                    answer.team = team.and_then(|team| team.parse().ok());
+                }
+            }
+        }
+        response
+    }
+
+    /// Adds the choices "That helped" and "That didn't help" to a final answer.
+    pub(crate) fn ask_for_feedback(&self, mut response: Response) -> Response {
+        let answer = &response.answer;
+        let is_final = answer.record.handoff.is_none() && answer.close.is_none() && !answer.is_clarification;
+        if self.bot.feedback && is_final && !answer.text.is_empty() {
+            response.offer(self.texts.get(TextName::Helped), ChoiceTarget::Helped);
+            response.offer(self.texts.get(TextName::NotHelped), ChoiceTarget::NotHelped);
+        }
+        response
+    }
+
+    /// Responds to a question without an answer: with suggestions the first time, and then with a handoff.
+    pub(crate) fn miss(&self, ranking: &Ranking, mut response: Response) -> Response {
+        if self.dialog.has_missed || !self.bot.steps.suggestions {
+            response.answer.record.steps.push(Step::Fallback);
+            if !self.bot.is_closed {
+                return self.hand_off(HandoffReason::LowConfidence, TextName::NoAnswer, response);
+            }
+            response.answer.record.step = Some(Step::Suggestions);
+            return self.say_closed(response);
+        }
+        let response = self.suggest(ranking, &[], response);
+        let has_entries = !response.answer.record.entries.is_empty();
+        self.say(if has_entries { TextName::Suggestions } else { TextName::Rephrase }, DialogStep::Plain, response)
+    }
+
+    /// Responds to a question that matches the entry that was just sent.
+    pub(crate) fn miss_again(&self, ranking: &Ranking, response: Response) -> Response {
+        if self.dialog.has_missed || !self.bot.steps.suggestions {
+            return self.miss(ranking, response);
+        }
+        self.say(TextName::Apology, DialogStep::Plain, self.suggest(ranking, self.sent_entries(), response))
+    }
+
+    /// Follows a request for a person. Outside business hours, the visitor first learns that nobody is there.
+    pub(crate) fn pass_to_person(&self, mut response: Response) -> Response {
+        response.dialog.missed_seq = self.dialog.fresh_answer().map(|last| last.question.seq);
+        if self.bot.is_closed && !self.bot.has_webhook && self.dialog.step() != Some(&DialogStep::Closed) {
+            return self.say_closed(response);
+        }
+        self.hand_off(HandoffReason::Requested, TextName::Handoff, response)
+    }
+
+    pub(crate) fn hand_off(&self, reason: HandoffReason, text: TextName, mut response: Response) -> Response {
+        response.answer.record.handoff = Some(reason);
+        self.say(if self.bot.is_closed { TextName::ClosedHandoff } else { text }, DialogStep::Plain, response)
+    }
+
+    pub(crate) fn sent_entries(&self) -> &[String] {
+        self.dialog.last_answer.as_ref().map(|last| last.entries.as_slice()).unwrap_or_default()
+    }
+
+    fn say(&self, text: TextName, step: DialogStep, mut response: Response) -> Response {
+        (response.answer.text, response.dialog.step) = (self.texts.get(text), step);
+        response
+    }
+
+    fn say_closed(&self, mut response: Response) -> Response {
+        response.answer.is_clarification = true;
+        response.answer.record.steps.push(Step::Suggestions);
+        response.offer(self.texts.get(TextName::LeaveMessage), ChoiceTarget::Person);
+        response.offer(self.texts.get(TextName::KeepAsking), ChoiceTarget::Cancel);
+        self.say(TextName::Closed, DialogStep::Closed, response)
+    }
+
+    fn greet(&self, mut response: Response) -> Response {
+        for name in self.bot.menu {
+            if let Some(label) = self.entry(name).and_then(|entry| self.label(entry)) {
+                response.offer(label, ChoiceTarget::Entry(name.clone()));
+            }
+        }
+        self.say(TextName::Greeting, DialogStep::Greeting, response)
+    }
+
+    /// Responds to a visitor who rejects an answer or suggestions. Their question is the miss, not this line.
+    fn apologize(&self, step: DialogStep, ranking: &Ranking, mut response: Response) -> Response {
+        let answered = self.dialog.last_answer.as_ref().map(|last| &last.question);
+        response.dialog.missed_seq = self.dialog.unanswered.last().or(answered).map(|question| question.seq);
+        self.say(TextName::Apology, step, self.suggest(ranking, self.sent_entries(), response))
+    }
+
+    /// Offers the closest entries and a person.
+    fn suggest(&self, ranking: &Ranking, except: &[String], mut response: Response) -> Response {
+        let matches = ranking.plausible_matches().iter().filter(|_| self.bot.steps.suggestions);
+        for found in matches.filter(|found| !except.contains(&found.name)) {
+            if let Some(label) = self.entry(&found.name).and_then(|entry| self.label(entry))
+                && response.offer(label, ChoiceTarget::Entry(found.name.clone()))
+            {
+                response.answer.record.entries.push(found.name.clone());
+            }
+        }
+        response.offer(self.texts.get(TextName::Person), ChoiceTarget::Person);
+        response.answer.record.steps.push(Step::Suggestions);
+        response.answer.record.step = Some(Step::Suggestions);
+        response
+    }
+
+    /// The first phrasing, preferably one in the visitor's language that fits a button. Otherwise it is shortened.
+    fn label(&self, entry: &Entry) -> Option<String> {
+        let is_chinese = self.texts.language == "zh";
+        let faults = |text: &&String| (detect::is_chinese(text) != is_chinese, text.len() > CHOICE_BYTES_MAX);
+        let mut label = entry.questions.iter().min_by_key(faults)?.replace(char::is_control, " ");
+        if label.len() > CHOICE_BYTES_MAX {
+            label.truncate(label.floor_char_boundary(CHOICE_BYTES_MAX - '…'.len_utf8()));
+            label.push('…');
+        }
+        Some(label).filter(|label| !label.trim().is_empty())
+    }
+}
