@@ -71,7 +71,10 @@ impl Shard {
                 }
             }
             Mail::Identifiers { site, session, identifiers } => {
-                self.edit_directory(rows, site, |editor| editor.report(session, *identifiers))?;
+                self.edit_directory(rows, site, |editor| match identifiers {
+                    Some(identifiers) => editor.report(session, *identifiers),
+                    None => editor.forget(session),
+                })?;
             }
             Mail::Block { session, until_ms } => _ = self.block(rows, session, until_ms)?,
             Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,

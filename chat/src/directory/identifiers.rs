@@ -131,9 +131,10 @@ impl Shard {
         entered: &[IdentifierKind],
         known: &Identifiers,
     ) -> Result<(), ApplyError> {
-        let now = self.with_session(rows, id, |session| (session.site, session.identifiers(entered)))?;
-        if let Some((site, identifiers)) = now.filter(|(_, identifiers)| identifiers != known) {
-            self.work.mail(Mail::Identifiers { site, session: id, identifiers: Box::new(identifiers) });
+        let read = |session: &Session| (session.site, session.identifiers(entered), session.is_forgotten());
+        if let Some((site, new, is_erased)) = self.with_session(rows, id, read)?.filter(|(_, new, _)| new != known) {
+            let identifiers = (!is_erased || new.merged_into.is_some()).then(|| Box::new(new));
+            self.work.mail(Mail::Identifiers { site, session: id, identifiers });
         }
         Ok(())
     }

@@ -130,13 +130,13 @@ impl Editor<'_> {
         let is_corrected = known.identifiers.list.iter().any(|one| one.is_trusted && !new.list.contains(one));
         let is_new_user = new.source == Source::User && known.identifiers.source != Source::User;
         let is_new_merge = merged_into.is_some() && merged_into != known.identifiers.merged_into;
-        self.change_node(session, |node| node.identifiers = new)?;
-        // A user ID must not join a customer who has another one, even while they are being erased.
-        let former_parent = known.parent.filter(|_| is_new_user);
         let is_sealed = self.read().is_sealed(tree[0].session)?;
-        if is_sealed && !(is_new_user && tree[0].node.identifiers.source == Source::User) {
+        self.change_node(session, |node| node.identifiers = new)?;
+        if is_sealed {
             return Ok(());
         }
+        // The user becomes the root, and leaves a customer who has another user ID.
+        let former_parent = known.parent.filter(|_| is_new_user);
         if former_parent.is_some() || is_new_merge {
             self.detach(session)?;
         }
@@ -145,6 +145,9 @@ impl Editor<'_> {
             self.join(&lower, &upper, kind)?;
         }
         if let Some(into) = merged_into {
+            if self.read().root(into)? == session && self.read().node(into)?.thread_of().is_none() {
+                self.detach(into)?;
+            }
             self.link(session, into)?;
         }
         match is_corrected {
@@ -195,9 +198,12 @@ impl Editor<'_> {
         if self.read().is_sealed(tree[0].session)? {
             return self.change_node(session, |node| node.identifiers = Identifiers::default());
         }
-        self.change_node(session, |node| *node = Node::default())?;
-        if node.thread_of().is_some() {
-            return Ok(());
+        self.change_node(session, |node| *node = Node { threads: node.threads, ..Node::default() })?;
+        if let Some(parent) = node.thread_of() {
+            return self.change_node(parent, |parent| {
+                parent.threads = parent.threads.saturating_sub(1);
+                parent.last_thread = parent.last_thread.filter(|thread| *thread != session);
+            });
         }
         let mut kept = node.parent.filter(|(_, kind)| *kind == LinkKind::Staff).map(|(parent, _)| parent);
         for child in tree.iter().filter(|member| member.node.parent.is_some_and(|(parent, _)| parent == session)) {

@@ -37,7 +37,10 @@ impl Editor<'_> {
         }
         if let Some(parent) = parent {
             self.change_node(pin.thread, |node| node.parent = Some((parent, LinkKind::Thread)))?;
-            self.change_node(parent, |node| node.last_thread = Some(pin.thread))?;
+            self.change_node(parent, |parent| {
+                parent.last_thread = Some(pin.thread);
+                parent.threads += u64::from(node.parent.is_none());
+            })?;
         }
         Ok(None)
     }

@@ -74,6 +74,7 @@ impl Reader<'_> {
             parent: node.parent,
             identifiers: node.identifiers,
             last_thread: node.last_thread,
+            threads: node.threads,
         };
         let members = tree.into_iter().map(member).collect();
         Ok(Tree { members, thread_of: self.node(session)?.thread_of(), blocked_until_ms, is_sealed })

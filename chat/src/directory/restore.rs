@@ -2,17 +2,23 @@
 //! Invariant: afterwards no link or identifier leads to a missing or erased session, unless its erasure is to resume.
 
 use super::identifiers::NAMES;
-use super::store::{Directory, Editor, Key, Section};
+use super::store::{Directory, DirectoryRow, Editor, Key, Section};
 use crate::outcome::ApplyError;
 use crate::state::keys;
 use crate::state::kinds::Kind;
-use crate::state::rows::{Changes, Rows, SessionRow};
+use crate::state::rows::{self, Changes, Rows, SessionRow};
 use proto::ids::SessionId;
 use proto::model::directory::Identifiers;
 
-/// The sessions of all shards that are not erased, and whether each may have identifiers.
+/// The sessions of all shards that are not erased, in ascending order.
 #[derive(Default)]
-pub(crate) struct LiveSessions(Vec<(SessionId, bool)>);
+pub(crate) struct LiveSessions(Vec<Live>);
+
+struct Live {
+    session: SessionId,
+    may_have_identifiers: bool,
+    is_blocked: bool,
+}
 
 impl LiveSessions {
     pub(crate) fn add(&mut self, id: SessionId, row: &SessionRow) {
@@ -21,35 +27,42 @@ impl LiveSessions {
         let is_channel = !row.about.channel.is_visitor_selectable();
         if is_channel || names.peek().is_some() || !row.tokens.is_empty() || (row.erased == 0 && row.head > 0) {
             let has_identifiers = names.any(|name| NAMES.iter().any(|(_, known)| name == known));
-            self.0.push((id, has_identifiers || is_channel || row.merged_into.is_some()));
+            let may_have_identifiers = has_identifiers || is_channel || row.merged_into.is_some();
+            self.0.push(Live { session: id, may_have_identifiers, is_blocked: row.blocked_ms > Some(0) });
         }
     }
 
     /// Call this after adding the sessions of a shard.
     pub(crate) fn sort(&mut self) {
-        self.0.sort();
+        self.0.sort_by_key(|live| live.session);
     }
 
     /// The changes of a shard's directories. They also make its sessions report their identifiers again.
     pub(crate) fn changes(&self, rows: &dyn Rows) -> Result<Changes, ApplyError> {
-        let mut stale = Vec::new();
-        rows.scan(&[Kind::Directory as u8, Section::Node as u8], None, false, &mut |key, _| {
-            let Some(session) = keys::last_session(key) else { return true };
-            let live = self.0.binary_search_by_key(&session, |(id, _)| *id).ok().map(|at| self.0[at].1);
-            if live != Some(true) {
-                // The site follows the kind and the section.
-                stale.push((keys::site_of(&key[1..]), session, live.is_some()));
-            }
-            true
-        })?;
         let mut directory = Directory::new();
-        for (site, session, is_live) in stale {
+        let mut stale = Vec::new();
+        let nodes = [Kind::Directory as u8, Section::Node as u8];
+        rows::each(rows, "directory", &nodes, usize::MAX, |key, row: DirectoryRow| {
+            let (Some(session), DirectoryRow::Node(node)) = (keys::last_session(key), row) else { return Ok(()) };
+            let live = self.0.binary_search_by_key(&session, |live| live.session).ok().map(|at| &self.0[at]);
+            if node.blocked_ms.is_some() || live.is_none_or(|live| !live.may_have_identifiers) {
+                // The site follows the kind and the section.
+                stale.push((keys::site_of(&key[1..]), session, live));
+            }
+            Ok(())
+        })?;
+        for (site, session, live) in stale {
             // The reports repeat the mails that matter.
             let mut editor = Editor { directory: &mut directory, rows, site, now_ms: 0, mails: Vec::new() };
-            match is_live {
-                true => editor.report(session, Identifiers::default())?,
-                false => editor.forget(session)?,
+            let Some(live) = live else {
+                editor.forget(session)?;
+                continue;
+            };
+            if !live.may_have_identifiers {
+                editor.report(session, Identifiers::default())?;
             }
+            // The restore has repeated in the root's session any unblocking from after the backup.
+            editor.change_node(session, |node| node.blocked_ms = node.blocked_ms.filter(|_| live.is_blocked))?;
         }
         if directory.get(rows, Key::SCAN)?.is_some() {
             directory.put(Key::SCAN, None);

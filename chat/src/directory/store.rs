@@ -86,6 +86,7 @@ pub(crate) struct Node {
     /// In a root: when the customer's block ends, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
     pub last_thread: Option<SessionId>,
+    pub threads: u64,
 }
 
 /// A sender's emails in one hour and their bytes on one day. Both are counted from 1970.

@@ -1,13 +1,26 @@
 //! Tests the directory: matches, links, pins, blocks, erasure, migration and restores.
 
+use super::world::{ONE, SITE, TestRows, World, open, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
-use proto::ids::{SessionId, SiteId};
-use proto::model::directory::{Identifiers, LinkKind};
+use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
+use proptest::prelude::*;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, Party};
+use proto::model::channel::{ChannelChange, ReplyAddress};
+use proto::model::customer::CustomerChange;
+use proto::model::desk::{About, Channel};
+use proto::model::directory::{
+    DirectoryAnswer, DirectoryChange, DirectoryQuery, IdentifierKind, Identifiers, LinkKind, Pin, SenderQuota, Source,
+    Tree,
+};
+
+const MIA: (&str, &str) = ("email", "mia@home.example");
+const PHONE: (&str, &str) = ("phone", "+1 202 555 0147");
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let id = SessionId(300);
     let (parent, identifiers) = (Some((id, LinkKind::Staff)), Identifiers::default());
-    let node = Node { parent, identifiers, apart: vec![id], blocked_ms: Some(251), last_thread: Some(id) };
+    let node = Node { parent, identifiers, apart: vec![id], blocked_ms: Some(251), last_thread: Some(id), threads: 1 };
     let rows = [
         ("directory node", DirectoryRow::Node(Box::new(node))),
         ("directory mark", DirectoryRow::Mark),
@@ -18,4 +31,298 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     ];
     let rows = rows.map(|(name, row)| (name, proto::codec::encode(&row)));
     [("directory key", Key::seal(id).bytes())].into_iter().chain(rows).collect()
+}
+
+fn world(version: u16) -> World {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version });
+    world
+}
+
+/// Applies each command and delivers its mails. Returns the last reply.
+fn run(world: &mut World, commands: impl IntoIterator<Item = Command>) -> Reply {
+    let mut reply = Reply::Done;
+    for command in commands {
+        reply = world.reply(command);
+        world.deliver_all();
+    }
+    reply
+}
+
+fn customer(id: u128, change: CustomerChange) -> Command {
+    Command::Customer { session: session(id), site: SITE, change: Box::new(change) }
+}
+
+fn add(id: u128, details: &[(&str, &str)]) -> Command {
+    let values = details.iter().map(|(name, value)| (name.to_string(), Some(value.to_string()))).collect();
+    customer(id, CustomerChange::Set { by: Party::System, create: Some(VisitorId(id)), values })
+}
+
+fn on_channel(id: u128, channel: &str, (name, value): (&str, &str)) -> Command {
+    let (channel, facts) = (channel.parse().unwrap(), vec![(name.to_owned(), value.to_owned())]);
+    let open = ChannelChange::Open {
+        visitor: VisitorId(id),
+        channel,
+        to: ReplyAddress { address: value.into(), ..ReplyAddress::default() },
+        facts,
+    };
+    Command::Channel { session: session(id), site: SITE, account: "shop".into(), change: Box::new(open) }
+}
+
+fn typed(id: u128, (name, value): (&str, &str)) -> Command {
+    let about = About { team: None, facts: vec![(name.to_owned(), value.to_owned())], channel: Channel::WEB };
+    Command::SetVisitorInfo { session: session(id), about }
+}
+
+fn change(change: DirectoryChange) -> Command {
+    Command::Directory { site: SITE, change: Box::new(change) }
+}
+
+fn link(id: u128, parent: u128) -> Command {
+    change(DirectoryChange::Link { session: session(id), parent: session(parent) })
+}
+
+fn unlink(id: u128) -> Command {
+    change(DirectoryChange::Unlink { session: session(id) })
+}
+
+/// The sender may send two emails an hour.
+fn pin(email: u128, thread: u128, parent: u128) -> Command {
+    let quota = SenderQuota { sender: session(parent), bytes: 10, emails_per_hour_max: 2, bytes_per_day_max: 30 };
+    let (thread, parent) = (session(thread), Some(session(parent)));
+    change(DirectoryChange::Pin(Pin { email, message_id: Some(email + 1000), thread, parent, quota: Some(quota) }))
+}
+
+fn erase(id: u128) -> Command {
+    Command::Erase { session: session(id), upto: u64::MAX, forget: true }
+}
+
+fn ask(world: &World, query: DirectoryQuery) -> DirectoryAnswer {
+    world.shard.query_directory(&world.rows, SITE, &query).unwrap()
+}
+
+fn tree(world: &World, id: u128) -> Tree {
+    let DirectoryAnswer::Trees(mut trees) = ask(world, DirectoryQuery::Trees(vec![session(id)])) else { panic!() };
+    trees.remove(0)
+}
+
+fn roots<const N: usize>(world: &World, ids: [u128; N]) -> [u128; N] {
+    ids.map(|id| tree(world, id).root().0)
+}
+
+fn sessions(ids: &[u128]) -> DirectoryAnswer {
+    DirectoryAnswer::Sessions(ids.iter().copied().map(session).collect())
+}
+
+fn holders(world: &World, email: &str) -> DirectoryAnswer {
+    let hashes = Vec::from_iter(identifier_hash(SITE, IdentifierKind::Email, email));
+    ask(world, DirectoryQuery::Holders { hashes, is_trusted_only: false })
+}
+
+#[test]
+fn trusted_identifiers_link_and_typed_ones_only_suggest() {
+    let mut world = world(5);
+    run(&mut world, [on_channel(1, "email", MIA), on_channel(2, "whatsapp", ("phone", "+12025550147"))]);
+    run(&mut world, [add(3, &[("email", "Mia@Home.example"), PHONE]), open(4), typed(4, MIA)]);
+    run(&mut world, [on_channel(5, "api", MIA), open(6), add(6, &[MIA])]);
+    assert_eq!(roots(&world, [1, 2, 3, 4, 5]), [3, 3, 3, 4, 5]);
+    assert_eq!(roots(&world, [6]), [6], "an agent has only copied what the visitor said");
+    assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(2))), sessions(&[4, 5, 6]));
+    run(&mut world, [add(7, &[("user", "u7"), MIA])]);
+    assert_eq!(roots(&world, [1, 2, 3, 7]), [7; 4]);
+}
+
+#[test]
+fn two_users_or_a_shared_phone_stay_apart() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[("user", "a"), MIA]), add(2, &[("user", "b"), MIA])]);
+    run(&mut world, [add(3, &[("email", "c@home.example"), PHONE]), add(4, &[("email", "d@home.example"), PHONE])]);
+    assert_eq!(run(&mut world, [link(1, 2)]), Reply::Rejected(Rejection::TargetInvalid));
+    assert_eq!(roots(&world, [1, 2, 3, 4]), [1, 2, 3, 4]);
+    assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(3))), sessions(&[4]));
+}
+
+#[test]
+fn opposite_links_make_one_customer_of_limited_depth() {
+    let mut world = world(5);
+    assert_eq!(run(&mut world, [link(1, 2), link(2, 1)]), Reply::Done);
+    assert_eq!(roots(&world, [1, 2]), [2, 2]);
+    assert_eq!(run(&mut world, (2..9).map(|id| link(id, id + 1))), Reply::Done);
+    assert!(matches!(run(&mut world, [link(1, 10)]), Reply::Rejected(Rejection::LimitReached(_))));
+    assert_eq!(roots(&world, [1, 10]), [9, 10]);
+}
+
+#[test]
+fn unlinking_prevents_a_rematch_and_a_correction_removes_matches() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[MIA, PHONE]), on_channel(2, "email", MIA), on_channel(3, "whatsapp", PHONE)]);
+    run(&mut world, [unlink(3), add(1, &[PHONE])]);
+    assert_eq!(roots(&world, [2, 3]), [1, 3]);
+    assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(1))), sessions(&[]));
+    run(&mut world, [link(3, 1), add(1, &[("email", "mia@work.example")])]);
+    assert_eq!(roots(&world, [2, 3]), [2, 1]);
+    assert_eq!(holders(&world, MIA.1), sessions(&[2]));
+}
+
+#[test]
+fn a_merged_root_hands_its_members_to_the_remaining_session() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[MIA]), on_channel(2, "email", MIA), on_channel(3, "email", MIA)]);
+    run(&mut world, [customer(1, CustomerChange::Merge { into: session(2) })]);
+    assert_eq!(roots(&world, [1, 2, 3]), [2; 3]);
+    assert_eq!(run(&mut world, [unlink(1)]), Reply::Rejected(Rejection::TargetInvalid));
+}
+
+#[test]
+fn a_link_changes_no_session_so_no_visitor_reads_more() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[("user", "a"), MIA]), on_channel(2, "email", ("email", "old@home.example"))]);
+    run(&mut world, [open(3), say(3, Party::Visitor, 1, "secret")]);
+    let views = |world: &World| [1, 2, 3].map(|id| format!("{:?}", world.shard.session(&world.rows, session(id))));
+    let before = views(&world);
+    run(&mut world, [link(3, 1), link(1, 2), on_channel(4, "email", MIA)]);
+    assert_eq!(roots(&world, [2, 3, 4]), [1; 3]);
+    assert_eq!(views(&world), before);
+}
+
+#[test]
+fn the_first_pin_wins_and_counts_once() {
+    let mut world = world(5);
+    assert_eq!(run(&mut world, [pin(1, 11, 1), pin(1, 12, 1), pin(2, 11, 1)]), Reply::Done);
+    assert_eq!(run(&mut world, [pin(3, 13, 1)]), Reply::Rejected(Rejection::TooOften));
+    let pins = ask(&world, DirectoryQuery::Pins(vec![1, 1002, 3]));
+    assert_eq!(pins, DirectoryAnswer::Pins(vec![Some(session(11)), Some(session(11)), None]));
+    world.now_ms += 3_600_000;
+    assert_eq!(run(&mut world, [pin(3, 13, 1), pin(4, 14, 1)]), Reply::Rejected(Rejection::DailyUploadLimit));
+    assert_eq!(ask(&world, DirectoryQuery::Threads { parent: session(1), after: None }), sessions(&[11, 13]));
+    assert_eq!((tree(&world, 13).thread_of, tree(&world, 13).members[0].threads), (Some(session(1)), 2));
+}
+
+#[test]
+fn a_block_reaches_members_that_join_later() {
+    let mut world = world(5);
+    let block = |until_ms| change(DirectoryChange::Block { session: session(1), until_ms });
+    let blocks = |world: &World| {
+        [1, 2].map(|id| world.shard.customer(&world.rows, SITE, session(id)).unwrap().unwrap().blocked_ms)
+    };
+    run(&mut world, [on_channel(1, "email", MIA), block(Some(9_000_000)), add(2, &[MIA])]);
+    assert_eq!(blocks(&world), [Some(9_000_000); 2]);
+    run(&mut world, [block(None)]);
+    assert_eq!(blocks(&world), [None; 2]);
+}
+
+#[test]
+fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
+    let mut world = world(5);
+    let root = session(1);
+    let erased = |threads| change(DirectoryChange::Erased { root, threads });
+    run(
+        &mut world,
+        [add(1, &[MIA]), on_channel(2, "email", MIA), pin(1, 11, 2), change(DirectoryChange::Seal { root })],
+    );
+    for refused in [pin(2, 12, 2), link(3, 2), unlink(2), erased(Vec::new())] {
+        assert_eq!(run(&mut world, [refused]), Reply::Rejected(Rejection::Changed));
+    }
+    run(&mut world, [erase(2)]);
+    world.checkpoint();
+    world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
+    assert_eq!(world.shard.sealed_customers(&world.rows).unwrap(), [(SITE, root)]);
+    assert_eq!(roots(&world, [2, 11]), [1, 1]);
+
+    run(&mut world, [customer(11, CustomerChange::Tombstone), erase(11), erased(vec![session(11)]), erase(1)]);
+    assert_eq!(run(&mut world, [erased(Vec::new())]), Reply::Done);
+    world.checkpoint_and_evict();
+    assert_eq!(run(&mut world, [on_channel(11, "email", MIA)]), Reply::Rejected(Rejection::NotYours));
+    assert_eq!(world.rows.count(b'r'), 3, "only the two pins and the sender's counters stay");
+}
+
+fn scan(world: &mut World) -> usize {
+    let mut commands = 0;
+    while let Some(command) = world.shard.next_identifier_report(&world.rows).unwrap() {
+        run(world, [command]);
+        commands += 1;
+    }
+    commands
+}
+
+#[test]
+fn sessions_of_version_4_are_entered_after_the_upgrade() {
+    let mut world = world(4);
+    run(&mut world, [add(1, &[MIA]), on_channel(300, "email", MIA)].into_iter().chain((2..250).map(open)));
+    world.checkpoint_and_evict();
+    assert_eq!((scan(&mut world), world.rows.count(b'r')), (0, 0));
+    run(&mut world, [Command::SetShardVersion { version: 5 }]);
+    assert_eq!(scan(&mut world), 2);
+    assert_eq!(roots(&world, [300]), [1]);
+}
+
+#[test]
+fn a_restore_drops_links_to_missing_sessions_and_scans_again() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[MIA]), on_channel(2, "email", MIA), on_channel(3, "email", MIA), link(9, 1)]);
+    scan(&mut world);
+    // The mails about these changes are still in the outbox.
+    world.apply(erase(1));
+    world.apply(on_channel(4, "email", MIA));
+    world.checkpoint();
+    let mut rows: TestRows = world.rows.clone();
+    let mut all = Reconciliation::new(1);
+    all.read(&rows).unwrap();
+    let (changes, _) = all.changes(ONE, &rows, &|_| None).unwrap();
+    rows.write(changes);
+    let mut world = World { shard: Shard::open(ONE, 1, &rows).unwrap(), rows, now_ms: world.now_ms };
+    assert_eq!(scan(&mut world), 1);
+    assert_eq!(holders(&world, MIA.1), sessions(&[2, 3, 4]));
+    assert_eq!([1, 9, 4].map(|id| tree(&world, id).members.len()), [1, 1, 3]);
+}
+
+#[test]
+fn an_exact_lookup_takes_two_reads_however_many_customers_exist() {
+    let mut world = world(5);
+    run(&mut world, (1..500).map(|id| add(id, &[("email", &format!("c{id}@home.example"))])));
+    world.checkpoint_and_evict();
+    world.rows.reads.set(0);
+    assert_eq!(holders(&world, "C77@home.example"), sessions(&[77]));
+    assert_eq!(world.rows.reads.get(), 2);
+}
+
+fn any_command() -> impl Strategy<Value = Command> {
+    (0..11_u8, 1..7_u128, 1..7_u128).prop_map(|(kind, id, other)| {
+        let email = format!("c{}@home.example", other % 3);
+        match kind {
+            0 => add(id, &[("email", &email)]),
+            1 => add(id, &[("user", &format!("u{id}")), ("email", &email)]),
+            2 => add(id, &[PHONE]),
+            3 => on_channel(id, "email", ("email", &email)),
+            4 => link(id, other),
+            5 => unlink(id),
+            6 => erase(id),
+            7 => customer(id, CustomerChange::Merge { into: session(other) }),
+            8 => pin(id * 10 + other, id + 10, other),
+            9 => change(DirectoryChange::Seal { root: session(id) }),
+            _ => change(DirectoryChange::Erased { root: session(id), threads: Vec::new() }),
+        }
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_session_has_one_root_and_a_customer_one_user(steps in prop::collection::vec((any_command(), any::<bool>()), 1..40)) {
+        let (mut cached, mut stored) = (world(5), world(5));
+        for (command, is_checkpoint) in steps {
+            assert_eq!(run(&mut cached, [command.clone()]), run(&mut stored, [command]));
+            if is_checkpoint {
+                stored.checkpoint_and_evict();
+            }
+            for id in 1..7 {
+                let own = tree(&stored, id);
+                assert_eq!(own, tree(&cached, id));
+                assert_eq!(own.members.iter().filter(|member| member.session == session(id)).count(), 1);
+                assert!(own.members.iter().all(|member| tree(&stored, member.session.0).root() == own.root()));
+                assert!(own.members.iter().filter(|member| member.identifiers.source == Source::User).count() <= 1);
+            }
+        }
+    }
 }

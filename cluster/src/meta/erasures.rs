@@ -8,17 +8,25 @@ use super::rows::ErasureRow;
 use super::state::MetaState;
 use proto::ids::SessionId;
 use proto::log::command::{AccountChange, MetaCommand, SiteChange};
+use proto::model::directory::DIRECTORY_SINCE;
 use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 
-/// Maximum number of recorded erasures.
-const ERASURES_MAX: usize = 20_000;
+/// Maximum number of recorded erasures. Each email thread counts.
+const ERASURES_MAX: usize = 100_000;
+/// The maximum before the version with email threads.
+const LEGACY_ERASURES_MAX: usize = 20_000;
 
 impl MetaState {
-    /// Whether an earlier erasure may be missing from the list: it is full, or the cluster was restored or recovered.
+    /// Whether an earlier erasure may be missing from the list: it may have been full, or the cluster was restored or recovered.
     pub fn erasures_may_be_incomplete(&self) -> bool {
-        self.erasures.len() >= ERASURES_MAX || self.lineage.is_some()
+        self.erasures.len() >= LEGACY_ERASURES_MAX || self.lineage.is_some()
+    }
+
+    fn erasures_max(&self) -> usize {
+        let has_threads = self.cluster.as_ref().is_some_and(|cluster| cluster.version >= DIRECTORY_SINCE);
+        if has_threads { ERASURES_MAX } else { LEGACY_ERASURES_MAX }
     }
 
     /// Adds the erasures that a restore repeats, so that platforms and mailboxes cannot deliver their messages again.
@@ -29,7 +37,7 @@ impl MetaState {
         }
         let mut by_age: Vec<_> = self.erasures.iter().map(|(session, row)| (row.at_ms, *session)).collect();
         by_age.sort_unstable();
-        for (_, session) in &by_age[..by_age.len().saturating_sub(ERASURES_MAX)] {
+        for (_, session) in &by_age[..by_age.len().saturating_sub(self.erasures_max())] {
             self.erasures.remove(session);
         }
     }
@@ -56,7 +64,7 @@ impl MetaState {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });
             self.changed(Kind::Erasure, &session.0.to_be_bytes());
         }
-        while self.erasures.len() > ERASURES_MAX {
+        while self.erasures.len() > self.erasures_max() {
             let oldest = self.erasures.iter().min_by_key(|(id, row)| (row.at_ms, **id)).map(|(id, _)| *id);
             let Some(oldest) = oldest else { break };
             self.erasures.remove(&oldest);
@@ -77,8 +85,8 @@ mod tests {
             sessions: (from..from + count).map(|id| SessionId(id as u128)).collect(),
         };
         state.apply(1, note(0, 2));
-        state.apply(2, note(2, ERASURES_MAX - 1));
-        assert_eq!(state.erasures.len(), ERASURES_MAX);
+        state.apply(2, note(2, LEGACY_ERASURES_MAX - 1));
+        assert_eq!(state.erasures.len(), LEGACY_ERASURES_MAX);
         assert!(!state.erasures.contains_key(&SessionId(0)) && state.erasures.contains_key(&SessionId(1)));
         let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {

@@ -107,6 +107,7 @@ pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shed
     actix_web::rt::spawn(node_services::health::load_watch::watch(app.clone(), load_shedding));
     actix_web::rt::spawn(node_admin::alerts::watch(app.clone()));
     actix_web::rt::spawn(node_api::members::leftovers::watch(app.clone()));
+    actix_web::rt::spawn(node_api::customers::directory::tasks::watch(app.clone()));
     actix_web::rt::spawn(api::settings::watch_log_filter(app.clone()));
     actix_web::rt::spawn(revoke_after_first_owner(app.clone(), data_dir.clone()));
     actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));

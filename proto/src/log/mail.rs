@@ -68,8 +68,8 @@ pub enum Mail {
     ScanMerges { after: SessionId },
     /// To a session that was merged into `into` before version 5: check whether it was erased. Since version 5.
     CheckMerge { session: SessionId, into: SessionId, copied: Box<CopiedDetails> },
-    /// Session to desk: the session's identifiers have changed. Since version 5.
-    Identifiers { site: SiteId, session: SessionId, identifiers: Box<Identifiers> },
+    /// Session to desk: the session's identifiers have changed. `None`: it was erased. Since version 5.
+    Identifiers { site: SiteId, session: SessionId, identifiers: Option<Box<Identifiers>> },
     /// Desk to session: its customer is blocked until `until_ms`, or no longer. Since version 5.
     Block { session: SessionId, until_ms: Option<u64> },
     /// Session to desk: the conversation's priority has changed. If it is queued, it keeps its age. Since version 5.

@@ -151,6 +151,8 @@ pub struct Member {
     pub identifiers: Identifiers,
     /// The thread of the member's latest email.
     pub last_thread: Option<SessionId>,
+    /// The number of its threads.
+    pub threads: u64,
 }
 
 impl Tree {

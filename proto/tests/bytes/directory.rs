@@ -33,7 +33,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
 }
 
 pub fn identifiers_mail() -> (&'static str, Mail) {
-    ("identifiers", Mail::Identifiers { site: SITE, session: SESSION, identifiers: Box::new(identifiers()) })
+    ("identifiers", Mail::Identifiers { site: SITE, session: SESSION, identifiers: Some(Box::new(identifiers())) })
 }
 
 pub fn block_mail() -> (&'static str, Mail) {
@@ -53,7 +53,8 @@ pub fn calls() -> Vec<(&'static str, ShardCall)> {
 
 pub fn replies() -> Vec<(&'static str, ShardReply)> {
     let parent = Some((OTHER, LinkKind::Match));
-    let members = vec![Member { session: SESSION, parent, identifiers: identifiers(), last_thread: Some(OTHER) }];
+    let members =
+        vec![Member { session: SESSION, parent, identifiers: identifiers(), last_thread: Some(OTHER), threads: 2 }];
     let tree = Tree { members, thread_of: Some(OTHER), blocked_until_ms: Some(NOW_MS), is_sealed: true };
     vec![
         ("directory pins", ShardReply::Directory(DirectoryAnswer::Pins(vec![None, Some(SESSION)]))),

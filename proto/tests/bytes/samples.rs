@@ -455,8 +455,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    replies.extend(super::directory::replies());
-    [replies, newest].concat()
+    [replies, newest, super::directory::replies()].concat()
 }
 
 fn call_kinds() -> Vec<Kind> {

@@ -19,6 +19,7 @@ pub mod channels;
 /// Common variations of valid input.
 mod common_inputs;
 /// Customers, notes, and supervisors' actions on the conversations of others.
+mod customer_links;
 mod customers;
 mod desk;
 /// Encryption at rest.

@@ -2,6 +2,7 @@
 //! Invariant: every request is idempotent.
 
 use super::details::{Detail, checked_detail, visitor_of};
+use super::directory::{links, lookup, view};
 use super::find;
 use crate::customers::attributes::Definitions;
 use crate::gateway::session_of;
@@ -62,8 +63,8 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
     Value::deserialize(deserializer).map(Some)
 }
 
-/// A customer to add or update. The first of `session`, `user`, `email` and `phone` identifies them. Empty values are
-/// ignored.
+/// A customer to add or update. `session` or `user` identifies them, or else a known `email` or `phone`. Empty values
+/// are ignored.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCustomer {
@@ -120,19 +121,20 @@ async fn propose(
     Ok(call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await)
 }
 
-/// Stores the details of the customer, or of the one that they were merged into.
+/// Stores the details in the session, or in the one that it was merged into. Returns that session.
 async fn store(
     app: &App,
     caller: &Caller,
-    (session, create): (SessionId, Option<VisitorId>),
+    (mut session, create): (SessionId, Option<VisitorId>),
     values: Vec<Detail>,
-) -> Result<(), Problem> {
+) -> Result<SessionId, Problem> {
     let change = CustomerChange::Set { by: caller.party(), create, values };
     let mut reply = propose(app, caller, session, change.clone()).await?;
     if matches!(reply, ShardReply::Refused(Refused::Changed)) {
-        reply = propose(app, caller, find(app, caller.site, session).await?.session, change).await?;
+        session = find(app, caller.site, session).await?.session;
+        reply = propose(app, caller, session, change).await?;
     }
-    done(reply).map(drop)
+    done(reply).map(|_| session)
 }
 
 /// Only supervisors can redirect the emails of a verified customer.
@@ -150,7 +152,7 @@ fn require_supervisor(caller: &Caller, detail: &str) -> Result<(), Problem> {
     if caller.role() >= AgentRole::Supervisor { Ok(()) } else { Err(Problem::new(StatusCode::FORBIDDEN, detail)) }
 }
 
-/// Changes the details of an existing customer.
+/// Changes the details of an existing session.
 pub(crate) async fn change_details(
     app: &App,
     caller: &Caller,
@@ -159,7 +161,16 @@ pub(crate) async fn change_details(
 ) -> Result<(), Problem> {
     let customer = find(app, caller.site, session).await?;
     check_email_change(caller, &customer, &values)?;
-    store(app, caller, (customer.session, None), values).await
+    store(app, caller, (customer.session, None), values).await.map(drop)
+}
+
+/// Changes the details of the customer that the session belongs to.
+async fn change_customer(app: &App, caller: &Caller, session: SessionId, values: &[Detail]) -> Result<(), Problem> {
+    let (root, _) = view::root(app, caller.site, session).await?;
+    check_email_change(caller, &root, values)?;
+    let session = store(app, caller, (root.session, None), values.to_vec()).await?;
+    lookup::wait_for_report(app, caller.site, session, values).await;
+    Ok(())
 }
 
 pub async fn update(
@@ -169,11 +180,11 @@ pub async fn update(
     body: Json<CustomerBody>,
 ) -> Answer<Customer> {
     let CustomerBody { name, email, phone, attributes } = body.into_inner();
-    let session = find(&app, caller.site, known(&path.session)?).await?.session;
+    let root = view::root(&app, caller.site, known(&path.session)?).await?.0.session;
     let definitions = Definitions::of(&app, caller.site).await?;
     let values = checked(&caller, [("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
-    change_details(&app, &caller, session, values.clone()).await?;
-    Ok(Json(customer_for(&caller, find(&app, caller.site, session).await?, values)))
+    change_customer(&app, &caller, root, &values).await?;
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, root).await?, values)))
 }
 
 /// Adds or updates one customer, and returns their session and the values that were set.
@@ -192,14 +203,22 @@ async fn upsert(
         // The session ID identifies the customer, so `user` is ignored.
         let session = known(session.trim())?;
         values.retain(|(name, _)| name != "user");
-        return change_details(app, caller, session, values.clone()).await.map(|()| (session, values));
+        return change_customer(app, caller, session, &values).await.map(|()| (session, values));
     }
-    if values.iter().any(|(name, _)| name == "user") {
+    let has_user = values.iter().any(|(name, _)| name == "user");
+    if has_user {
         require_supervisor(caller, "user: requires the supervisor role")?;
     }
     let visitor = visitor_of(caller.site, &values)
         .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
     let session = session_of(caller.site, visitor);
+    // A user has a session of their own, which the directory then links to the others.
+    let known = if has_user { None } else { lookup::known(app, caller.site, &values).await? };
+    if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
+        // The address may be that of another member, and must not replace the root's.
+        let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
+        return change_customer(app, caller, root, &others).await.map(|()| (root, values));
+    }
     if caller.role() < AgentRole::Supervisor {
         // This customer may have been merged into a verified one.
         match find(app, caller.site, session).await {
@@ -208,14 +227,16 @@ async fn upsert(
             Err(problem) => return Err(problem),
         }
     }
-    store(app, caller, (session, Some(visitor)), values.clone()).await.map(|()| (session, values))
+    let session = store(app, caller, (session, Some(visitor)), values.clone()).await?;
+    lookup::wait_for_report(app, caller.site, session, &values).await;
+    Ok((session, values))
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let (session, values) = upsert(&app, &caller, &definitions, body.into_inner()).await?;
-    Ok(Json(customer_for(&caller, find(&app, caller.site, session).await?, values)))
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, session).await?, values)))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -280,6 +301,10 @@ pub async fn merge(
     let session = known(&path.session)?;
     let (source, target) = (find(&app, caller.site, session).await?, find(&app, caller.site, body.into).await?);
     let into = target.session;
+    if session != into && of(&app, session).await?.link.is_some() {
+        // A channel's session must stay, because it receives the next messages.
+        return links::join(&app, &caller, session, into).await;
+    }
     let refusal = match () {
         () if session == into => Some("a customer cannot be merged into itself"),
         // This is a retry.
@@ -309,5 +334,5 @@ pub async fn merge(
         }
         tokio::time::sleep(MERGE_CHECKS.1).await;
     }
-    Ok(Json(customer_for(&caller, find(&app, caller.site, into).await?, Vec::new())))
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, into).await?, Vec::new())))
 }

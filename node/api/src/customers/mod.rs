@@ -5,6 +5,7 @@ pub(crate) mod attributes;
 pub(crate) mod blocklist;
 mod changes;
 mod details;
+pub mod directory;
 pub(crate) mod invitations;
 pub mod online;
 pub(crate) mod visitors;
@@ -17,6 +18,7 @@ pub use details::derive_visitor_id;
 use crate::conversations::inbox;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
+use chat::InboxPosition;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -69,21 +71,37 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
+    // The first page has the customers with exactly this address or number. The search for partial matches follows.
+    let exact = directory::lookup::exact(&app, site, query.q.as_deref().unwrap_or_default()).await;
+    let exact = exact.ok().filter(|exact| exact.len() <= request.limit).unwrap_or_default();
+    if request.after.is_none() && !exact.is_empty() {
+        let top = Place(InboxPosition { group: 0, ms: 0, session: SessionId(0) });
+        return Ok(Json(Customers { customers: exact, next: Some(top), partial: false }));
+    }
     let found: Vec<PartialInboxPage<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;
     let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
-    let (customers, next) = inbox::merge(found, request.limit);
+    let (rows, next) = inbox::merge(found, request.limit);
+    // While a shard has no leader, sessions are listed one by one.
+    let linked = directory::view::listed(&app, site, &rows, !request.who.is_empty()).await;
+    let (mut customers, partial) = linked.map_or((rows, true), |customers| (customers, partial));
+    customers.retain(|customer| exact.iter().all(|shown| shown.session != customer.session));
     Ok(Json(Customers { customers, next, partial }))
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Customer> {
-    Ok(Json(find(&app, site, known(&path.session)?).await?))
+    Ok(Json(directory::view::customer(&app, site, known(&path.session)?).await?))
 }
 
-/// The customer of this session, or the one that it was merged into.
+/// The details of one session, and the session that it was merged into.
+async fn read(app: &App, site: SiteId, session: SessionId) -> Result<(Customer, Option<SessionId>), Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Session(session)))?;
+    Box::pin(ask(app, leader, &CustomerRequest { site, session })).await
+}
+
+/// The details of this session, or of the one that it was merged into.
 async fn find(app: &App, site: SiteId, mut session: SessionId) -> Result<Customer, Problem> {
     for _ in 0..MERGES_MAX {
-        let leader = leader_of(app, app.cluster.router.shard_of(Target::Session(session)))?;
-        match ask(app, leader, &CustomerRequest { site, session }).await? {
+        match read(app, site, session).await? {
             (customer, None) => return Ok(customer),
             (_, Some(into)) => session = into,
         }

@@ -1,6 +1,7 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
+use super::directory::person::{erase_visitor, visitor_views};
 use crate::gateway::session_of;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -44,11 +45,25 @@ pub struct BlockBody {
     pub for_s: Option<u64>,
 }
 
+impl BlockBody {
+    /// When the block ends, in milliseconds since 1970.
+    pub(super) fn until_ms(&self) -> Result<u64, Problem> {
+        match self.for_s {
+            None => Ok(u64::MAX >> 1),
+            Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => Ok(now_ms() + seconds * 1_000),
+            Some(_) => Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
+        }
+    }
+}
+
+pub(super) async fn block_session(app: &App, session: SessionId, until_ms: Option<u64>) -> Result<(), Problem> {
+    call_session(app, session, ShardCall::Propose(Command::Block { session, until_ms })).await?;
+    record_for_restore(app, session, Some(until_ms.unwrap_or(0))).await
+}
+
 async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
     let view = own(app, caller.site, session).await?;
-    let command = Command::Block { session: view.session, until_ms };
-    call_session(app, view.session, ShardCall::Propose(command)).await?;
-    record_for_restore(app, view.session, Some(until_ms.unwrap_or(0))).await?;
+    block_session(app, view.session, until_ms).await?;
     Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
 }
 
@@ -59,12 +74,7 @@ pub async fn block(
     path: Path<SessionPath>,
     body: Json<BlockBody>,
 ) -> Answer<Conversation> {
-    let until_ms = match body.for_s {
-        None => u64::MAX >> 1,
-        Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => now_ms() + seconds * 1_000,
-        Some(_) => return Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
-    };
-    set_block(&app, &caller, &path.session, Some(until_ms)).await
+    set_block(&app, &caller, &path.session, Some(body.until_ms()?)).await
 }
 
 /// Succeeds even if the visitor was not blocked.
@@ -94,7 +104,7 @@ async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, 
 
 /// The sessions that were merged into this one, directly or through others. Each comes before the one that it was
 /// merged into.
-async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
+pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
     let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
     while let Some(session) = pending.pop() {
         if seen.insert(session) {
@@ -111,7 +121,7 @@ async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionVi
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Export {
     pub session: Conversation,
-    /// The visitor's sessions from before they were verified, oldest first.
+    /// The other sessions: merged ones, oldest first, and email threads and linked sessions.
     pub earlier: Vec<Conversation>,
     /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
     /// See `event` in docs/PROTOCOL.md.
@@ -142,11 +152,19 @@ pub async fn export(
     query: actix_web::web::Query<ExportQuery>,
 ) -> Answer<Export> {
     let view = view_of(&app, site, &path.visitor).await?;
+    export_sessions(&app, site, visitor_views(&app, view).await?, &query).await
+}
+
+/// Returns a page of the sessions' events. The last session is the main one.
+pub(super) async fn export_sessions(
+    app: &App,
+    site: SiteId,
+    mut views: Vec<SessionView>,
+    query: &ExportQuery,
+) -> Answer<Export> {
     let invalid = || Problem::bad_request("after: must be the `next` value of an export");
     let cursor = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(invalid));
     let (mut number, mut after) = cursor?;
-    let mut views = earlier_sessions(&app, &view).await?;
-    views.push(view);
     let mut events: Vec<client::Event<'static>> = Vec::new();
     while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
         && events.len() < EXPORT_EVENTS_MAX
@@ -154,7 +172,7 @@ pub async fn export(
         let (session, visitor) = (*session, *visitor);
         let call =
             ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
-        let ShardReply::History { events: found, .. } = call_session(&app, session, call).await? else {
+        let ShardReply::History { events: found, .. } = call_session(app, session, call).await? else {
             return Err(node_sockets::calls::meta::unexpected());
         };
         match found.last() {
@@ -202,7 +220,7 @@ pub struct Erased {
 /// Closes any open conversation, then erases the visitor's messages and all other data about them.
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
     let view = view_of(&app, site, &path.visitor).await?;
-    erase_all_sessions(&app, &view).await?;
+    erase_visitor(&app, &view).await?;
     Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))
 }
 
@@ -222,7 +240,7 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
     for visitor in &body.visitors {
         match view_of(&app, caller.site, visitor).await {
             Ok(view) => {
-                erase_all_sessions(&app, &view).await?;
+                erase_visitor(&app, &view).await?;
                 result.erased.push(view.visitor);
             }
             Err(problem) if problem.status == 404 => result.unknown.push(visitor.chars().take(64).collect()),

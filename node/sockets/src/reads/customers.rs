@@ -18,7 +18,7 @@ pub const DETAILS: [&str; 3] = ["name", "email", "phone"];
 
 /// A visitor with their contact details. A detail that agents or the site have set takes precedence over one that the
 /// visitor entered.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Customer {
     #[schema(value_type = String)]
     pub session: SessionId,

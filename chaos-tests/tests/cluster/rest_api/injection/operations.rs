@@ -67,7 +67,7 @@ const QUERIES: [&str; 15] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 50] = [
+const CLOSED: [&str; 52] = [
     "bots_set body texts[].language",
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
@@ -116,6 +116,8 @@ const CLOSED: [&str; 50] = [
     "customers_add body email",
     "customers_add body session",
     "customers_list query after",
+    "customers_link body parent",
+    "customers_timeline query after",
     "customers_merge body into",
     "customers_set body attributes{name}",
     "customers_set body email",
@@ -340,6 +342,7 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "customers_set" => vec![details],
         "customers_add" => new.into(),
         "customers_import" => new.map(|one| json!({ "customers": [one] })).into(),
+        "customers_link" => vec![json!({ "parent": at.session })],
         "customers_merge" => vec![json!({ "into": at.session })],
         _ => Vec::new(),
     }

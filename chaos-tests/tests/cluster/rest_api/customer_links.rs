@@ -1,0 +1,87 @@
+//! Tests that one person's sessions are one customer on real nodes. The rules are tested in `chat`.
+
+use super::inbound_mail::{MAILBOX, add_mailbox};
+use super::*;
+use crate::bots::shop::Shop;
+
+fn text<'a>(value: &'a Value, field: &str) -> anyhow::Result<&'a str> {
+    value[field].as_str().with_context(|| format!("no {field}: {value}"))
+}
+
+fn count(value: &Value, field: &str) -> usize {
+    value[field].as_array().map_or(0, Vec::len)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn imports_recognize_a_customer_by_any_identifier() -> anyhow::Result<()> {
+    let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
+    let import = async |row: Value| shop.put("/v1/customers", json!({ "customers": [row] })).await;
+    import(json!({ "phone": "+12025550147" })).await?;
+    import(json!({ "phone": "+1 202 555 0147", "email": "pat@home.example" })).await?;
+    import(json!({ "email": "eli@home.example" })).await?;
+    import(json!({ "email": "eli@home.example", "user": "eli" })).await?;
+    let uma = shop.post("/v1/customers", json!({ "email": "uma@hmoe.example" })).await?;
+    shop.put(&format!("/v1/customers/{}", text(&uma, "session")?), json!({ "email": "uma@home.example" })).await?;
+    for name in ["pat", "eli", "uma"] {
+        let email = format!("{name}@home.example");
+        import(json!({ "email": email, "name": name })).await?;
+        let found = shop.get(&format!("/v1/customers?q={email}")).await?;
+        ensure!(count(&found, "customers") == 1 && found["customers"][0]["name"] == name, "{found}");
+        let rest = shop.get(&format!("/v1/customers?q={email}&after={}", text(&found, "next")?)).await?;
+        ensure!(count(&rest, "customers") == 0 && rest["next"].is_null(), "{rest}");
+    }
+    let all = shop.get("/v1/customers").await?;
+    ensure!(count(&all, "customers") == 3, "{all}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_person_is_linked_blocked_exported_and_erased_as_one() -> anyhow::Result<()> {
+    let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
+    let dee = shop.post("/v1/customers", json!({ "name": "Dee Park", "email": "dee@home.example" })).await?;
+    let path = format!("/v1/customers/{}", text(&dee, "session")?);
+    let profile = format!("{path}/profile");
+    ensure!(shop.get(&profile).await?["reach"] == json!([]));
+
+    add_mailbox(&shop.cluster, &shop.owner.token, json!({ "address": MAILBOX })).await?;
+    let shown = shop.wait_for(&profile, |shown| count(shown, "reach") == 1).await?;
+    let sessions = format!("/v1/mailboxes/{}/sessions", text(&shown["reach"][0], "mailbox")?);
+    let mut senders = Vec::new();
+    for to in ["dee@home.example", "dee@work.example"] {
+        let opened = shop.post(&sessions, json!({ "to": to, "subject": "Hello" })).await?;
+        senders.push(format!("/v1/customers/{}", text(&opened, "session")?));
+    }
+    shop.wait_for(&senders[0], |customer| customer["name"] == "Dee Park").await?;
+    let merged = shop.post(&format!("{}/merge", senders[1]), json!({ "into": dee["session"] })).await?;
+    ensure!(merged["session"] == dee["session"], "{merged}");
+
+    let visitor = shop.visitor_with(&[("email", "dee@home.example")]).await?;
+    visitor.send("my secret question").await?;
+    let shown = shop.wait_for(&profile, |shown| count(shown, "suggestions") == 1).await?;
+    ensure!(count(&shown, "identities") == 3, "a typed address was linked: {shown}");
+    let parent = format!("/v1/customers/{}/parent", visitor.session);
+    shop.put(&parent, json!({ "parent": dee["session"] })).await?;
+    shop.delete(&parent).await?;
+    ensure!(count(&shop.get(&profile).await?, "identities") == 3);
+    shop.put(&parent, json!({ "parent": dee["session"] })).await?;
+    let all = shop.get("/v1/customers").await?;
+    ensure!(count(&all, "customers") == 1 && all["customers"][0]["name"] == "Dee Park", "{all}");
+    ensure!(shop.get(&format!("{path}/timeline")).await?["sessions"][0]["session"] == json!(visitor.session));
+
+    shop.put(&format!("{path}/block"), json!({})).await?;
+    ensure!(shop.get(&visitor.path("")).await?["blocked_until_ms"].is_u64());
+    let export = shop.get(&format!("{path}/export")).await?;
+    ensure!(count(&export, "earlier") == 3 && export.to_string().contains("secret"), "{export}");
+    let own = shop.get(&format!("/v1/visitors/{}/export", text(&dee, "visitor")?)).await?;
+    ensure!(count(&own, "earlier") == 2, "the visitor route followed a match: {own}");
+    let preview = shop.get(&format!("{path}/erasure")).await?;
+    ensure!(count(&preview, "sessions") == 4 && preview["open"] == 1, "{preview}");
+
+    shop.delete(&senders[0]).await?;
+    ensure!(!shop.get(&visitor.path("/events")).await?.to_string().contains("secret"));
+    for path in senders.iter().chain([&path]) {
+        ensure!(!shop.get(path).await?.to_string().contains("dee@"), "{path}");
+    }
+    ensure!(shop.get("/v1/customers?q=dee@home.example").await?["customers"] == json!([]));
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! Finds customers by an exact email address or phone number.
+//! Invariant: an import never updates a customer because of an address that a visitor typed.
+
+use super::view::{listed, read_all};
+use super::{sessions, tree, trees};
+use crate::customers::details::Detail;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_sockets::reads::customers::Customer;
+use proto::ids::{SessionId, SiteId};
+use proto::model::directory::IdentifierKind::{self, Email, Phone};
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryQuery, Identifier, Source};
+use std::time::Duration;
+
+/// How long a write waits for the directory to receive its identifiers, and how often it checks.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+const REPORT_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
+fn hash_of(site: SiteId, values: &[Detail], kind: IdentifierKind) -> Option<u128> {
+    let name = if kind == Email { "email" } else { "phone" };
+    chat::identifier_hash(site, kind, values.iter().find(|(known, _)| known == name)?.1.as_deref()?)
+}
+
+/// The customers whose address or number is the search text.
+pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>, Problem> {
+    let is_number = text.chars().all(|one| one.is_ascii_digit() || "+-() ".contains(one));
+    let kind = if is_number { Phone } else { Email };
+    let Some(hash) = chat::identifier_hash(site, kind, text) else { return Ok(Vec::new()) };
+    let holders = sessions(app, site, DirectoryQuery::Holders { hashes: vec![hash], is_trusted_only: false }).await?;
+    // The directory learns of corrections and erasures a moment later.
+    let is_current = |one: &Customer| {
+        let value = if is_number { &one.phone } else { &one.email };
+        value.as_deref().and_then(|value| chat::identifier_hash(site, kind, value)) == Some(hash)
+    };
+    let found = read_all(app, site, holders).await?.into_iter().map(|(customer, _)| customer);
+    listed(app, site, &found.filter(is_current).collect::<Vec<_>>(), true).await
+}
+
+/// The one user or added customer who has the address or number among these details, and the name of that detail.
+pub async fn known(app: &App, site: SiteId, values: &[Detail]) -> Result<Option<(SessionId, &'static str)>, Problem> {
+    let email = hash_of(site, values, Email);
+    for (name, hash) in [("email", email), ("phone", hash_of(site, values, Phone))] {
+        let Some(hash) = hash else { continue };
+        let holders =
+            sessions(app, site, DirectoryQuery::Holders { hashes: vec![hash], is_trusted_only: true }).await?;
+        let mut found = trees(app, site, &holders).await?;
+        if found.is_empty() {
+            continue;
+        }
+        if name == "phone" && email.is_some() {
+            // People share phones, so the number alone must not replace an address or give one to a user.
+            found.retain(|tree| {
+                let mut all = tree.members.iter().flat_map(|member| &member.identifiers.list);
+                all.all(|one| one.kind == Phone)
+            });
+        }
+        found.retain(|tree| tree.members[0].identifiers.source <= Source::Added);
+        let root = found.first().map(|tree| tree.root()).filter(|root| found.iter().all(|tree| tree.root() == *root));
+        return Ok(root.map(|root| (root, name)));
+    }
+    Ok(None)
+}
+
+/// Gives the directory time to receive the address and number that the session has just stored, so that the next
+/// request finds them. They arrive in any case.
+pub async fn wait_for_report(app: &App, site: SiteId, session: SessionId, values: &[Detail]) {
+    let hashes: Vec<u128> = [Email, Phone].into_iter().filter_map(|kind| hash_of(site, values, kind)).collect();
+    if hashes.is_empty() || app.cluster.version() < DIRECTORY_SINCE {
+        return;
+    }
+    let is_complete = |list: &[Identifier]| hashes.iter().all(|hash| list.iter().any(|one| one.hash == *hash));
+    let wait = async {
+        while let Ok(tree) = tree(app, site, session).await
+            && tree.members.iter().any(|member| member.session == session && !is_complete(&member.identifiers.list))
+        {
+            tokio::time::sleep(REPORT_CHECK_INTERVAL).await;
+        }
+    };
+    let _ = tokio::time::timeout(REPORT_TIMEOUT, wait).await;
+}

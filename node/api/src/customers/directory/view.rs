@@ -1,0 +1,112 @@
+//! Shows a tree of sessions as one customer.
+//! Invariant: the root's details win. Members only fill its gaps, and nothing is copied between sessions.
+
+use super::{READS_IN_FLIGHT, if_exists, tree, trees};
+use crate::customers::{find, read};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_sockets::reads::customers::Customer;
+use proto::ids::{SessionId, SiteId};
+use proto::model::directory::{Source, Tree};
+use std::collections::BTreeSet;
+
+/// The root of the session's customer with only its own details, and the tree.
+pub async fn root(app: &App, site: SiteId, session: SessionId) -> Result<(Customer, Tree), Problem> {
+    let own = find(app, site, session).await?;
+    let tree = tree(app, site, own.session).await?;
+    let root = match tree.root() == own.session {
+        true => None,
+        false => if_exists(find(app, site, tree.root()).await)?,
+    };
+    Ok((root.unwrap_or(own), tree))
+}
+
+/// The customer that the session belongs to.
+pub async fn customer(app: &App, site: SiteId, session: SessionId) -> Result<Customer, Problem> {
+    let (root, tree) = root(app, site, session).await?;
+    completed(app, site, root, &tree).await
+}
+
+/// Fills the gaps of a root.
+pub(super) async fn completed(app: &App, site: SiteId, root: Customer, tree: &Tree) -> Result<Customer, Problem> {
+    if is_alone(tree) {
+        return Ok(root);
+    }
+    Ok(combine(root, &members(app, site, tree).await?, tree))
+}
+
+fn is_alone(tree: &Tree) -> bool {
+    tree.thread_of.is_none() && matches!(&tree.members[..], [only] if only.threads == 0)
+}
+
+/// Reads the sessions that exist. Each comes with the session that it was merged into.
+pub(super) async fn read_all(
+    app: &App,
+    site: SiteId,
+    sessions: Vec<SessionId>,
+) -> Result<Vec<(Customer, Option<SessionId>)>, Problem> {
+    let reads = stream::iter(sessions).map(|session| async move { if_exists(read(app, site, session).await) });
+    let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
+    Ok(found.into_iter().flatten().collect())
+}
+
+/// The members, then their latest threads. Merged sessions are left out, because they have passed on their details.
+async fn members(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Customer>, Problem> {
+    let threads = tree.members.iter().filter_map(|member| member.last_thread);
+    let found = read_all(app, site, tree.members.iter().map(|member| member.session).chain(threads).collect()).await?;
+    Ok(found.into_iter().filter(|(_, into)| into.is_none()).map(|(customer, _)| customer).collect())
+}
+
+/// The member whose conversation was last active. An erased one has no details, and is in no list.
+fn latest(members: &[Customer]) -> Option<&Customer> {
+    let has_details = |one: &Customer| [&one.name, &one.email, &one.phone, &one.user].iter().any(|one| one.is_some());
+    members.iter().filter(|one| one.conversations > 0 && has_details(one)).max_by_key(|one| (one.at_ms, one.session))
+}
+
+fn combine(mut root: Customer, members: &[Customer], tree: &Tree) -> Customer {
+    root.conversations = tree.members.iter().map(|member| member.threads).sum();
+    for one in members.iter().filter(|one| tree.members.iter().any(|member| member.session == one.session)) {
+        root.conversations += one.conversations;
+        for (own, other) in [(&mut root.name, &one.name), (&mut root.email, &one.email), (&mut root.phone, &one.phone)]
+        {
+            *own = own.take().or_else(|| other.clone());
+        }
+        for (name, value) in &one.attributes {
+            root.attributes.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+    }
+    if let Some(latest) = latest(members) {
+        root.name = root.name.take().or_else(|| latest.name.clone());
+        (root.channel, root.state, root.at_ms) = (latest.channel, latest.state, latest.at_ms);
+    }
+    root
+}
+
+/// Turns the sessions of a list into customers, each once. In a list of all sessions, a customer appears at the member
+/// that was last active, so that no other page has them. A search may find only other members.
+pub async fn listed(app: &App, site: SiteId, rows: &[Customer], is_search: bool) -> Result<Vec<Customer>, Problem> {
+    let sessions: Vec<SessionId> = rows.iter().map(|row| row.session).collect();
+    let trees = trees(app, site, &sessions).await?;
+    let shown = rows.iter().zip(&trees).map(|(row, tree)| shown(app, site, row, tree, is_search));
+    let shown: Vec<_> = stream::iter(shown).buffered(READS_IN_FLIGHT).try_collect().await?;
+    let mut seen = BTreeSet::new();
+    Ok(shown.into_iter().flatten().filter(|customer| seen.insert(customer.session)).collect())
+}
+
+async fn shown(
+    app: &App,
+    site: SiteId,
+    row: &Customer,
+    tree: &Tree,
+    is_search: bool,
+) -> Result<Option<Customer>, Problem> {
+    if is_alone(tree) {
+        return Ok(Some(row.clone()));
+    }
+    let members = members(app, site, tree).await?;
+    let root = members.iter().find(|one| one.session == tree.root());
+    let contact = root.filter(|_| tree.members[0].identifiers.source <= Source::Added);
+    let is_shown = is_search || latest(&members).or(contact).is_none_or(|one| one.session == row.session);
+    Ok(is_shown.then(|| combine(root.unwrap_or(row).clone(), &members, tree)))
+}
