@@ -183,7 +183,10 @@ impl Editor<'_> {
                 let (own, other) = (self.read().subtree(own)?, self.read().subtree(other)?);
                 // A household or an office shares a phone.
                 let is_shared = one.kind == IdentifierKind::Phone && differ_in(&own, &other, IdentifierKind::Email);
-                if !is_shared && !are_apart(&own, &other) {
+                // An anonymous root has trusted members only if they were merged into it.
+                let is_anonymous =
+                    [&own, &other].iter().any(|tree| tree[0].node.identifiers.source == Source::Anonymous);
+                if !is_shared && !is_anonymous && !are_apart(&own, &other) {
                     // A refused match remains a suggestion.
                     self.join(&own, &other, LinkKind::Match)?;
                 }

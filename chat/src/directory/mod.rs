@@ -1,6 +1,6 @@
 //! A site's directory, which joins sessions into customers and remembers the thread of each email. It is in the desk's
 //! shard, so one log orders all links.
-//! Invariant: a session has one root, and a customer at most one user ID. A link changes nothing in a session except
+//! Invariant: a session has one root, and a link never joins two user IDs. A link changes nothing in a session except
 //! its block, so it never widens what a visitor can read.
 
 mod identifiers;

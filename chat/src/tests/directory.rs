@@ -156,7 +156,7 @@ fn opposite_links_make_one_customer_of_limited_depth() {
 fn unlinking_prevents_a_rematch_and_a_correction_removes_matches() {
     let mut world = world(5);
     run(&mut world, [add(1, &[MIA, PHONE]), on_channel(2, "email", MIA), on_channel(3, "whatsapp", PHONE)]);
-    run(&mut world, [unlink(3), add(1, &[PHONE])]);
+    run(&mut world, [unlink(3), Command::ReportIdentifiers { sessions: vec![session(3)], next: None }]);
     assert_eq!(roots(&world, [2, 3]), [1, 3]);
     assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(1))), sessions(&[]));
     run(&mut world, [link(3, 1), add(1, &[("email", "mia@work.example")])]);
@@ -321,7 +321,9 @@ proptest! {
                 assert_eq!(own, tree(&cached, id));
                 assert_eq!(own.members.iter().filter(|member| member.session == session(id)).count(), 1);
                 assert!(own.members.iter().all(|member| tree(&stored, member.session.0).root() == own.root()));
-                assert!(own.members.iter().filter(|member| member.identifiers.source == Source::User).count() <= 1);
+                let users = own.members.iter().filter(|member| member.identifiers.source == Source::User).count();
+                // Only this test gives a user ID to an existing session, which cannot leave a sealed customer.
+                assert!(users <= 1 || own.is_sealed);
             }
         }
     }
