@@ -64,18 +64,8 @@ impl Shard {
             }
             Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
-            Mail::Erased { site, session, is_urgent } => {
-                self.work.erased.add_session(session, is_urgent);
-                if is_urgent {
-                    self.edit_directory(rows, site, |editor| editor.forget(session))?;
-                }
-            }
-            Mail::Identifiers { site, session, identifiers } => {
-                self.edit_directory(rows, site, |editor| match identifiers {
-                    Some(identifiers) => editor.report(session, *identifiers),
-                    None => editor.forget(session),
-                })?;
-            }
+            Mail::Erased { site, session, is_urgent } => self.desk_erased(rows, site, session, is_urgent)?,
+            Mail::Identifiers { site, session, identifiers: new } => self.desk_identifiers(rows, site, session, new)?,
             Mail::Block { session, until_ms } => _ = self.block(rows, session, until_ms)?,
             Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
             Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,

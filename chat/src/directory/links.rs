@@ -115,7 +115,7 @@ impl Editor<'_> {
         self.change_node(tree[0].session, |node| node.blocked_ms = until_ms)
     }
 
-    /// Applies `Mail::Identifiers`.
+    /// Stores a session's identifiers, and adjusts its links.
     pub(crate) fn report(&mut self, session: SessionId, new: Identifiers) -> Result<(), ApplyError> {
         let known = self.read().node(session)?;
         if known.thread_of().is_some() {

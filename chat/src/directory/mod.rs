@@ -16,8 +16,8 @@ use crate::apply::Shard;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
-use proto::ids::SiteId;
-use proto::model::directory::DirectoryChange;
+use proto::ids::{SessionId, SiteId};
+use proto::model::directory::{DirectoryChange, Identifiers};
 use store::Editor;
 
 /// A rule's result: why it changed nothing, or `None` if it succeeded.
@@ -40,6 +40,32 @@ impl Shard {
             DirectoryChange::Erased { root, threads } => editor.erased(root, &threads),
         })?;
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))
+    }
+
+    /// Applies `Mail::Identifiers`.
+    pub(crate) fn desk_identifiers(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        identifiers: Option<Box<Identifiers>>,
+    ) -> Result<(), ApplyError> {
+        self.edit_directory(rows, site, |editor| match identifiers {
+            Some(identifiers) => editor.report(session, *identifiers),
+            None => editor.forget(session),
+        })
+    }
+
+    /// Applies `Mail::Erased`. Expiry, which is not urgent, may have removed only some details.
+    pub(crate) fn desk_erased(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        is_urgent: bool,
+    ) -> Result<(), ApplyError> {
+        self.work.erased.add_session(session, is_urgent);
+        if is_urgent { self.desk_identifiers(rows, site, session, None) } else { Ok(()) }
     }
 
     /// Changes a site's directory, and sends the mails that result.
