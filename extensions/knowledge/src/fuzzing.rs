@@ -1,6 +1,8 @@
 //! The bodies and seeds of the fuzz targets `knowledge_import` and `knowledge_workbook`. The seeded mutation test uses
 //! the same checks.
 
+pub mod documents;
+
 use crate::{check_name, detect, import, markdown};
 use std::collections::HashSet;
 use std::io::Write;

@@ -1,15 +1,19 @@
-//! Imports entries from CSV, xlsx, JSON, Markdown and HTML files. The content decides the format, and the name breaks
-//! ties.
+//! Imports entries from CSV, xlsx, JSON, Markdown, HTML, docx and PDF files. The content decides the format, and the
+//! name breaks ties.
 //! Invariant: every returned entry is valid and has a unique name, and every skipped row or question has a warning.
 
 mod charset;
 
 mod csv;
+mod docx;
 mod html;
 mod json;
 mod markdown;
 mod number_format;
+mod pdf;
+mod sitemap;
 mod xlsx;
+mod xml;
 mod zip;
 
 mod columns;
@@ -17,6 +21,7 @@ mod document;
 mod table;
 
 mod collector;
+mod links;
 mod text;
 
 pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
@@ -48,6 +53,40 @@ pub struct Imported {
     pub warnings: Vec<String>,
 }
 
+/// How to read a file.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ImportOptions {
+    pub file_name: String,
+    /// Whether a heading that is not a question becomes the phrasing of its section.
+    pub headings: bool,
+    /// The address against which relative links are resolved. Can be empty.
+    pub base_url: String,
+    /// Whether the file comes from a website. Then it can be a sitemap, and only a page's `main` element is read.
+    pub is_fetched: bool,
+}
+
+/// What a file turned out to be, and its entries.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Parsed {
+    pub content: Content,
+    pub imported: Imported,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Content {
+    /// A table or JSON, which may lack some fields of an entry.
+    #[default]
+    Records,
+    /// Everdesk's own export, which has all fields.
+    Export,
+    /// Text with headings.
+    Document,
+    /// A fetched page that asks not to be indexed. It has no entries.
+    Unindexed,
+    /// The addresses of pages, or of other sitemaps. It has no entries.
+    Sitemap { addresses: Vec<String>, is_index: bool },
+}
+
 /// The reason why nothing was imported. The text is a message for the user.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
@@ -71,27 +110,39 @@ pub fn decode_text(bytes: &[u8]) -> Result<(String, Vec<String>)> {
     Ok((charset::decode(bytes, &mut out)?, out.warnings))
 }
 
-/// Reads the entries of a file. A crafted file can take gigabytes, so call this in a process with limits.
+/// Like [`parse`], with the default options.
+#[expect(clippy::disallowed_methods, reason = "this function is disallowed too")]
 pub fn import(file_name: &str, bytes: &[u8]) -> Result<Imported> {
+    parse(&ImportOptions { file_name: file_name.into(), ..ImportOptions::default() }, bytes).map(|it| it.imported)
+}
+
+/// Reads the entries of a file. A crafted file can take gigabytes, so call this in a process with limits.
+pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(too_large(FILE_BYTES_MAX >> 20, "MiB"));
     }
-    let file_name = file_name.rsplit(['/', '\\']).next().unwrap_or_default();
+    if options.is_fetched
+        && let Some(content) = sitemap::read(bytes)?
+    {
+        return Ok(Parsed { content, ..Parsed::default() });
+    }
+    let file_name = options.file_name.rsplit(['/', '\\']).next().unwrap_or_default();
     let (stem, extension) = file_name.rsplit_once('.').unwrap_or((file_name, ""));
-    let mut out = Collector::default();
+    let mut out = Collector::new(options.clone());
     match bytes {
-        [b'P', b'K', 3, 4, ..] => xlsx::read(bytes, &mut out)?,
+        [b'P', b'K', 3, 4, ..] => match zip::Archive::open(bytes)? {
+            archive if archive.contains(docx::BODY) => docx::read(archive, stem, &mut out)?,
+            archive => xlsx::read(archive, &mut out)?,
+        },
         [0xd0, 0xcf, 0x11, 0xe0, ..] => {
             return Err(unsupported(
                 "old Office files (.xls, .doc) and password-protected files",
-                "save the file without a password as .xlsx, CSV or a web page (.html)",
+                "save the file without a password as .xlsx or .docx",
             ));
         }
-        [b'%', b'P', b'D', b'F', b'-', ..] => {
-            return Err(unsupported("PDF files", "copy the text into a Markdown or .txt file"));
-        }
+        [b'%', b'P', b'D', b'F', b'-', ..] => pdf::read(bytes, stem, &mut out)?,
         [b'{', b'\\', b'r', b't', b'f', ..] => {
-            return Err(unsupported("RTF files", "save the file as a web page (.html) or as plain text"));
+            return Err(unsupported("RTF files", "save the file as .docx or as plain text"));
         }
         _ => read_text(&charset::decode(bytes, &mut out)?, stem, &extension.to_ascii_lowercase(), &mut out)?,
     }

@@ -7,13 +7,17 @@ mod entry;
 pub mod fuzzing;
 mod import;
 pub mod markdown;
+pub mod merge;
 
 pub use detect::Pattern;
 pub use entry::{
     ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
     QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name,
 };
-pub use import::{CSV_DELIMITERS, CsvField, FILE_BYTES_MAX, ImportError, Imported, csv_fields, decode_text, import};
+pub use import::{
+    CSV_DELIMITERS, Content, CsvField, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, csv_fields,
+    decode_text, import, parse,
+};
 
 /// Returns the entries of the demo shop, in English and Chinese, with their names.
 pub fn demo_entries() -> Vec<(String, Entry)> {

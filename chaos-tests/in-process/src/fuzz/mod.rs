@@ -76,6 +76,10 @@ pub const TARGETS: &[Target] = &[
     },
     Target {
         extra_bytes: 32 << 20,
+        ..target("knowledge_document", knowledge::fuzzing::documents::run, knowledge::fuzzing::documents::seeds)
+    },
+    Target {
+        extra_bytes: 32 << 20,
         ..target("labeled_questions", node::testing::fuzzing::fuzz_questions, node::testing::fuzzing::question_seeds)
     },
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),

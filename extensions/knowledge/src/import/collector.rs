@@ -1,7 +1,10 @@
 //! Collects what the readers find: merges rows into entries, fits them to the limits, names them and keeps warnings.
 
 use super::text::{self, one_line, quote, shorten};
-use super::{CELLS_MAX, EXPANDED_BYTES_MAX, FILE_BYTES_MAX, ImportError, Imported, ROWS_MAX, Result, too_large};
+use super::{
+    CELLS_MAX, Content, EXPANDED_BYTES_MAX, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, ROWS_MAX,
+    Result, too_large,
+};
 use crate::entry::json_bytes;
 use crate::{ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name};
 use std::collections::{HashMap, HashSet};
@@ -26,6 +29,10 @@ pub struct Draft {
 
 #[derive(Default)]
 pub struct Collector {
+    pub options: ImportOptions,
+    pub content: Content,
+    /// What the numbers of a document's parts count, if not lines.
+    pub unit: Option<&'static str>,
     drafts: Vec<Draft>,
     /// Drafts by title, answer and `on`.
     by_content: HashMap<(String, String, bool), usize>,
@@ -33,6 +40,8 @@ pub struct Collector {
     by_name: HashMap<String, usize>,
     /// The keys of a page's questions that its structured data already answered.
     pub structured_questions: HashSet<String>,
+    /// The keys of the same questions, by the start of their answer.
+    pub structured_answers: HashMap<String, String>,
     /// Links and images that were dropped, because they have no usable address.
     pub dropped_links: usize,
     pub warnings: Vec<String>,
@@ -43,6 +52,10 @@ pub struct Collector {
 }
 
 impl Collector {
+    pub fn new(options: ImportOptions) -> Self {
+        Self { options, ..Self::default() }
+    }
+
     pub fn warn(&mut self, place: &str, message: impl Display) {
         match self.warnings.len() {
             WARNINGS_MAX.. => self.omitted_warnings += 1,
@@ -102,7 +115,12 @@ impl Collector {
         Ok(())
     }
 
-    pub fn finish(mut self) -> Result<Imported> {
+    pub fn finish(mut self) -> Result<Parsed> {
+        let content = match std::mem::take(&mut self.content) {
+            Content::Unindexed => return Ok(Parsed { content: Content::Unindexed, ..Parsed::default() }),
+            Content::Records if self.drafts.iter().all(|draft| draft.is_exact) => Content::Export,
+            content => content,
+        };
         let mut names = UsedNames::default();
         let mut entries = Vec::new();
         let mut passages = 0;
@@ -136,7 +154,7 @@ impl Collector {
                  or a heading for each question"
             )));
         }
-        Ok(Imported { entries, warnings: self.into_warnings(passages) })
+        Ok(Parsed { content, imported: Imported { entries, warnings: self.into_warnings(passages) } })
     }
 
     fn into_warnings(mut self, passages: usize) -> Vec<String> {

@@ -1,9 +1,9 @@
-//! Turns the headings, paragraphs and tables of a Markdown or HTML document into entries and passages.
+//! Turns the headings, paragraphs and tables of a document into entries and passages.
 
-use super::Result;
 use super::collector::{Collector, Draft};
 use super::table::Table;
 use super::text::{self, is_question, regex, without_number};
+use super::{Content, Result};
 use crate::Entry;
 use crate::markdown::to_plain;
 use regex::Regex;
@@ -21,6 +21,8 @@ pub enum Part {
     Question(String),
     /// The end of the element that contains the answer to a `Question`.
     End,
+    /// The end of the element that contains a question and its answer.
+    Break,
     Line(String),
     Blank,
     /// A line of a code block, including its fences.
@@ -39,6 +41,8 @@ struct Section {
     level: usize,
     /// Whether an element delimits the answer, so that headings within it belong to the answer.
     is_enclosed: bool,
+    /// The heading that opens a passage.
+    heading: Option<String>,
     body: String,
 }
 
@@ -52,6 +56,9 @@ struct Reader<'a> {
 }
 
 pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
+    if out.content == Content::Records {
+        out.content = Content::Document;
+    }
     let mut reader = Reader { file_stem, headings: Vec::new(), section: Section::default(), out };
     let mut follows_question = false;
     let list_questions = list_questions(&parts);
@@ -65,6 +72,9 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
                 reader.section.is_enclosed = true;
             }
             Part::End if reader.section.is_enclosed => reader.start(Section { line, ..Section::default() })?,
+            Part::Break if !reader.section.questions.is_empty() => {
+                reader.start(Section { line, ..Section::default() })?;
+            }
             Part::Line(text) if reader.section.level == 0 && list_questions.binary_search(&at).is_ok() => {
                 reader.line(line, &text[2..], follows_question)?;
             }
@@ -106,7 +116,7 @@ pub fn append(body: &mut String, part: &Part) {
     match part {
         Part::Line(text) if text.trim().is_empty() => blank(body),
         Part::Line(text) | Part::Code(text) => body.extend([text, "\n"]),
-        Part::Blank | Part::End => blank(body),
+        Part::Blank | Part::End | Part::Break => blank(body),
         Part::Heading(_, text) | Part::Question(text) => {
             blank(body);
             body.extend(["**", &text.replace("**", ""), "**\n"]);
@@ -161,7 +171,7 @@ impl Reader<'_> {
         if reads_as_question {
             self.question(line, level, title, follows_question && level == self.section.level)?;
         } else {
-            self.start(Section { line, ..Section::default() })?;
+            self.start(Section { line, heading: Some(title.into()), ..Section::default() })?;
         }
         self.headings.retain(|(outer, _)| *outer < level);
         self.headings.extend((!reads_as_question).then(|| (level, text::shorten(title, crate::NAME_BYTES_MAX))));
@@ -219,8 +229,17 @@ impl Reader<'_> {
 
     /// Completes the current section and starts the next.
     fn start(&mut self, next: Section) -> Result {
-        let Section { line, questions, body, .. } = std::mem::replace(&mut self.section, next);
-        let is_known = questions.iter().any(|it| self.out.structured_questions.contains(&text::key(it)));
+        let Section { line, mut questions, heading, body, .. } = std::mem::replace(&mut self.section, next);
+        let Collector { structured_questions, structured_answers, .. } = &*self.out;
+        // The visible question can have a badge, such as "New", that the structured one lacks.
+        let is_decorated = |key: &str| {
+            !structured_answers.is_empty()
+                && structured_answers.get(&text::start_key(&body)).is_some_and(|known| key.contains(known.as_str()))
+        };
+        let is_known = questions
+            .iter()
+            .map(|it| text::key(it))
+            .any(|key| structured_questions.contains(&key) || is_decorated(&key));
         if is_known || questions.is_empty() && body.trim().is_empty() {
             return Ok(());
         }
@@ -231,7 +250,10 @@ impl Reader<'_> {
             [(_, only)] => only.clone(),
             [.., (_, outer), (_, inner)] => format!("{}: {inner}", text::shorten(outer, crate::NAME_BYTES_MAX / 2)),
         };
+        let is_phrasing = |heading: &String| self.out.options.headings && heading.len() <= crate::QUESTION_BYTES_MAX;
+        questions.extend(heading.filter(is_phrasing));
+        let place = format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1));
         let entry = Entry { questions, answer: body, ..Entry::default() };
-        self.out.add(Draft { place: format!("line {}", line.max(1)), title, entry, is_exact: false })
+        self.out.add(Draft { place, title, entry, is_exact: false })
     }
 }

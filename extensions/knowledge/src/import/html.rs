@@ -1,25 +1,24 @@
 //! Splits HTML into the parts of a document, without scripts and navigation, and converts its formatting to Markdown.
 //! Invariant: time is linear in the input, because no tree is built.
 
+mod page;
+
 use super::document::{self, Part, Parts};
 use super::table::{Merged, Row, Table};
 use super::text::{self, regex};
-use super::{Collector, PIECE_BYTES_MAX, Result, check_length, json, too_long};
-use crate::markdown::{is_safe_url, to_plain};
+use super::{Collector, Content, PIECE_BYTES_MAX, Result, check_length, json, links, too_long};
+use crate::markdown::to_plain;
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use page::Outline;
 use regex::Regex;
 use std::sync::LazyLock;
 
 const BLOCKS: &str = "address article aside blockquote caption center dd details div dl fieldset figcaption figure footer \
     form header hr label main p section";
-const HIDDEN: &str =
-    "audio canvas dialog iframe nav noscript object script select style svg template textarea title video xml";
 /// Columns of a table in which merged cells are tracked.
 const COLUMNS_MAX: usize = 256;
 /// Maximum nesting depth of lists and tables. Deeper ones are read as plain text.
 const DEPTH_MAX: usize = 64;
-/// Maximum length of a link's URL, in bytes.
-const URL_BYTES_MAX: usize = 2_048;
 
 pub fn has_tags(text: &str) -> bool {
     static TAG: LazyLock<Regex> = LazyLock::new(|| {
@@ -64,6 +63,7 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
     emitter.naively_switch_states(true);
     let mut position = 0;
     writer.number = 1;
+    writer.base.clone_from(&out.options.base_url);
     for Ok(token) in Tokenizer::new_with_emitter(html, emitter) {
         let parts = writer.parts.len();
         match token {
@@ -90,7 +90,7 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
     while !writer.tables.is_empty() {
         writer.end_table();
     }
-    Ok(writer.parts)
+    Ok(if writer.is_page { writer.outline.apply(writer.parts, out.options.is_fetched) } else { writer.parts })
 }
 
 /// Runs before the tokenizer, which keeps an error for each invalid character of a tag until the tag ends.
@@ -131,6 +131,7 @@ struct Writer {
     tables: Vec<OpenTable>,
     /// The address of the page, for relative links.
     base: String,
+    outline: Outline,
 }
 
 #[derive(PartialEq)]
@@ -160,16 +161,15 @@ impl Writer {
             *depth += usize::from(hidden == name);
             return Ok(());
         }
-        let is_container = matches!(name, "div" | "span" | "i" | "ul" | "header" | "footer" | "a");
-        let is_hidden = list_contains(HIDDEN, name)
-            || matches!(name, "header" | "footer" | "aside") && self.articles == 0 && self.is_page
-            || is_container && matches!(&*attribute("role"), "navigation" | "banner" | "contentinfo" | "search")
-            || matches!(name, "span" | "i" | "a") && attribute("aria-hidden") == "true";
-        if is_hidden {
+        if page::is_hidden(name, |key| attribute(key).into_owned(), self.is_page && self.articles == 0) {
             self.hidden = (!tag.self_closing).then(|| (name.to_owned(), 1));
             return Ok(());
         }
         self.articles += usize::from(matches!(name, "main" | "article" | "section" | "details"));
+        if name == "main" {
+            self.end_paragraph();
+        }
+        self.outline.open(name, self.parts.len());
         match name {
             "h1" | "h2" | "h3" | "h4" | "h5" | "h6" | "summary" | "dt" if self.title.is_none() || name == "dt" => {
                 self.end_title();
@@ -181,18 +181,23 @@ impl Writer {
                 return self.open(name, tag, out);
             }
             _ if self.title.is_some() => self.has_space |= name == "br" || list_contains(BLOCKS, name),
-            "base" => self.base = attribute("href").into(),
+            "base" if self.base.is_empty() => self.base = attribute("href").into(),
+            "base" => self.base = links::resolve(&self.base, &attribute("href"), out).unwrap_or(self.base.clone()),
+            "meta" if out.options.is_fetched && page::is_noindex(&attribute("name"), &attribute("content")) => {
+                out.content = Content::Unindexed;
+            }
             "link" if attribute("rel") == "canonical" && self.base.is_empty() => self.base = attribute("href").into(),
             "b" | "strong" => self.start_style(Style::Bold),
             "code" | "kbd" => self.start_style(Style::Code),
             "a" => {
-                if let Some(url) = self.resolve(&attribute("href"), out) {
+                if let Some(url) = links::resolve(&self.base, &attribute("href"), out) {
                     self.start_style(Style::Link(url));
                 }
             }
             "img" if attribute("alt").trim().is_empty() && !attribute("src").is_empty() => out.dropped_links += 1,
             "img" => {
-                if let Some(url) = self.resolve(&attribute("src"), out).filter(|_| self.styles.is_empty()) {
+                if let Some(url) = links::resolve(&self.base, &attribute("src"), out).filter(|_| self.styles.is_empty())
+                {
                     self.start_style(Style::Link(url));
                     self.write(&attribute("alt"));
                     self.end_style(|_| true);
@@ -270,6 +275,11 @@ impl Writer {
             "a" => self.end_style(|style| matches!(style, Style::Link(_))),
             _ if self.title.is_some() => self.has_space |= list_contains(BLOCKS, name),
             // A button is a control, unless it opens the answer to a question.
+            "button" if text::ends_with_question_mark(text::without_icons(&self.line.replace("**", ""))) => {
+                self.close_styles(0);
+                (self.line, self.title) = (self.line.replace("**", ""), Some(6));
+                self.end_title();
+            }
             "button" if !text::is_question(self.line.trim_matches('*')) => {
                 (self.line, self.open_styles) = (String::new(), 0)
             }
@@ -290,6 +300,7 @@ impl Writer {
             _ if list_contains(BLOCKS, name) => self.end_paragraph(),
             _ => {}
         }
+        self.outline.close(name, self.parts.len());
     }
 
     fn write(&mut self, text: &str) {
@@ -344,7 +355,11 @@ impl Writer {
         if self.is_preformatted {
             return self.line.push('\n');
         }
+        if self.is_page && self.tables.is_empty() && self.line.chars().all(text::is_icon) {
+            self.line.clear();
+        }
         if !self.line.is_empty() {
+            self.outline.add_text();
             self.close_styles(0);
             // A link covers one line, so that an unclosed one cannot repeat its address without limit.
             self.styles.retain(|style| !matches!(style, Style::Link(_)));
@@ -365,10 +380,12 @@ impl Writer {
         let Some(level) = self.title.take() else { return };
         // Permalinks and the icons of accordions are often plain characters.
         let line = std::mem::take(&mut self.line);
-        let title = line.trim_matches(['¶', '▼', '▾', '▸', '›', '🔗', ' ']);
-        let title = title.strip_suffix(['#', '+']).filter(|it| text::ends_with_question_mark(it)).unwrap_or(title);
+        let title = text::without_icons(&line);
         self.marker.clear();
         if !title.is_empty() {
+            if level == 0 || text::is_question(title) {
+                self.outline.add_question(level, &self.parts);
+            }
             let part = if level == 0 { Part::Question(title.into()) } else { Part::Heading(level, title.into()) };
             self.parts.push((self.number, part));
         }
@@ -410,26 +427,6 @@ impl Writer {
         table.merged =
             spans.into_iter().map(|(column, from, to)| Merged { column, rows: index(from)..index(to) }).collect();
         self.parts.push((self.number, Part::Table(table.into())));
-    }
-
-    /// Returns the full address of a link, if it has one.
-    fn resolve(&self, href: &str, out: &mut Collector) -> Option<String> {
-        let href = href.trim();
-        if href.is_empty() || href.starts_with('#') || href.starts_with("javascript:") {
-            return None;
-        }
-        let base = Some(&*self.base).filter(|base| base.len() <= URL_BYTES_MAX).unwrap_or_default();
-        let origin = base.match_indices('/').nth(2).map_or(base, |(at, _)| &base[..at]);
-        let url = match href.split_once(':') {
-            Some((scheme, _)) if !scheme.contains(['/', '?']) => href.to_owned(),
-            _ if href.starts_with("//") => format!("https:{href}"),
-            _ if href.starts_with('/') => format!("{origin}{href}"),
-            _ => format!("{}/{href}", &base[..base.rfind('/').unwrap_or(0).max(origin.len())]),
-        };
-        let is_usable = is_safe_url(&url) && url.len() <= URL_BYTES_MAX && out.count(0, 0, url.len()).is_ok();
-        out.dropped_links += usize::from(!is_usable);
-        let escapes = [(" ", "%20"), ("(", "%28"), (")", "%29"), ("[", "%5B"), ("]", "%5D"), ("\n", ""), ("\t", "")];
-        is_usable.then(|| escapes.iter().fold(url, |url, (from, to)| url.replace(from, to)))
     }
 }
 

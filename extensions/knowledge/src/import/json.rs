@@ -61,6 +61,7 @@ pub fn read_structured_data(text: &str, place: &str, out: &mut Collector) -> Res
                 let question = crate::markdown::to_plain(&html::to_markdown(&question, out)?);
                 let answer = html::to_markdown(&strings(&object["acceptedAnswer"]).join("<p>"), out)?;
                 if !answer.is_empty() && out.structured_questions.insert(text::key(&question)) {
+                    out.structured_answers.insert(text::start_key(&answer), text::key(&question));
                     let entry = Entry { questions: vec![question], answer, ..Entry::default() };
                     out.add(Draft { place: place.into(), entry, ..Draft::default() })?;
                 }

@@ -3,13 +3,15 @@
 use super::document::{Part, Parts, marked_question};
 use super::table::{Row, Table};
 use super::text::regex;
-use super::{Collector, Result, check_length, html};
+use super::{Collector, Result, check_length, html, links};
 use crate::markdown::{is_fence, is_safe_url};
 use regex::{Captures, Regex};
 use std::sync::LazyLock;
 
 /// Lines that are searched for the end of the front matter.
 const FRONT_MATTER_LINES_MAX: usize = 100;
+/// Lines that are searched for the end of an HTML heading.
+const HEADING_LINES_MAX: usize = 5;
 /// Minimum length of a line that an editor wrapped, in bytes. A shorter line was ended on purpose.
 const WRAPPED_BYTES_MIN: usize = 60;
 
@@ -67,6 +69,11 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
             push(Part::Line(simplify(&found[2], out)?));
         } else if trimmed == "</details>" || trimmed.starts_with("<details") && trimmed.ends_with('>') {
             push(Part::End);
+        } else if let Some((level, title, used)) = html_heading(trimmed, lines.clone().map(|(_, next)| next)) {
+            lines.by_ref().take(used).for_each(drop);
+            push(Part::Heading(level, simplify(&title, out)?));
+        } else if is_layout(trimmed) {
+            push(Part::Blank);
         } else if matches!(parts.last(), None | Some((_, Part::Blank)))
             && let Some((_, rule)) = lines.next_if(|(_, next)| is_rule(next, '=') || is_rule(next, '-'))
         {
@@ -86,6 +93,31 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         }
     }
     Ok(parts)
+}
+
+/// Reads an HTML heading that can span several lines. Returns its level, its content and the further lines that it has.
+fn html_heading<'a>(first: &str, rest: impl Iterator<Item = &'a str>) -> Option<(usize, String, usize)> {
+    static HEADING: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)^<h([1-6])(?:\s[^>]*)?>(.*)</h[1-6]>$"));
+    if !matches!(first.as_bytes(), [b'<', b'h' | b'H', b'1'..=b'6', ..]) {
+        return None;
+    }
+    let (mut text, mut rest) = (first.to_owned(), rest.take(HEADING_LINES_MAX));
+    for used in 0..=HEADING_LINES_MAX {
+        if let Some(found) = HEADING.captures(&text) {
+            let title = found[2].trim();
+            let title = heading(title).map_or(title, |(_, inner)| inner);
+            return Some((found[1].parse().ok()?, title.to_owned(), used)).filter(|_| !title.is_empty());
+        }
+        text.extend([" ", rest.next()?.trim()]);
+    }
+    None
+}
+
+/// Whether the line has only tags that lay out the page or serve as anchors.
+fn is_layout(line: &str) -> bool {
+    static TAGS: LazyLock<Regex> =
+        LazyLock::new(|| regex(r"(?i)^(?:</?(?:h[1-6]|a|p|div|span|section|center|hr)(?:[\s/][^<>]*)?>\s*)+$"));
+    TAGS.is_match(line)
 }
 
 /// Whether an editor wrapped a sentence here. Answers keep line breaks, so such lines must be joined.
@@ -136,7 +168,7 @@ fn simplify(line: &str, out: &mut Collector) -> Result<String> {
             r"|\*(?<star>[^*\s](?:[^*]*[^*\s])?)\*|_(?<underscore>[^_\s](?:[^_]*[^_\s])?)_)(?<after>$|[ .,:;!?)])",
         ))
     });
-    let mut has_code = false;
+    let (mut has_code, base) = (false, out.options.base_url.clone());
     let simplified = INLINE.replace_all(line, |found: &Captures<'_>| {
         let group = |name| found.name(name).map_or("", |it| it.as_str());
         has_code |= found[0].starts_with('`');
@@ -144,10 +176,11 @@ fn simplify(line: &str, out: &mut Collector) -> Result<String> {
         match () {
             () if is_safe_url(url) && label.is_empty() => url.to_owned(),
             () if is_safe_url(url) => format!("[{label}]({url})"),
-            () if found.name("url").is_some() => {
-                out.dropped_links += usize::from(!url.starts_with('#'));
-                if group("image").is_empty() { label } else { "" }.to_owned()
-            }
+            () if found.name("url").is_some() => match links::resolve(&base, url, out) {
+                Some(url) if label.is_empty() => url,
+                Some(url) => format!("[{label}]({url})"),
+                None => if group("image").is_empty() { label } else { "" }.to_owned(),
+            },
             () if !group("br").is_empty() => "\n".to_owned(),
             () if !group("bare").is_empty() => group("bare").to_owned(),
             () if !group("bold").is_empty() => [group("before"), "**", group("bold"), "**", group("after")].concat(),

@@ -31,6 +31,28 @@ pub fn key(text: &str) -> String {
     text.chars().map(half_width).filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
+/// Returns the first letters and digits of an answer, by which two renderings of it can be compared.
+pub fn start_key(markdown: &str) -> String {
+    key(&crate::markdown::to_plain(&markdown[..markdown.floor_char_boundary(1_000)])).chars().take(24).collect()
+}
+
+/// Whether the character can be the icon of an accordion, or a permalink.
+pub fn is_icon(c: char) -> bool {
+    "+＋−–×¶›»⌃⌄🔗".contains(c)
+        || matches!(c, '\u{2190}'..='\u{21ff}' | '\u{25a0}'..='\u{25ff}' | '\u{2795}'..='\u{27bf}')
+        || matches!(c, '\u{276e}' | '\u{276f}' | '\u{e000}'..='\u{f8ff}' | '\u{fe0f}')
+}
+
+/// Removes the icons around a title. Signs that can be part of a word, as in "C++", are only removed from a question.
+pub fn without_icons(title: &str) -> &str {
+    let question = title.trim_matches(|c| is_icon(c) || " -#>".contains(c));
+    if ends_with_question_mark(question) {
+        question
+    } else {
+        title.trim_matches(|c| c == ' ' || c != '+' && is_icon(c))
+    }
+}
+
 /// Shortens the text to at most this many bytes, including an ellipsis.
 pub fn shorten(text: &str, bytes_max: usize) -> String {
     match text.len() <= bytes_max {

@@ -2,10 +2,10 @@
 
 use super::table::{Merged, Row, Table};
 use super::text::{quote, regex};
+use super::xml::{Node, attribute, check_items, relationships, walk};
 use super::zip::{Archive, damaged};
 use super::{Collector, Result, check_length, number_format, too_large, unsupported};
 use crate::markdown::is_safe_url;
-use quick_xml::events::{BytesStart, Event};
 use regex::{Captures, Regex};
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -13,10 +13,6 @@ use std::sync::LazyLock;
 
 /// Maximum number of sheets in a workbook.
 const SHEETS_MAX: usize = 1_000;
-/// Maximum nesting depth of XML elements.
-const DEPTH_MAX: usize = 64;
-/// Maximum number of shared strings, styles or relationships in a workbook. Shared strings can include unused ones.
-const ITEMS_MAX: usize = 2_000_000;
 /// The size of a sheet in Excel.
 const SHEET_SIZE: (usize, usize) = (1 << 20, 1 << 14);
 
@@ -29,20 +25,7 @@ struct Workbook {
     is_1904: bool,
 }
 
-enum Node<'a> {
-    Open(&'a str, &'a BytesStart<'a>),
-    Text(&'a str),
-    Close(&'a str),
-}
-
-pub fn read(bytes: &[u8], out: &mut Collector) -> Result {
-    let mut archive = Archive::open(bytes)?;
-    if archive.contains("word/document.xml") {
-        return Err(unsupported(
-            "Word documents",
-            "in Word, choose Save As > Web Page, Filtered, and import that file",
-        ));
-    }
+pub fn read(mut archive: Archive<'_>, out: &mut Collector) -> Result {
     if !archive.contains("xl/workbook.xml") {
         return Err(unsupported("archives and files of this type", "unpack the file, or save it as .xlsx or CSV"));
     }
@@ -218,60 +201,9 @@ fn formats(xml: &str) -> Result<Vec<Rc<str>>> {
     Ok(formats)
 }
 
-/// Returns the targets that a part refers to, by ID.
-fn relationships(archive: &mut Archive<'_>, part: &str) -> Result<HashMap<String, Rc<str>>> {
-    let (folder, file) = part.rsplit_once('/').unwrap_or(("", part));
-    let mut targets = HashMap::new();
-    walk(&archive.read(&format!("{folder}/_rels/{file}.rels"))?, |node| {
-        if let Node::Open("Relationship", tag) = node {
-            targets.insert(attribute(tag, "Id"), attribute(tag, "Target").into());
-        }
-        check_items(targets.len())
-    })?;
-    Ok(targets)
-}
-
-fn check_items(count: usize) -> Result {
-    if count > ITEMS_MAX { Err(too_large(ITEMS_MAX, "strings or styles")) } else { Ok(()) }
-}
-
 /// Returns the row number and the column index of a reference such as `B7`.
 fn position(reference: &str) -> Option<(usize, usize)> {
     let (letters, digits) = reference.split_at(reference.find(|c: char| !c.is_ascii_uppercase())?);
     let column = letters.bytes().take(4).fold(0, |column, letter| column * 26 + usize::from(letter - b'A') + 1);
     Some((digits.parse::<u32>().ok()? as usize, column.checked_sub(1)?))
-}
-
-/// Returns the value of an attribute with any namespace prefix. It is empty if the attribute is missing.
-fn attribute(tag: &BytesStart<'_>, name: &str) -> String {
-    let mut attributes = tag.attributes();
-    let found = attributes.with_checks(false).map_while(Result::ok).find(|it| it.key.local_name().as_ref() == name);
-    found.and_then(|it| quick_xml::escape::unescape(&it.value).ok().map(String::from)).unwrap_or_default()
-}
-
-fn walk(xml: &str, mut visit: impl FnMut(Node<'_>) -> Result) -> Result {
-    let mut reader = quick_xml::Reader::from_str(xml);
-    reader.config_mut().expand_empty_elements = true;
-    let mut depth = 0;
-    loop {
-        match reader.read_event().map_err(|_| damaged())? {
-            Event::Start(_) if depth == DEPTH_MAX => return Err(damaged()),
-            Event::Start(tag) => {
-                depth += 1;
-                visit(Node::Open(tag.local_name().as_ref(), &tag))?;
-            }
-            Event::End(tag) => {
-                depth -= 1;
-                visit(Node::Close(tag.local_name().as_ref()))?;
-            }
-            Event::Text(text) => visit(Node::Text(&text))?,
-            Event::CData(text) => visit(Node::Text(&text))?,
-            Event::GeneralRef(name) => {
-                visit(Node::Text(&quick_xml::escape::unescape(&format!("&{};", &*name)).unwrap_or_default()))?;
-            }
-            Event::Eof if depth > 0 => return Err(damaged()),
-            Event::Eof => return Ok(()),
-            _ => {}
-        }
-    }
 }

@@ -58,7 +58,7 @@ impl<'a> Archive<'a> {
 }
 
 pub fn damaged() -> ImportError {
-    ImportError::Invalid("the workbook is damaged or incomplete; open it and save it again as .xlsx or CSV".into())
+    ImportError::Invalid("the file is damaged or incomplete; open it and save it again as .xlsx, .docx or CSV".into())
 }
 
 /// Reads the central directory. The offsets are those of PKWARE's APPNOTE, section 4.3.

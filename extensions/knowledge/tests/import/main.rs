@@ -5,6 +5,8 @@
 mod documents;
 mod json;
 mod mutations;
+mod office;
+mod pages;
 mod tables;
 mod workbooks;
 
@@ -28,6 +30,15 @@ fn check(name: &str, file: impl AsRef<[u8]>, entries: &[&str], warnings: &[&str]
     assert!(matches && imported.warnings.len() == warnings.len(), "{:#?}", imported.warnings);
 }
 
+/// Returns the lines of a file that is read with its headings as phrasings, at the address of a page.
+#[track_caller]
+fn read_fetched(file: impl AsRef<[u8]>) -> (knowledge::Content, Vec<String>) {
+    let (file_name, base_url) = ("faq".into(), "https://a.example/help/faq?a=/b".into());
+    let options = knowledge::ImportOptions { file_name, headings: true, base_url, is_fetched: true };
+    let parsed = knowledge::parse(&options, file.as_ref()).unwrap();
+    (parsed.content, lines(&parsed.imported))
+}
+
 #[track_caller]
 fn check_refused(name: &str, file: impl AsRef<[u8]>, message: &str) {
     let error = import(name, file.as_ref()).unwrap_err().to_string();
@@ -37,8 +48,8 @@ fn check_refused(name: &str, file: impl AsRef<[u8]>, message: &str) {
 #[test]
 fn unsupported_file_errors_suggest_a_fix() {
     check_refused("a.xls", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "as .xlsx");
-    check_refused("a.csv", "%PDF-1.7", "copy the text");
-    check_refused("a.docx", zip(&[("word/document.xml", "<a/>")]), "Save As");
+    check_refused("a.csv", "%PDF-1.7", "PDF file is damaged");
+    check_refused("a.docx", zip(&[("word/document.xml", "<a>")]), "damaged");
     check_refused("a.ods", zip(&[("content.xml", "<a/>")]), "save it as .xlsx");
     check_refused("a.xls", "<?xml version=\"1.0\"?><Workbook/>", "XML files");
     check_refused("a.png", b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01\x08", "files of this type");

@@ -1,0 +1,136 @@
+//! Infers headings, paragraphs and lists from the positions and sizes of a PDF file's lines.
+
+use crate::import::PIECE_BYTES_MAX;
+use crate::import::document::{Part, Parts, marked_question};
+use crate::import::text::{self, without_number};
+use icu_normalizer::ComposingNormalizerBorrowed;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// A heading's font is at least this much larger than that of the body.
+const HEADING_SCALE_MIN: f32 = 1.12;
+/// The longest heading, in bytes.
+const HEADING_BYTES_MAX: usize = 300;
+/// Line distances in font sizes: the largest within a sentence, and the smallest between paragraphs.
+const WRAP_DISTANCE_MAX: f32 = 2.5;
+const PARAGRAPH_DISTANCE_MIN: f32 = 1.7;
+/// A line that wraps is at least this wide, in font sizes.
+const WRAPPED_WIDTH_MIN: f32 = 16.0;
+/// The last two are Word's bullets in the fonts Symbol and Wingdings.
+const BULLETS: [char; 6] = ['•', '●', '▪', '◦', '\u{f0b7}', '\u{f0a7}'];
+
+/// Lengths are in points, and `y` grows upwards.
+pub struct Line {
+    pub page: usize,
+    pub text: String,
+    pub size: f32,
+    pub is_bold: bool,
+    pub y: f32,
+    pub left: f32,
+    pub right: f32,
+}
+
+pub fn parts(mut lines: Vec<Line>) -> Parts {
+    lines.iter_mut().for_each(|line| line.text = normalize(&line.text));
+    let paragraphs = join_wrapped(without_margins(lines));
+    let mut sizes = BTreeMap::<u32, usize>::new();
+    paragraphs.iter().for_each(|(line, _)| *sizes.entry(half_points(line)).or_default() += line.text.len());
+    let body = sizes.iter().max_by_key(|(_, bytes)| **bytes).map_or(0, |(size, _)| *size);
+    let larger: Vec<u32> = sizes.into_keys().rev().filter(|it| *it as f32 >= body as f32 * HEADING_SCALE_MIN).collect();
+    let mut parts = Parts::new();
+    for (line, is_apart) in paragraphs {
+        let mut text = String::new();
+        line.text.chars().for_each(|c| text.extend("\\`*[]".contains(c).then_some('\\').into_iter().chain([c])));
+        let rank = larger.iter().position(|size| *size == half_points(&line));
+        let is_title = text.len() <= HEADING_BYTES_MAX;
+        parts.extend(is_apart.then_some((line.page, Part::Blank)));
+        let part = match (text.strip_prefix(BULLETS), rank) {
+            (Some(item), _) => Part::Line(format!("- {}", item.trim_start())),
+            (_, Some(rank)) if is_title => Part::Heading(rank.min(4) + 1, text),
+            _ if line.is_bold && is_title && !text.ends_with([':', '：', '.', '。']) => Part::Heading(6, text),
+            _ => Part::Line(text),
+        };
+        parts.push((line.page, part));
+    }
+    parts
+}
+
+/// Whether the character belongs to a script without spaces between words.
+pub fn is_unspaced(c: char) -> bool {
+    matches!(c, '\u{2e80}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{ff00}'..='\u{ffef}')
+}
+
+fn half_points(line: &Line) -> u32 {
+    (line.size * 2.0).round() as u32
+}
+
+/// Replaces ligatures, and the radicals that some programs write for the Chinese characters that look the same.
+fn normalize(line: &str) -> String {
+    let mut normal = String::new();
+    for c in text::one_line(&text::clean(line)).chars() {
+        match c {
+            '\u{2e80}'..='\u{2fdf}' | '\u{f900}'..='\u{fb06}' => {
+                normal.extend(ComposingNormalizerBorrowed::new_nfkc().normalize_iter(std::iter::once(c)));
+            }
+            _ => normal.push(c),
+        }
+    }
+    normal
+}
+
+/// Removes page numbers, and headers and footers: top or bottom lines that most pages repeat, apart from digits.
+fn without_margins(lines: Vec<Line>) -> Vec<Line> {
+    let key = |line: &Line| text::key(&line.text).replace(|c: char| c.is_ascii_digit(), "");
+    let (mut edges, mut start, mut pages) = (BTreeSet::new(), 0, 0);
+    for page in lines.chunk_by(|one, next| one.page == next.page) {
+        let heights = || (start..).zip(page).map(|(at, line)| (at, line.y));
+        let (top, bottom) =
+            (heights().max_by(|a, b| a.1.total_cmp(&b.1)), heights().min_by(|a, b| a.1.total_cmp(&b.1)));
+        edges.extend([top, bottom].into_iter().flatten().map(|(at, _): (usize, f32)| at));
+        (start, pages) = (start + page.len(), pages + 1);
+    }
+    let mut counts = HashMap::<String, usize>::new();
+    edges.iter().for_each(|at| *counts.entry(key(&lines[*at])).or_default() += 1);
+    let is_margin = |line: &Line| {
+        let count = counts.get(&key(line)).copied().unwrap_or(0);
+        count >= 2 && 2 * count > pages && !text::ends_with_question_mark(&line.text)
+    };
+    let kept = lines.into_iter().enumerate().filter(|(at, line)| !(edges.contains(at) && is_margin(line)));
+    kept.map(|(_, line)| line).collect()
+}
+
+/// Joins the lines of a sentence. Returns each result with whether a gap precedes it.
+fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
+    let mut widest = HashMap::<usize, f32>::new();
+    for line in &lines {
+        let width = widest.entry(line.page).or_default();
+        *width = width.max(line.right - line.left);
+    }
+    let mut joined: Vec<(Line, bool)> = Vec::new();
+    for line in lines {
+        let Some((last, _)) = joined.last_mut() else {
+            joined.push((line, false));
+            continue;
+        };
+        let distance = if last.page == line.page { (last.y - line.y) / line.size } else { 1.0 };
+        let width = last.right - last.left;
+        let is_full = width >= WRAPPED_WIDTH_MIN * last.size && width >= 0.75 * widest[&last.page];
+        let starts_item = line.text.starts_with(BULLETS)
+            || line.text.starts_with("- ")
+            || without_number(&line.text) != line.text
+            || marked_question(&line.text).is_some();
+        let is_wrapped = (is_full || line.text.starts_with(char::is_lowercase))
+            && distance <= WRAP_DISTANCE_MAX
+            && (half_points(last), last.is_bold) == (half_points(&line), line.is_bold)
+            && !last.text.ends_with(['.', '?', '!', ':', '。', '？', '！', '：'])
+            && !starts_item
+            && last.text.len() < PIECE_BYTES_MAX;
+        if is_wrapped {
+            let is_unbroken = last.text.ends_with(|c| c == '-' || is_unspaced(c)) || line.text.starts_with(is_unspaced);
+            let text = std::mem::take(&mut last.text) + if is_unbroken { "" } else { " " } + &line.text;
+            *last = Line { text, ..line };
+        } else {
+            joined.push((line, distance >= PARAGRAPH_DISTANCE_MIN));
+        }
+    }
+    joined
+}

@@ -1,0 +1,250 @@
+//! Merges imported entries into a knowledge base. An entry's [`Origin`] has hashes of what was last imported, so a
+//! value that matches none of them is an admin's edit.
+//! Invariant: such a value is never replaced, and no entry is deleted.
+
+#[cfg(test)]
+mod tests;
+
+use crate::{Entry, NAME_BYTES_MAX, Origin, PAGE_BYTES_MAX};
+use serde_json::Value;
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+pub type Entries = Vec<(String, Entry)>;
+
+/// The result of a merge.
+#[derive(Debug, Default)]
+pub struct Merged {
+    /// The entries to store, including unchanged ones.
+    pub entries: Entries,
+    pub added: usize,
+    pub changed: usize,
+    pub turned_off: usize,
+    pub warnings: Vec<String>,
+}
+
+/// An uploaded file.
+pub struct File<'a> {
+    pub name: &'a str,
+    /// Whether an entry that another file has under the same name is a different entry.
+    pub is_separate: bool,
+    /// Whether entries get an [`Origin`]. See [`crate::NEW_FIELDS_SINCE`].
+    pub has_origin: bool,
+}
+
+/// A page that a source lists.
+#[derive(Default)]
+pub struct Page {
+    pub address: String,
+    /// `None` if the page is unchanged or could not be read, so that its entries stay as they are.
+    pub entries: Option<Entries>,
+    /// The [`key`]s of the page's last import. An admin has deleted those that have no entry now.
+    pub known: Vec<u32>,
+}
+
+/// What to do with the entries that no page has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Missing {
+    /// The run was incomplete, so they may still exist.
+    Keep,
+    /// Turn them off, unless they are more than half of the source's entries.
+    TurnOffFew,
+    TurnOffAll,
+}
+
+/// More than half of a source's entries are gone, so nothing may change.
+#[derive(Debug, PartialEq, Eq)]
+pub struct MostlyGone {
+    pub gone: usize,
+    pub total: usize,
+}
+
+/// Identifies an imported entry within its page, even after an admin has renamed it.
+pub fn key(name: &str) -> u32 {
+    hash("name", &name.to_lowercase())
+}
+
+/// Gives an entry that replaces `stored` the new fields that it omits.
+pub fn keep_new_fields(stored: &Entry, entry: &mut Entry) {
+    if stored.new_field().is_some() {
+        let mut fields = entry.fields();
+        stored.keep_new_fields(&mut fields);
+        *entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
+    }
+}
+
+pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: Entries) -> Merged {
+    let page = file.name.replace(char::is_control, "");
+    let page = page[..page.floor_char_boundary(PAGE_BYTES_MAX)].trim();
+    let mut merger = Merger::new(stored, "");
+    let known: Vec<_> = entries.iter().map(|(name, _)| merger.claim_imported(page, name)).collect();
+    for ((name, entry), known) in entries.into_iter().zip(known) {
+        let is_other = |name: &str| stored[name].source.as_ref().is_some_and(|origin| origin.page != page);
+        let namesake = || merger.names.get(&name.to_lowercase()).copied().flatten();
+        let found = known
+            .or_else(|| namesake().filter(|it| !(merger.claimed.contains(it) || file.is_separate && is_other(it))));
+        merger.claimed.extend(found);
+        merger.add(found, page, &name, entry, file.has_origin);
+    }
+    merger.merged
+}
+
+pub fn merge_pages(
+    stored: &BTreeMap<String, Entry>,
+    source: &str,
+    pages: &[Page],
+    missing: Missing,
+) -> Result<Merged, MostlyGone> {
+    let mut merger = Merger::new(stored, source);
+    let kept: HashSet<&str> = pages.iter().filter(|it| it.entries.is_none()).map(|it| it.address.as_str()).collect();
+    let mut imported = Vec::new();
+    for page in pages {
+        for (name, entry) in page.entries.iter().flatten() {
+            imported.push((page, name, entry, merger.claim_imported(&page.address, name)));
+        }
+    }
+    let own = || stored.iter().filter_map(|(name, it)| Some((name.as_str(), it, origin_in(it, source)?)));
+    let is_lost = |name: &str, origin: &Origin, claimed: &HashSet<&str>| {
+        missing != Missing::Keep && !claimed.contains(name) && !kept.contains(origin.page.as_str())
+    };
+    // An entry follows its heading to another page.
+    let mut lost: HashMap<u32, &str> = own()
+        .filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed))
+        .filter_map(|(name, _, origin)| Some((*origin.hashes.first()?, name)))
+        .collect();
+    for (page, name, entry, found) in imported {
+        if found.is_some() || !page.known.contains(&key(name)) {
+            let found = found.or_else(|| lost.remove(&key(name)));
+            merger.claimed.extend(found);
+            merger.add(found, &page.address, name, entry.clone(), true);
+        }
+    }
+    let live = || own().filter(|(_, entry, origin)| entry.on && !origin.gone);
+    let gone: Vec<_> = live().filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed)).collect();
+    if missing == Missing::TurnOffFew && 2 * gone.len() > live().count() {
+        return Err(MostlyGone { gone: gone.len(), total: live().count() });
+    }
+    merger.merged.turned_off = gone.len();
+    for (name, entry, origin) in gone {
+        let source = Some(Origin { gone: true, ..origin.clone() });
+        merger.merged.entries.push((name.to_owned(), Entry { on: false, source, ..entry.clone() }));
+    }
+    Ok(merger.merged)
+}
+
+struct Merger<'a> {
+    stored: &'a BTreeMap<String, Entry>,
+    /// The name of the source. Empty for a file.
+    source: &'a str,
+    /// The names in use, in lower case, with their spelling if they are stored.
+    names: HashMap<String, Option<&'a str>>,
+    /// The names of the source's entries, by page and key.
+    imported: HashMap<(String, u32), &'a str>,
+    /// The stored entries that an imported one continues.
+    claimed: HashSet<&'a str>,
+    merged: Merged,
+}
+
+impl<'a> Merger<'a> {
+    fn new(stored: &'a BTreeMap<String, Entry>, source: &'a str) -> Self {
+        let imported = stored.iter().filter_map(|(name, entry)| {
+            let origin = origin_in(entry, source)?;
+            Some(((origin.page.clone(), *origin.hashes.first()?), name.as_str()))
+        });
+        let names = stored.keys().map(|name| (name.to_lowercase(), Some(name.as_str()))).collect();
+        Self { stored, source, names, imported: imported.collect(), claimed: HashSet::new(), merged: Merged::default() }
+    }
+
+    /// Returns the name of the entry that an earlier import of this page created.
+    fn claim_imported(&mut self, page: &str, name: &str) -> Option<&'a str> {
+        let found = self.imported.remove(&(page.to_owned(), key(name)));
+        self.claimed.extend(found);
+        found
+    }
+
+    /// Adds an imported entry, or updates the stored one that was `found` for it.
+    fn add(&mut self, found: Option<&str>, page: &str, name: &str, imported: Entry, has_origin: bool) {
+        let origin =
+            Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), gone: false };
+        let stored = self.stored;
+        let old = found.map(|found| &stored[found]);
+        let name = found.map_or_else(|| self.unused_name(name, page), str::to_owned);
+        let mut entry = match old {
+            Some(old) => self.update(&name, old, imported),
+            None => Entry { source: None, ..imported },
+        };
+        let is_changed = old.is_some_and(|old| *old != entry);
+        // If a file changes an entry of a website, that counts as an edit.
+        if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {
+            entry.source = Some(origin);
+            if self.source.is_empty() && entry.validate().is_err() {
+                entry.source = None;
+            }
+        }
+        if let Err(error) = entry.validate() {
+            return self.merged.warnings.push(format!("\"{name}\" was skipped, because {error}"));
+        }
+        self.merged.added += usize::from(old.is_none());
+        self.merged.changed += usize::from(is_changed);
+        self.merged.entries.push((name, entry));
+    }
+
+    /// Applies what has changed since the last import. Fields that the import does not set stay as they are.
+    fn update(&mut self, name: &str, old: &Entry, imported: Entry) -> Entry {
+        let origin = origin_in(old, self.source);
+        let was_imported = |field: &str, value: &str| origin.is_some_and(|it| it.hashes.contains(&hash(field, value)));
+        let (mut fields, defaults) = (old.fields(), Entry::default().fields());
+        for (field, value) in imported.fields() {
+            let is_set = defaults.get(&field) != Some(&value) || field == "on" && origin.is_some();
+            let is_new = fields.get(&field) != Some(&value) && !was_imported(&field, &value.to_string());
+            if !is_set || !is_new || matches!(field.as_str(), "questions" | "source") {
+                continue;
+            }
+            if origin.is_some() && fields.get(&field).is_some_and(|old| !was_imported(&field, &old.to_string())) {
+                self.merged
+                    .warnings
+                    .push(format!("\"{name}\" keeps your edit of `{field}`, although the import differs"));
+            } else {
+                fields.insert(field, value);
+            }
+        }
+        let mut entry: Entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
+        entry.on |= origin.is_some_and(|origin| origin.gone);
+        entry.questions.retain(|it| !was_imported("question", it) || imported.questions.contains(it));
+        let mut seen: HashSet<String> = entry.questions.iter().map(|it| it.to_lowercase()).collect();
+        let new = imported.questions.into_iter().filter(|it| !was_imported("question", it));
+        entry.questions.extend(new.filter(|it| seen.insert(it.to_lowercase())));
+        entry
+    }
+
+    /// Qualifies a name that is in use by its page, and then by a number.
+    fn unused_name(&mut self, name: &str, page: &str) -> String {
+        let file = page.split(['?', '#']).next().unwrap_or_default().trim_end_matches('/');
+        let file = file.rsplit(['/', '\\']).next().unwrap_or_default();
+        let stem = file.rsplit_once('.').map_or(file, |(stem, _)| stem);
+        let stem = &stem[..stem.floor_char_boundary(NAME_BYTES_MAX / 3)];
+        let (mut candidate, mut number) = (name.to_owned(), 1);
+        while self.names.contains_key(&candidate.to_lowercase()) {
+            let suffix = if number == 1 { stem.to_owned() } else { format!("{stem} {number}") };
+            let suffix = format!(" ({})", suffix.trim());
+            candidate = format!("{}{suffix}", &name[..name.floor_char_boundary(NAME_BYTES_MAX - suffix.len())]);
+            number += 1;
+        }
+        self.names.insert(candidate.to_lowercase(), None);
+        candidate
+    }
+}
+
+fn origin_in<'a>(entry: &'a Entry, source: &str) -> Option<&'a Origin> {
+    entry.source.as_ref().filter(|origin| origin.name == source)
+}
+
+/// The key comes first. The other hashes are those of each field and each phrasing.
+fn hashes(name: &str, entry: &Entry) -> Vec<u32> {
+    let fields = entry.fields().into_iter().filter(|(field, _)| field != "questions");
+    let fields = fields.map(|(field, value)| hash(&field, &value.to_string()));
+    [key(name)].into_iter().chain(fields).chain(entry.questions.iter().map(|it| hash("question", it))).collect()
+}
+
+fn hash(field: &str, value: &str) -> u32 {
+    crc32fast::hash(format!("{field}={value}").as_bytes())
+}

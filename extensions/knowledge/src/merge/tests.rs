@@ -1,0 +1,92 @@
+//! Tests of merging files and pages.
+
+use super::*;
+use crate::Action;
+
+type Base = BTreeMap<String, Entry>;
+
+fn entries(pairs: &[(&str, &str)]) -> Entries {
+    let entry = |question: &str, answer: &str| Entry {
+        questions: vec![question.into()],
+        answer: answer.into(),
+        ..Entry::default()
+    };
+    pairs.iter().map(|(question, answer)| ((*question).to_owned(), entry(question, answer))).collect()
+}
+
+fn page(address: &str, pairs: &[(&str, &str)]) -> Page {
+    Page { address: address.into(), entries: Some(entries(pairs)), known: Vec::new() }
+}
+
+/// Returns the numbers of added, changed and turned off entries, and of warnings.
+fn store(base: &mut Base, merged: Merged) -> [usize; 4] {
+    base.extend(merged.entries);
+    [merged.added, merged.changed, merged.turned_off, merged.warnings.len()]
+}
+
+fn upload(base: &mut Base, name: &str, is_separate: bool, entries: Entries) -> [usize; 4] {
+    let merged = merge_file(base, &File { name, is_separate, has_origin: true }, entries);
+    store(base, merged)
+}
+
+fn refresh(base: &mut Base, pages: &[Page], missing: Missing) -> [usize; 4] {
+    let merged = merge_pages(base, "shop", pages, missing).unwrap();
+    store(base, merged)
+}
+
+#[test]
+fn a_corrected_sheet_keeps_what_it_has_no_column_for() {
+    for has_origin in [false, true] {
+        let (mut base, file) = (Base::new(), File { name: "faq.csv", is_separate: false, has_origin });
+        let merged = merge_file(&base, &file, entries(&[("Open?", "Yse")]));
+        assert_eq!(store(&mut base, merged), [1, 0, 0, 0]);
+        let entry = base.get_mut("Open?").unwrap();
+        entry.questions.push("Hours?".into());
+        (entry.actions, entry.bots, entry.on) = (vec![Action::Label("a".into())], vec!["shop".into()], false);
+        let expected = Entry { answer: "Yes".into(), source: None, ..entry.clone() };
+        let merged = merge_file(&base, &File { name: "faq (1).csv", ..file }, entries(&[("Open?", "Yes")]));
+        assert_eq!(store(&mut base, merged), [0, 1, 0, 0]);
+        assert_eq!(base["Open?"].source.is_some(), has_origin);
+        assert_eq!(Entry { source: None, ..base["Open?"].clone() }, expected);
+    }
+}
+
+#[test]
+fn documents_with_the_same_heading_get_separate_entries() {
+    let mut base = Base::new();
+    assert_eq!(upload(&mut base, "Tents.md", true, entries(&[("Clean it?", "Water")])), [1, 0, 0, 0]);
+    assert_eq!(upload(&mut base, "Stoves.md", true, entries(&[("Clean it?", "Brush")])), [1, 0, 0, 0]);
+    assert_eq!(upload(&mut base, "Stoves.md", true, entries(&[("Clean it?", "Cloth")])), [0, 1, 0, 0]);
+    assert_eq!([&base["Clean it?"].answer, &base["Clean it? (Stoves)"].answer], ["Water", "Cloth"]);
+}
+
+#[test]
+fn a_refresh_keeps_edits_renames_and_deletions() {
+    let mut base: Base = entries(&[("Own?", "Mine")]).into_iter().collect();
+    let read = |answer| page("/faq", &[("A?", answer), ("B?", answer), ("C?", answer), ("Own?", answer)]);
+    assert_eq!(refresh(&mut base, &[read("1")], Missing::TurnOffFew), [4, 0, 0, 0]);
+    base.get_mut("A?").unwrap().answer = "Edited".into();
+    let renamed = Entry { questions: vec!["Other?".into()], ..base.remove("B?").unwrap() };
+    base.insert("Renamed".into(), renamed);
+    base.remove("C?");
+    let known = ["A?", "B?", "C?", "Own?"].map(key).to_vec();
+    assert_eq!(refresh(&mut base, &[Page { known, ..read("2") }], Missing::TurnOffFew), [0, 2, 0, 1]);
+    let answers: Vec<_> = base.iter().map(|(name, entry)| format!("{name} {}", entry.answer)).collect();
+    assert_eq!(answers, ["A? Edited", "Own? Mine", "Own? (faq) 2", "Renamed 2"]);
+    assert_eq!(base["Renamed"].questions, ["Other?"]);
+}
+
+#[test]
+fn only_a_complete_run_turns_entries_off_and_they_return() {
+    let mut base = Base::new();
+    let (first, second) = (|| page("/a", &[("A?", "1")]), || page("/b", &[("B?", "2")]));
+    refresh(&mut base, &[first(), second()], Missing::TurnOffFew);
+    assert_eq!(refresh(&mut base, &[first()], Missing::Keep), [0; 4]);
+    assert_eq!(refresh(&mut base, &[first(), Page { entries: None, ..second() }], Missing::TurnOffFew), [0; 4]);
+    assert_eq!(merge_pages(&base, "shop", &[], Missing::TurnOffFew).unwrap_err(), MostlyGone { gone: 2, total: 2 });
+    assert_eq!(refresh(&mut base, &[first()], Missing::TurnOffFew), [0, 0, 1, 0]);
+    assert!(!base["B?"].on);
+    assert_eq!(refresh(&mut base, &[first(), page("/moved", &[("B?", "2")])], Missing::TurnOffFew), [0, 1, 0, 0]);
+    assert!(base["B?"].on);
+    assert_eq!(refresh(&mut base, &[], Missing::TurnOffAll), [0, 0, 2, 0]);
+}

@@ -1,0 +1,69 @@
+//! Web pages as sites build them, and sitemaps.
+
+use crate::{check, read_fetched};
+use knowledge::Content;
+use knowledge::fuzzing::documents::SITEMAP;
+use std::io::Write;
+
+const ENTRIES: [&str; 2] = ["Open? [Open?] Yes", "Cost? [Cost?] Five"];
+
+#[test]
+fn icons_do_not_hide_the_question_of_an_accordion() {
+    for question in [
+        "<button><span>Q</span> <span>+</span></button>",
+        "<button><div>Q</div><div>▾</div></button>",
+        "<button>− <b>Q</b><i class='material-icons'>expand_more</i></button>",
+        "<div><h3>Q</h3><span>+</span></div>",
+    ] {
+        let item = |text, answer| format!("<div>{}<div>{answer}</div></div>", question.replace('Q', text));
+        check("a.html", format!("<html>{}{}", item("Open?", "Yes"), item("Cost?", "Five")), &ENTRIES, &[]);
+    }
+}
+
+#[test]
+fn the_last_answer_ends_with_its_container() {
+    let page = "<html><div><h2>Open?</h2><p>Yes<h2>Cost?</h2><p>Five</div>";
+    check("a.html", format!("{page}<div class='dark footer'>Home Cart</div>"), &ENTRIES, &[]);
+    check(
+        "a.html",
+        format!("{page}<div>Home Cart</div>"),
+        &[ENTRIES[0], ENTRIES[1], "a [] Home Cart"],
+        &["LLM uses: 1"],
+    );
+    let loose = "<html><div><h2>Open?</h2>Yes</div><p>Daily<div><h2>Cost?</h2>Five</div><p>Net";
+    check("a.html", loose, &["Open? [Open?] Yes\n\nDaily", "Cost? [Cost?] Five\n\nNet"], &[]);
+}
+
+#[test]
+fn html_blocks_in_markdown_are_parsed() {
+    check("a.md", "<h3 name=\"a\">\n\n## Open?\nYes\n\n<h3 name=\"b\">\n\n## Cost?\nFive", &ENTRIES, &[]);
+    check("a.md", "# FAQ\n<h3 name=\"a\">\nOpen?\n</h3>\nYes\n\n<h3>Cost?</h3>\n<div>\nFive\n</div>", &ENTRIES, &[]);
+}
+
+#[test]
+fn a_badge_does_not_duplicate_a_structured_question() {
+    let page = r#"<html><h2><span>New</span> Open?</h2>Yes<h2>Why open?</h2>Because<script type="application/ld+json">
+        {"@type": "FAQPage", "mainEntity": [{"name": "Open?", "acceptedAnswer": {"text": "Yes"}}]}</script>"#;
+    check("", page, &[ENTRIES[0], "Why open? [Why open?] Because"], &[]);
+}
+
+#[test]
+fn headings_can_be_phrasings_and_links_use_the_base_url() {
+    let entry = "Shop: Returns [Returns] See [this](https://a.example/help/form).";
+    assert_eq!(read_fetched("# Shop\n## Returns\nSee [this](form)."), (Content::Document, vec![entry.to_owned()]));
+    let page = "<html><p>Sale!<main><h1>Shop</h1><h2>Returns</h2>See <a href=form>this</a>.</main><p>Subscribe";
+    assert_eq!(read_fetched(page).1, [entry]);
+    assert_eq!(
+        read_fetched("<html><meta name=robots content='NOINDEX'><h2>Open?</h2>Yes"),
+        (Content::Unindexed, vec![])
+    );
+}
+
+#[test]
+fn sitemaps_list_pages_but_not_their_images() {
+    let expected = Content::Sitemap { addresses: vec!["https://a.example/?a=1&b=2".into()], is_index: false };
+    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    packed.write_all(SITEMAP.as_bytes()).unwrap();
+    assert_eq!(read_fetched(packed.finish().unwrap()).0, expected);
+    assert_eq!(read_fetched(SITEMAP).0, expected);
+}
