@@ -83,7 +83,7 @@ impl<'a> Message<'a> {
             Command::PutResources { .. } | Command::CountTokens { .. } | Command::SetSla { .. } => None,
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => None,
-            Command::RecordUse { .. } | Command::Expire { .. } => None,
+            Command::RecordUse { .. } | Command::Expire { .. } | Command::ReplaceResources { .. } => None,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => None,
             #[cfg(feature = "next")]
             Command::Tally { .. } => None,

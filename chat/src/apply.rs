@@ -237,6 +237,7 @@ impl Shard {
             Command::BotTurn { session, bot, answer, dialog } => self.bot_turn(rows, session, bot, *answer, *dialog)?,
             Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
             Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,
+            Command::ReplaceResources { site, kind, items } => self.replace_resources(rows, site, kind, items)?,
             Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens)?,
             Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
             Command::Channel { session, site, account, change } => {

@@ -23,7 +23,7 @@ use proto::model::bot::ResourcePage;
 use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// From this version on, shards enforce the limits of personal resources. Nodes check them in every version.
 const PERSONAL_LIMITS_SINCE: u16 = 4;
@@ -74,7 +74,7 @@ fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
         ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, PICTURES_BYTES_MAX_BEFORE_VERSION_5),
         ItemKind::AgentEmail if is_raised => (RESOURCE_ITEM_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_EMAILS_BYTES_MAX),
         ItemKind::Blocked if is_raised => (RESOURCE_ITEM_BYTES_MAX, BLOCKLIST_MAX.0, BLOCKLIST_MAX.1),
-        ItemKind::Knowledge => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
+        ItemKind::Knowledge | ItemKind::SourcePage => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
         ItemKind::BotModel => (BOT_MODEL_PIECE_BYTES_MAX, RESOURCE_ITEMS_MAX, BOT_MODELS_BYTES_MAX),
         _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_BYTES_MAX),
     }
@@ -193,6 +193,22 @@ impl Shard {
             }
         }
         Ok(Reply::Done)
+    }
+
+    pub(crate) fn replace_resources(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+        items: Vec<(String, Option<u64>, String)>,
+    ) -> Result<Reply, ApplyError> {
+        for (name, expected, text) in &items {
+            let stored = self.item_of(rows, site, kind, name)?.map(|item| item.text);
+            if stored.as_ref() != Some(text) && stored.map(|text| xxh3_64(text.as_bytes())) != *expected {
+                return Ok(Reply::Rejected(Rejection::Changed));
+            }
+        }
+        self.put_resources(rows, site, kind, items.into_iter().map(|(name, _, text)| (name, Some(text))).collect())
     }
 
     /// Increments a trigger's count of prompts or answers. Removed triggers are not counted.

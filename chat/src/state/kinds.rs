@@ -83,6 +83,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::Picture
         | ItemKind::Label
         | ItemKind::Knowledge
+        | ItemKind::SourceRun
         | ItemKind::BotModel
         | ItemKind::AgentEmail
         | ItemKind::Sla => (Erase::Site, Expire::Never),
@@ -90,6 +91,8 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         // The reason for a failed delivery can quote the visitor's address.
         ItemKind::ChannelState => (Erase::Copy, Expire::Automatic),
         ItemKind::Review => (Erase::Never, Expire::Automatic),
+        // It holds only hashes and an ETag.
+        ItemKind::SourcePage => (Erase::Never, Expire::Automatic),
         ItemKind::TriggerCount | ItemKind::Revision | ItemKind::TokenCount => (Erase::Never, Expire::Never),
     };
     // Subscriptions are left out with the site's private key, because a browser accepts no other key.

@@ -303,6 +303,17 @@ fn restored_bot_conversation_is_handed_off_by_the_first_tick() {
 }
 
 #[test]
+fn replacing_entries_is_refused_after_an_edit_and_can_be_retried() {
+    let mut world = with_question();
+    let mut replace = |old: Option<&str>, new: &str| {
+        let items = vec![("Hours".to_owned(), old.map(|old| xxhash_rust::xxh3::xxh3_64(old.as_bytes())), new.into())];
+        world.reply(Command::ReplaceResources { site: SITE, kind: ItemKind::Knowledge, items })
+    };
+    assert_eq!([replace(None, "a"), replace(None, "a"), replace(Some("a"), "b")], [const { Reply::Done }; 3]);
+    assert_eq!([replace(None, "c"), replace(Some("a"), "c")], [const { Reply::Rejected(Rejection::Changed) }; 2]);
+}
+
+#[test]
 fn knowledge_base_is_paged_from_rows_and_memory_up_to_its_limit() {
     let mut world = with_question();
     let put = |world: &mut World, numbers: std::ops::Range<u64>, text: Option<&str>| {

@@ -15,6 +15,7 @@ const PER_SITE_MAX: usize = 50;
 const PLUGINS_MAX: usize = 16;
 /// The variants of all experiments go into the log with each conversation's first message.
 const EXPERIMENTS_MAX: usize = 8;
+const SOURCES_MAX: usize = 20;
 const ALERT_TARGETS_MAX: usize = 8;
 /// Maximum number of connectors per cluster.
 const CONNECTORS_MAX: usize = 5_000;
@@ -52,6 +53,7 @@ impl MetaState {
             ConnectorKind::Plugin => (PLUGINS_MAX, "plug-ins"),
             ConnectorKind::Experiment => (EXPERIMENTS_MAX, "experiments"),
             ConnectorKind::Alert => (ALERT_TARGETS_MAX, "alert targets"),
+            ConnectorKind::Source => (SOURCES_MAX, "knowledge sources"),
         };
         let is_full =
             self.connectors_of(key.site, key.kind).count() >= limit || self.connectors.len() >= CONNECTORS_MAX;

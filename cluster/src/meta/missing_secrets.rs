@@ -72,7 +72,9 @@ impl MetaState {
                 ConnectorKind::Llm => "key of the LLM connector",
                 ConnectorKind::Plugin => "secrets of the plug-in",
                 // Alert targets have a warning of their own.
-                ConnectorKind::Bot | ConnectorKind::Experiment | ConnectorKind::Alert => continue,
+                ConnectorKind::Bot | ConnectorKind::Experiment | ConnectorKind::Alert | ConnectorKind::Source => {
+                    continue;
+                }
             };
             add(key.site, &format!("{what} {}", key.name), self.connector_secrets.contains_key(key), true);
         }

@@ -269,6 +269,9 @@ pub enum Command {
     SetSiteSla { site: SiteId, sla: Box<SiteSla> },
     /// Like `BotAnswer`, with the state of the dialog. Version 5.
     BotTurn { session: SessionId, bot: BotId, answer: Box<BotAnswer>, dialog: Box<DialogRecord> },
+    /// Stores resources, each with the XXH3-64 hash of the text that it replaces, or `None` if it is new. If any has
+    /// changed since, none is stored. Idempotent. Version 5.
+    ReplaceResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<u64>, String)> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -307,6 +310,7 @@ impl Command {
             Command::Archive { change, .. } => change.version(),
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
+            Command::ReplaceResources { .. } => 5,
             Command::PutResources { kind, .. } => kind.version().max(4),
             Command::Act { act: Act::Ask { .. }, .. } => 2,
             _ => VERSION_FIRST,
@@ -365,6 +369,7 @@ impl Command {
             | Command::SetOpenState { site, .. }
             | Command::PutResource { site, .. }
             | Command::PutResources { site, .. }
+            | Command::ReplaceResources { site, .. }
             | Command::CountTokens { site, .. }
             | Command::Audit { site, .. }
             | Command::Directory { site, .. }

@@ -203,7 +203,7 @@ impl MetaCommand {
             MetaCommand::SetOperatorPassword { .. }
             | MetaCommand::SetFounderToken { .. }
             | MetaCommand::RecordErasures { .. } => 2,
-            MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
+            MetaCommand::PutConnector { key, .. } | MetaCommand::RemoveConnector { key } => key.kind.version(),
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
             MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => LARGE_FILES_SINCE,
             MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }

@@ -17,17 +17,25 @@ pub enum ConnectorKind {
     Experiment,
     /// A receiver of the operators' alerts. It belongs to [`OPERATORS`](super::audit::OPERATORS), not to a site.
     Alert,
+    /// A website or document that the knowledge base follows. Version 5.
+    Source,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 6] = [
+    pub const ALL: [ConnectorKind; 7] = [
         ConnectorKind::Bot,
         ConnectorKind::Llm,
         ConnectorKind::Channel,
         ConnectorKind::Plugin,
         ConnectorKind::Experiment,
         ConnectorKind::Alert,
+        ConnectorKind::Source,
     ];
+
+    /// The version that introduced the kind.
+    pub fn version(self) -> u16 {
+        if self > ConnectorKind::Alert { 5 } else { 4 }
+    }
 }
 
 /// Identifies a connector.

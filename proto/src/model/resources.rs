@@ -56,10 +56,14 @@ pub enum ItemKind {
     PersonalView,
     /// The shard stores an agent's `PushSubscription` under this kind. Version 5.
     PersonalPushSubscription,
+    /// The progress or result of the latest run of the knowledge source with that name. Version 5.
+    SourceRun,
+    /// What a knowledge source last read from one page, named `SOURCE/HASH`. Version 5.
+    SourcePage,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 22] = [
+    pub const ALL: [ItemKind; 24] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -82,6 +86,8 @@ impl ItemKind {
         ItemKind::PersonalCanned,
         ItemKind::PersonalView,
         ItemKind::PersonalPushSubscription,
+        ItemKind::SourceRun,
+        ItemKind::SourcePage,
     ];
 
     /// The version that introduced the kind.
@@ -98,6 +104,7 @@ impl ItemKind {
             | ItemKind::TokenCount
             | ItemKind::AgentEmail => 4,
             ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
+            ItemKind::SourceRun | ItemKind::SourcePage => 5,
             _ => VERSION_FIRST,
         }
     }

@@ -58,3 +58,8 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
     vec((word(), text()).prop_map(|(name, text)| Item { name, text }), 0..4).prop_map(ShardReply::Resources)
 }
+
+pub fn replace_sample() -> (&'static str, Command) {
+    let items = vec![("a".into(), Some(7), "{}".into())];
+    ("replace resources", Command::ReplaceResources { site: SITE, kind: ItemKind::SourcePage, items })
+}

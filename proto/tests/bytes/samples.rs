@@ -100,6 +100,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::directory::command_samples());
     commands.extend(super::tickets::command_samples());
     commands.push(bots::turn_samples().0);
+    commands.push(super::resources::replace_sample());
     commands
 }
 

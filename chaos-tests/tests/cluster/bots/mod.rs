@@ -33,6 +33,8 @@ pub mod plugins;
 mod services;
 /// Bots under load shedding.
 mod shedding;
+/// Websites that the knowledge base follows, and merging imports.
+mod sources;
 
 use crate::requests::{call, json_of};
 use anyhow::{Context, ensure};

@@ -117,6 +117,7 @@ impl Resources {
             "conversations invite" => json!({ "text": "by somebody else" }),
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
+            "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
             "knowledge set" => json!({ "answer": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
             "customers import" => json!({ "customers": [{ "session": self.session, "name": "by somebody else" }] }),
@@ -184,6 +185,7 @@ async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow
         "/v1/experiments".to_owned(),
         "/v1/customers".to_owned(),
         "/v1/knowledge?limit=200".to_owned(),
+        "/v1/knowledge-sources".to_owned(),
         "/v1/connectors".to_owned(),
         "/v1/channel-accounts".to_owned(),
         format!("/v1/agents/{}/profile", resources.agent),
@@ -244,6 +246,7 @@ impl Callers {
             ("PUT", "/v1/connectors/crm", json!({ "url": url, "model": "demo-model", "key": "demo-key" })),
             ("PUT", "/v1/channel-accounts/crm", channels::api_account(&url)),
             ("PUT", "/v1/knowledge/crm", json!({ "questions": ["demo-question"], "answer": "demo-answer" })),
+            ("PUT", "/v1/knowledge-sources/crm", json!({ "url": url, "prefixes": ["demo-path"], "on": false })),
             ("PUT", "/v1/experiments/crm", experiment("demo-variant")),
             ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {

@@ -7,14 +7,13 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use bots::KnowledgeBase;
-use chat::limits::KNOWLEDGE_MAX;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use knowledge::Entry;
 use matcher::normalize;
 use node_base::http::problem::Problem;
 use node_base::util::background;
 use node_services::app::App;
 use node_services::bots::Bots;
+use node_services::bots::entry_writes::to_items;
 use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
 use node_services::resources::write_many;
@@ -176,36 +175,6 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Builds the resources for new and changed entries. Fails unless all of them fit in the knowledge base, and every
-/// node of the cluster's format `version` can read them.
-pub(super) fn to_items<'a>(
-    version: u16,
-    base: &KnowledgeBase,
-    entries: impl Iterator<Item = (&'a String, &'a Entry)>,
-) -> Result<Vec<(String, Option<String>)>, Problem> {
-    let json = |entry: &Entry| serde_json::to_string(entry).expect("entries are plain data");
-    let (mut items, mut count, mut bytes) = (Vec::new(), base.entries.len(), base.bytes);
-    for (name, entry) in entries {
-        if version < knowledge::NEW_FIELDS_SINCE
-            && let Some(field) = entry.new_field()
-        {
-            return Err(Problem::refused(format!("{name}: {field}: {UPGRADE_PENDING_TEXT}")));
-        }
-        let (text, old) = (json(entry), base.entries.get(name).map(json));
-        count += usize::from(old.is_none());
-        bytes = (bytes + name.len() + text.len()).saturating_sub(old.as_ref().map_or(0, |old| name.len() + old.len()));
-        if old.as_ref() != Some(&text) {
-            items.push((name.clone(), Some(text)));
-        }
-    }
-    if count as u64 > KNOWLEDGE_MAX.0 || bytes as u64 > KNOWLEDGE_MAX.1 {
-        return Err(Problem::refused(
-            "a knowledge base can have at most 10,000 entries and 16 MiB: delete some entries first",
-        ));
-    }
-    Ok(items)
-}
-
 /// Stores entries, and starts training on this node. Other nodes notice the change within a second.
 pub(super) async fn store(
     app: &App,
@@ -215,17 +184,4 @@ pub(super) async fn store(
 ) -> Result<(), Problem> {
     write_many(app, site, ItemKind::Knowledge, items).await?;
     current_base(app, bots, site).await.map(drop)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn new_fields_are_refused_until_the_upgrade_is_finalized() {
-        let (base, name) = (KnowledgeBase::default(), "Gifts".to_owned());
-        let fits = |version, entry: &Entry| to_items(version, &base, [(&name, entry)].into_iter()).is_ok();
-        let imported = Entry { source: Some(knowledge::Origin::default()), ..Entry::default() };
-        assert_eq!([fits(4, &Entry::default()), fits(4, &imported), fits(5, &imported)], [true, false, true]);
-    }
 }

@@ -9,6 +9,7 @@ pub mod import;
 pub mod reports;
 pub mod reviews;
 pub mod settings;
+pub mod sources;
 
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;

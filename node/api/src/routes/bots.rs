@@ -1,9 +1,10 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
-use crate::bots::{assist, connectors, conversations, entries, import, reports, reviews, settings};
+use crate::bots::{assist, connectors, conversations, entries, import, reports, reviews, settings, sources};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::bots::settings::BotSettings;
+use node_services::bots::sources::SourceSettings;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
@@ -93,6 +94,26 @@ pub(crate) fn knowledge_routes() -> Vec<Route<Access>> {
         })
         .audited()
         .takes::<reviews::DismissReviewsBody>(),
+    ]
+}
+
+pub(crate) fn source_routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Supervisor, Scope::ReadSources), Access::new(Admin, Scope::WriteSources));
+    let one = "/v1/knowledge-sources/{name}";
+    vec![
+        Route::get("/v1/knowledge-sources", read, "sources list", "List knowledge sources", || {
+            web::get().to(sources::list)
+        })
+        .answers::<sources::SourceList>(200),
+        Route::put(one, write, "sources set", "Create, update or refresh a knowledge source", || {
+            web::put().to(sources::set)
+        })
+        .audited()
+        .query::<sources::SourceQuery>()
+        .takes::<SourceSettings>()
+        .answers::<sources::SourceView>(200),
+        Route::delete(one, write, "sources remove", "Delete a knowledge source", || web::delete().to(sources::remove))
+            .audited(),
     ]
 }
 

@@ -55,6 +55,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(appearance::appearance_routes());
     table.extend(bots::bot_routes());
     table.extend(bots::knowledge_routes());
+    table.extend(bots::source_routes());
     table.extend(bots::connector_routes());
     table.extend(bots::assist_routes());
     table.extend(channels::channel_routes());

@@ -40,12 +40,15 @@ pub enum Scope {
     ReadPlugins,
     /// A plug-in can read and change conversations, so this scope implies both.
     WritePlugins,
+    ReadSources,
+    /// A source makes nodes fetch from an address that its creator chooses, and changes the knowledge base.
+    WriteSources,
     /// For routes that no key may use.
     Nothing,
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 23] = [
+pub const SCOPES: [(Scope, &str); 25] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -69,6 +72,8 @@ pub const SCOPES: [(Scope, &str); 23] = [
     (Scope::ReadLlms, "llms:read"),
     (Scope::WriteLlms, "llms:write"),
     (Scope::WriteMessages, "messages:write"),
+    (Scope::ReadSources, "sources:read"),
+    (Scope::WriteSources, "sources:write"),
 ];
 
 impl Scope {

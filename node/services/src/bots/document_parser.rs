@@ -1,7 +1,7 @@
 //! Parses uploaded documents in a child process, so that no file can exhaust the node's memory or CPU.
 //! Invariant: the child gets only the file. It has no environment, and can open neither files nor sockets.
 
-use knowledge::Imported;
+use knowledge::{ImportOptions, Parsed};
 use node_base::http::problem::Problem;
 use rustix::process::{DumpableBehavior, Resource, Rlimit, Signal};
 use std::io::{self, BufRead, Read, Write};
@@ -25,13 +25,13 @@ const OUTPUT_BYTES_MAX: u64 = 2 * knowledge::FILE_BYTES_MAX as u64;
 const EXIT_PANIC: i32 = 101;
 
 /// What the child prints as JSON: the entries, or a message for the user.
-type Output = Result<Imported, String>;
+type Output = Result<Parsed, String>;
 
 /// Reads the entries of a file. Callers limit how many run at once.
 /// # Errors
 /// 422 if the file is invalid or exceeds a limit, and 503 if the node cannot parse it now.
-pub async fn parse(file_name: &str, bytes: &[u8]) -> Result<Imported, Problem> {
-    let finished = tokio::time::timeout(WAIT_MAX, call_child(file_name, bytes)).await;
+pub async fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed, Problem> {
+    let finished = tokio::time::timeout(WAIT_MAX, call_child(options, bytes)).await;
     let finished =
         finished.map_err(|_| Problem::unavailable("this node is too busy to read the file: try again later"))?;
     let (status, printed) = finished.map_err(|error| {
@@ -49,21 +49,21 @@ pub async fn parse(file_name: &str, bytes: &[u8]) -> Result<Imported, Problem> {
     let output = output.flatten().ok_or_else(|| {
         tracing::error!(%status, "the document parser failed");
         match status.code() {
-            Some(EXIT_PANIC) => Problem::refused("the file could not be read"),
+            Some(EXIT_PANIC) => Problem::refused("the file could not be read, and may be damaged; save it again"),
             _ => Problem::unavailable("reading the file was interrupted: try again"),
         }
     });
     output?.map_err(Problem::refused)
 }
 
-async fn call_child(file_name: &str, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {
+async fn call_child(options: &ImportOptions, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {
     // This path names the running binary even after an upgrade has replaced its file.
     let mut command = tokio::process::Command::new("/proc/self/exe");
     command.arg0("everdesk").arg(CHILD_ARGUMENT).env_clear().kill_on_drop(true);
     command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let (mut input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-    input.write_all(format!("{}\n", serde_json::Value::from(file_name)).as_bytes()).await?;
+    input.write_all(format!("{}\n", serde_json::to_string(options)?).as_bytes()).await?;
     input.write_all(bytes).await?;
     drop(input);
     let mut printed = Vec::new();
@@ -71,16 +71,16 @@ async fn call_child(file_name: &str, bytes: &[u8]) -> io::Result<(ExitStatus, Ve
     Ok((child.wait().await?, printed))
 }
 
-/// Reads a line with the file's name in JSON and then the file from standard input, and prints the result.
+/// Reads a line with the options in JSON and then the file from standard input, and prints the result.
 /// # Errors
 /// The limits cannot be set, or the node has closed the pipes.
 pub fn run_child() -> io::Result<()> {
     restrict_this_process()?;
-    let (mut input, mut name, mut bytes) = (io::stdin().lock(), String::new(), Vec::new());
-    input.read_line(&mut name)?;
+    let (mut input, mut options, mut bytes) = (io::stdin().lock(), String::new(), Vec::new());
+    input.read_line(&mut options)?;
     input.read_to_end(&mut bytes)?;
     #[expect(clippy::disallowed_methods, reason = "this is the child process")]
-    let imported = knowledge::import(&serde_json::from_str::<String>(&name)?, &bytes);
+    let imported = knowledge::parse(&serde_json::from_str(&options)?, &bytes);
     let output: Output = imported.map_err(|error| error.to_string());
     let mut stdout = io::stdout().lock();
     stdout.write_all(&serde_json::to_vec(&output)?)?;

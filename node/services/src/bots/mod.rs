@@ -7,6 +7,7 @@ mod conversations;
 mod demo;
 pub mod document_parser;
 pub mod encoder;
+pub mod entry_writes;
 mod held_misses;
 pub mod llm_calls;
 mod models;
@@ -15,6 +16,7 @@ mod plugin_step;
 mod questions;
 pub mod settings;
 mod site;
+pub mod sources;
 mod typing;
 mod webhook;
 
@@ -67,6 +69,8 @@ pub struct Bots {
     /// The node's data directory. `None` in simulations, which keep no files and start no threads.
     data_dir: Option<PathBuf>,
     outbound: Outbound,
+    /// Fetches the pages of knowledge sources. It follows no redirects.
+    source_outbound: Outbound,
     pub plugins: Arc<Plugins>,
     started: OnceLock<(Arc<NodeHandle>, Arc<Subscribers>)>,
     sites: RwLock<BTreeMap<SiteId, Arc<Site>>>,
@@ -91,6 +95,7 @@ impl Bots {
         Arc::new(Bots {
             data_dir,
             plugins: Plugins::new(allowed.clone()),
+            source_outbound: Outbound::for_plugins(allowed.clone()),
             outbound: Outbound::new(allowed),
             started: OnceLock::new(),
             sites: RwLock::default(),
@@ -109,6 +114,7 @@ impl Bots {
     pub fn start(self: &Arc<Self>, handle: Arc<NodeHandle>, subscribers: Arc<Subscribers>) {
         let (handle, _) = self.started.get_or_init(|| (handle, subscribers));
         handle.spawn(watch_sites(Arc::downgrade(self)));
+        handle.spawn(sources::watch(Arc::downgrade(self)));
         handle.spawn(conversations::watch(Arc::downgrade(self)));
     }
 

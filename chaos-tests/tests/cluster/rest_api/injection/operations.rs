@@ -47,12 +47,13 @@ pub const OPEN: [&str; 34] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 15] = [
+const QUERIES: [&str; 16] = [
     "conversations_transcript query language",
     "conversations_transcript query zone",
     "conversations_upload query name",
     "inbox_list query label",
     "inbox_list query who",
+    "knowledge_import query base_url",
     "knowledge_import query bot",
     "knowledge_import query file",
     "knowledge_list query after",
@@ -67,8 +68,9 @@ const QUERIES: [&str; 15] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 52] = [
+const CLOSED: [&str; 53] = [
     "bots_set body texts[].language",
+    "sources_set body url",
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",
@@ -218,7 +220,15 @@ pub fn needs_bots(operation: &str) -> bool {
     let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
     matches!(
         what,
-        "bots" | "channels" | "connectors" | "knowledge" | "mailboxes" | "reviews" | "plugins" | "experiments"
+        "bots"
+            | "channels"
+            | "connectors"
+            | "knowledge"
+            | "mailboxes"
+            | "reviews"
+            | "plugins"
+            | "experiments"
+            | "sources"
     ) || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
 }
 
@@ -388,6 +398,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             { "name": "old", "percent": 100, "bot": "custom", "team": "t9", "greeting": { "en": "Hello" } },
             { "name": "new", "percent": 0 }] })]
         }
+        "sources_set" => vec![json!({ "on": false, "url": at.llm_url, "prefixes": ["/help"] })],
         "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
         _ => Vec::new(),
     }
@@ -464,6 +475,7 @@ pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
         "experiments_set" | "experiments_report" => "/v1/experiments",
         "mail_set" => "/v1/mail",
         "me_set_profile" => "/v1/me/profile",
+        "sources_set" => "/v1/knowledge-sources",
         "triggers_set" => "/v1/triggers",
         "views_set" => "/v1/views",
         "webhooks_set" => "/v1/webhooks",

@@ -112,6 +112,11 @@ impl Filled {
             self.shop.put(path, body).await?;
             self.show(path.to_owned());
         }
+        // The node has no such page, so the stored run names it in an error.
+        let source = json!({ "url": format!("http://{}/v1/zqsourcex", self.address()) });
+        self.shop.put("/v1/knowledge-sources/shop", source).await?;
+        self.shop.wait_for("/v1/knowledge-sources", |list| list["sources"][0]["running"] == false).await?;
+        self.show("/v1/knowledge-sources".to_owned());
         // With a key, the response is stored too.
         let (path, entry) = ("/v1/knowledge/Gifts", json!({ "questions": ["Do you wrap?"], "answer": "zqknowledgex" }));
         let saved =

@@ -37,7 +37,7 @@ enum Column {
 }
 
 /// For each marker and column: `+` it is there, `-` it is not.
-const MATRIX: [(&str, &str); 31] = [
+const MATRIX: [(&str, &str); 32] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
@@ -62,6 +62,7 @@ const MATRIX: [(&str, &str); 31] = [
     ("zqletterx", "+ - + - + - + + +"),
     // Knowledge and the models that are trained on it, plug-ins, and settings.
     ("zqknowledgex", "+ + - + - - + + +"),
+    ("zqsourcex", "+ + - + - - + + +"),
     ("zqpluginx", "- + - + - - + + +"),
     ("zqteamx", "+ + - + - - + + +"),
     ("zqrulex", "+ + - + - - + + +"),
