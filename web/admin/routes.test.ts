@@ -34,6 +34,11 @@ const PAGES: Record<string, readonly string[]> = {
     ...['GET /v1/knowledge', 'PUT /v1/knowledge', 'GET /v1/knowledge/{name}', 'PUT /v1/knowledge/{name}'],
     'DELETE /v1/knowledge/{name}',
   ],
+  'bots/sources': [
+    'GET /v1/knowledge-sources',
+    'PUT /v1/knowledge-sources/{name}',
+    'DELETE /v1/knowledge-sources/{name}',
+  ],
   'bots/review': ['GET /v1/reviews', 'POST /v1/reviews/dismiss'],
   'bots/llms': [
     ...['GET /v1/connectors', 'PUT /v1/connectors/{name}', 'DELETE /v1/connectors/{name}'],

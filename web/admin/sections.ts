@@ -76,6 +76,7 @@ export const pages: readonly [Page, ...Page[]] = [
     sections: [
       section('bots', 'nav.bots', () => import('./bots/bots.tsx').then(file => file.Bots)),
       section('bots/knowledge', 'tab.knowledge', () => import('./bots/knowledge.tsx').then(file => file.Knowledge)),
+      section('bots/sources', 'tab.sources', () => import('./bots/sources.tsx').then(file => file.Sources)),
       section('bots/review', 'tab.review', () => import('./bots/review.tsx').then(file => file.Review)),
       section('bots/llms', 'tab.llms', () => import('./bots/llms.tsx').then(file => file.Llms)),
     ],

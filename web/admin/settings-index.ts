@@ -41,6 +41,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   sla: ['sla_targets.first_response', 'sla_targets.next_response', 'sla_targets.warning', 'sla_targets.business_hours'],
   bots: ['bots.new', 'bot_test.title', 'accuracy.check', ['bots.threshold', 'accuracy.check']],
   'bots/knowledge': ['knowledge.new', ['knowledge.import', 'csv.import']],
+  'bots/sources': ['sources.new'],
   'bots/llms': ['llm.new', ['llm.assist', 'tab.llms'], ['llm.budget', 'tab.llms']],
   canned: [['csv.canned', 'csv.import']],
   plugins: ['plugins.new', ['plugins.filter', 'tab.plugins']],

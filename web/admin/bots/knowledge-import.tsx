@@ -3,19 +3,20 @@ import { Alert } from '../../ui/alert.tsx'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
 import { saveFile } from '../../ui/save-file.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { SelectField } from '../components/form.tsx'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { type Problem, toProblem } from '../site/problem.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { titleOf } from './bot.ts'
-import { plainText } from './entry.ts'
+import { Preview, Warnings } from './import-preview.tsx'
 import type { Bots, ImportResult } from './types.ts'
 
 const FILE_MIB_MAX = 16
-const SHOWN_MAX = 5
-const FILE_TYPES = '.csv,.tsv,.txt,.xlsx,.json,.jsonl,.md,.markdown,.html,.htm'
+const TYPING_PAUSE_MS = 700
+const DOCUMENT_NAME = /\.(md|markdown|txt|html?|pdf|docx)$/i
+const FILE_TYPES = '.csv,.tsv,.txt,.xlsx,.json,.jsonl,.md,.markdown,.html,.htm,.pdf,.docx'
 
 /** Imports a file. The server reads it twice: first as a dry run for the preview, then for real. */
 export function KnowledgeImport({ onClose }: { onClose: () => void }) {
@@ -24,27 +25,42 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const [file, setFile] = useState<File | null>(null)
   const [bot, setBot] = useState('')
+  const [headings, setHeadings] = useState(true)
+  const [address, setAddress] = useState('')
   const [result, setResult] = useState<ImportResult | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
   const [stage, setStage] = useState<'preview' | 'importing' | 'done'>('preview')
   const isTooLarge = file !== null && file.size > FILE_MIB_MAX * 2 ** 20
+  const baseUrl = /^https?:\/\/[\w.-]+(:\d+)?(\/|$)/.test(address) ? address : ''
   const send = (chosen: File, isDryRun: boolean) => {
-    const query = new URLSearchParams({ file: chosen.name, dry_run: String(isDryRun), ...(bot && { bot }) })
+    const query = new URLSearchParams({
+      file: chosen.name,
+      dry_run: String(isDryRun),
+      mode: 'merge',
+      headings: String(headings),
+      ...(bot && { bot }),
+      ...(baseUrl && { base_url: baseUrl }),
+    })
     return slowRequest<ImportResult>(site, 'PUT', `knowledge?${query}`, chosen)
   }
   useEffect(() => {
     let isCurrent = true
     setResult(null)
     setProblem(null)
-    if (file && !isTooLarge)
-      send(file, true).then(
-        preview => isCurrent && setResult(preview),
-        async error => isCurrent && setProblem(await toProblem(error)),
-      )
+    const read = () => {
+      if (file && !isTooLarge)
+        send(file, true).then(
+          preview => isCurrent && setResult(preview),
+          async error => isCurrent && setProblem(await toProblem(error)),
+        )
+    }
+    // Each preview uploads the file, so it waits until the address is typed.
+    const timer = baseUrl ? setTimeout(read, TYPING_PAUSE_MS) : void read()
     return () => {
+      clearTimeout(timer)
       isCurrent = false
     }
-  }, [file, bot])
+  }, [file, bot, headings, baseUrl])
   const run = async (chosen: File) => {
     setStage('importing')
     try {
@@ -88,6 +104,24 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
               {t('knowledge.download_sample')}
             </button>
           )}
+          {file && DOCUMENT_NAME.test(file.name) && (
+            <>
+              <Switch
+                label={t('sources.headings')}
+                hint={t('sources.headings_hint')}
+                isOn={headings}
+                onSwitch={setHeadings}
+              />
+              <TextField
+                label={t('knowledge.base_url')}
+                hint={t('knowledge.base_url_hint')}
+                type="url"
+                maxLength={512}
+                value={address}
+                onText={setAddress}
+              />
+            </>
+          )}
           {bots.length > 1 && (
             <SelectField
               label={t('knowledge.bots')}
@@ -104,56 +138,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       <Alert text={isTooLarge ? t('knowledge.file_too_large', { n: FILE_MIB_MAX }) : null} />
       <ErrorMessage problem={problem} text="knowledge.unreadable" />
       {result && result.warnings.length > 0 && <Warnings warnings={result.warnings} />}
-      {result && stage === 'preview' && <Preview result={result} />}
+      {result && stage === 'preview' && <Preview preview={result.preview} entries={result.entries} />}
     </Sheet>
-  )
-}
-
-function Warnings({ warnings }: { warnings: readonly string[] }) {
-  const t = useWords()
-  const list = (items: readonly string[]) => (
-    <ul class="import-warnings" lang="en">
-      {items.map((warning, index) => (
-        <li key={index}>{warning}</li>
-      ))}
-    </ul>
-  )
-  return (
-    <div class="notice import-warnings">
-      {list(warnings.slice(0, SHOWN_MAX))}
-      {warnings.length > SHOWN_MAX && (
-        <details>
-          <summary>{t('knowledge.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
-          {list(warnings.slice(SHOWN_MAX))}
-        </details>
-      )}
-    </div>
-  )
-}
-
-function Preview({ result: { preview, entries } }: { result: ImportResult }) {
-  const t = useWords()
-  if (preview.length === 0) return null
-  return (
-    <div class="sheet-section">
-      <dl class="preview-rows">
-        {preview.slice(0, SHOWN_MAX).map(({ name, questions, answer }) => (
-          <div key={name}>
-            <dt dir="auto">
-              {name}
-              <small class="hint">
-                {questions.length > 0
-                  ? t('knowledge.phrasings_count', { n: questions.length })
-                  : t('knowledge.llm_only')}
-              </small>
-            </dt>
-            <dd class="truncate" dir="auto">
-              {plainText(answer)}
-            </dd>
-          </div>
-        ))}
-      </dl>
-      {entries > SHOWN_MAX && <p class="hint">{t('knowledge.preview_more', { n: entries - SHOWN_MAX })}</p>}
-    </div>
   )
 }

@@ -97,6 +97,9 @@ export function Knowledge() {
                 <button type="button" class="btn primary" onClick={() => setImporting(true)}>
                   {t('csv.import')}
                 </button>
+                <a class="btn" href="#bots/sources">
+                  {t('sources.new')}
+                </a>
                 <button type="button" class="btn" onClick={() => open(NEW_ENTRY)}>
                   {t('knowledge.new')}
                 </button>
@@ -195,6 +198,14 @@ function EntryRow({
         <span class="tag numeric">
           {questions.length > 0 ? t('knowledge.phrasings_count', { n: questions.length }) : t('knowledge.llm_only')}
         </span>
+        {entry.source?.name && (
+          <>
+            {' '}
+            <span class="tag" title={entry.source.page}>
+              {t(entry.source.gone ? 'sources.gone_from' : 'sources.from', { name: entry.source.name })}
+            </span>
+          </>
+        )}
         <span class="truncate" dir="auto">
           {plainText(answer)}
         </span>

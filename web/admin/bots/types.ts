@@ -1,5 +1,5 @@
 // The API's types for bots, the knowledge base and LLMs.
-import type { Override, SiteResponse } from '../../api/schemas.ts'
+import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { Condition } from '../routing/rules.ts'
 
 /** A condition has only the field of its operator. */
@@ -17,11 +17,22 @@ export type TestResult = SiteResponse<'BotTest'>
 export type Evaluation = SiteResponse<'BotEvaluation'>
 export type BotReport = SiteResponse<'BotReport'>
 
-export type SavedEntry = SiteResponse<'SavedEntry'>
+/** The fields of an entry that a node omits while they have their default values. */
+type OptionalField = 'source'
+type AsSent<Response> = Omit<Response, OptionalField> & Pick<SiteSchema<'KnowledgeEntry'>, OptionalField>
+
+export type SavedEntry = AsSent<SiteResponse<'SavedEntry'>>
 export type Entry = Omit<SavedEntry, 'similar'>
 export type EntryAction = Entry['actions'][number]
-export type EntryPage = SiteResponse<'EntryPage'>
-export type ImportResult = SiteResponse<'ImportResult'>
+export type EntryPage = Override<
+  SiteResponse<'EntryPage'>,
+  { entries: readonly AsSent<SiteResponse<'CountedEntry'>>[] }
+>
+export type ImportResult = Override<SiteResponse<'ImportResult'>, { preview: readonly Entry[] }>
+
+export type SourcePreview = Override<SiteResponse<'SourcePreview'>, { entries: readonly Entry[] }>
+export type Source = Override<SiteResponse<'SourceView'>, { preview: SourcePreview | null }>
+export type Sources = Override<SiteResponse<'SourceList'>, { sources: readonly Source[] }>
 
 export type ReviewGroup = SiteResponse<'ReviewGroup'>
 export type Reviews = SiteResponse<'ReviewQueue'>

@@ -86,6 +86,9 @@ export const botStates: Record<string, State> = {
   'review-empty': { section: 'bots/review', prepare: without(['reviews', 'groups']) },
   'review-create': { section: 'bots/review', act: () => press('review.create') },
   'review-add': { section: 'bots/review', act: () => press('review.add') },
+  sources: { section: 'bots/sources' },
+  'sources-empty': { section: 'bots/sources', prepare: without(['knowledge-sources', 'sources']) },
+  source: { section: 'bots/sources', act: () => press('action.edit_named', { name: 'help' }) },
   llms: { section: 'bots/llms' },
   'llms-empty': { section: 'bots/llms', prepare: without(['connectors', 'connectors']) },
   'llms-tested': {

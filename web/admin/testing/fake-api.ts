@@ -25,6 +25,7 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
   experiments: ['experiments', 'name'],
   keys: ['keys', 'name'],
   connectors: ['connectors', 'name'],
+  'knowledge-sources': ['sources', 'name'],
 }
 
 export class FakeApi {

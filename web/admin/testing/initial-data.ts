@@ -5,6 +5,7 @@ import { channelAccounts } from './fake-channels.ts'
 import { experimentResources } from './fake-experiments.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
 import { pluginResources } from './fake-plugins.ts'
+import { sources } from './fake-sources.ts'
 
 const person = (agent: string, name: string, role: string, more = {}) => ({
   agent,
@@ -315,6 +316,7 @@ export const initialData = () => ({
   },
   bots: { bots },
   connectors: { connectors },
+  'knowledge-sources': { sources },
   'connectors/main/test': { ok: true, ms: 412, error: null },
   'connectors/trial/test': { ok: false, ms: 95, error: 'the endpoint returned 401: check the API key' },
   reviews: { groups: reviewGroups },

@@ -649,6 +649,12 @@ export interface components {
             readonly next?: string | null;
             readonly total: number;
         };
+        readonly EntrySource: {
+            readonly gone?: boolean;
+            readonly hashes?: readonly number[];
+            readonly name?: string;
+            readonly page?: string;
+        };
         readonly EntryView: {
             readonly act: string;
             readonly address: string;
@@ -887,6 +893,7 @@ export interface components {
             readonly bots?: readonly string[];
             readonly on?: boolean;
             readonly questions?: readonly string[];
+            readonly source?: components["schemas"]["EntrySource"] | null;
         };
         readonly LabelBody: {
             readonly label: string;
@@ -1070,6 +1077,7 @@ export interface components {
             readonly bots?: readonly string[];
             readonly on?: boolean;
             readonly questions?: readonly string[];
+            readonly source?: components["schemas"]["EntrySource"] | null;
         } & {
             readonly name: string;
         };
@@ -1095,7 +1103,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;
@@ -1673,6 +1681,46 @@ export interface components {
         readonly SnoozeBody: {
             readonly conversation: number;
             readonly until: number;
+        };
+        readonly SourceList: {
+            readonly sources: readonly components["schemas"]["SourceView"][];
+        };
+        readonly SourcePreview: {
+            readonly entries: readonly components["schemas"]["NamedEntry"][];
+            readonly errors: readonly string[];
+            readonly pages: number;
+            readonly warnings: readonly string[];
+        };
+        readonly SourceRun: {
+            readonly added?: number;
+            readonly changed?: number;
+            readonly errors?: readonly string[];
+            readonly finished_ms?: number | null;
+            readonly pages?: number;
+            readonly pages_read?: number;
+            readonly removals_held?: number;
+            readonly started_ms?: number;
+            readonly turned_off?: number;
+            readonly warnings?: readonly string[];
+        };
+        readonly SourceSettings: {
+            readonly headings?: boolean;
+            readonly on?: boolean;
+            readonly prefixes?: readonly string[];
+            readonly refresh_h?: number;
+            readonly url?: string;
+        };
+        readonly SourceView: {
+            readonly headings?: boolean;
+            readonly on?: boolean;
+            readonly prefixes?: readonly string[];
+            readonly refresh_h?: number;
+            readonly url?: string;
+        } & {
+            readonly name: string;
+            readonly preview?: components["schemas"]["SourcePreview"] | null;
+            readonly run?: components["schemas"]["SourceRun"] | null;
+            readonly running: boolean;
         };
         readonly SsoResult: {
             readonly code: string;

@@ -1,0 +1,116 @@
+import { useState } from 'preact/hooks'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { slowRequest } from '../site/slow-request.ts'
+import { useAction, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { isTaken } from './bot.ts'
+import { Preview, Warnings } from './import-preview.tsx'
+import type { Source, SourcePreview } from './types.ts'
+
+export const SOURCES_PATH = 'knowledge-sources'
+export const sourcePath = (name: string) => `${SOURCES_PATH}/${encodeURIComponent(name)}`
+
+const NEW_SOURCE = { name: '', url: '', prefixes: [], refresh_h: 24, headings: true, on: true }
+
+interface Props {
+  source: Source | null
+  taken: readonly string[]
+  onClose: () => void
+}
+
+/** The form of a knowledge source, with a preview of its first pages. */
+export function SourceSheet({ source, taken, onClose }: Props) {
+  const t = useWords()
+  const site = useSite()
+  const [initial] = useState(() => {
+    const { name, url, prefixes, refresh_h, headings, on } = source ?? NEW_SOURCE
+    return { name, url, prefixes: prefixes.join('\n'), hours: String(refresh_h), headings, on }
+  })
+  const [draft, setDraft] = useState(initial)
+  const [read, setRead] = useState<{ key: string; preview: SourcePreview | null } | null>(null)
+  const { act, problem, state } = useAction()
+  const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
+  const { url, headings, on } = draft
+  const prefixes = draft.prefixes.split(/\s+/).filter(Boolean)
+  // A preview applies only to the settings with which it was read.
+  const key = JSON.stringify([url, prefixes, headings])
+  const preview = read?.key === key ? read.preview : null
+  const loadPreview = async () => {
+    const path = `${sourcePath('preview')}?dry_run=true`
+    setRead({ key, preview: (await slowRequest<Source>(site, 'PUT', path, { url, prefixes, headings })).preview })
+  }
+  const messages = preview ? [...preview.errors, ...preview.warnings] : []
+  return (
+    <Sheet
+      title={source?.name ?? t('sources.new')}
+      isWide
+      onClose={onClose}
+      isChanged={draft !== initial}
+      save={() =>
+        site.write('PUT', sourcePath(draft.name), { url, prefixes, refresh_h: Number(draft.hours), headings, on })
+      }
+    >
+      <TextField
+        label={t('sources.url')}
+        hint={t('sources.url_hint')}
+        type="url"
+        required
+        maxLength={512}
+        placeholder="https://shop.example/sitemap.xml"
+        value={url}
+        onText={url => change({ url })}
+      />
+      <TextField
+        label={t('sources.prefixes')}
+        hint={t('sources.prefixes_hint')}
+        isMultiline
+        rows={2}
+        placeholder="/help/"
+        value={draft.prefixes}
+        onText={prefixes => change({ prefixes })}
+      />
+      <div class="two-columns">
+        <TextField
+          label={t('common.name')}
+          hint={t('common.invalid_name')}
+          error={!source && isTaken(draft.name, taken) ? t('common.name_taken') : undefined}
+          required
+          maxLength={64}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={source !== null}
+          value={draft.name}
+          onText={name => change({ name })}
+        />
+        <TextField
+          label={t('sources.hours')}
+          type="number"
+          required
+          min={1}
+          max={720}
+          value={draft.hours}
+          onText={hours => change({ hours })}
+        />
+      </div>
+      <Switch
+        label={t('sources.headings')}
+        hint={t('sources.headings_hint')}
+        isOn={headings}
+        onSwitch={headings => change({ headings })}
+      />
+      <Switch label={t('bots.enabled')} isOn={on} onSwitch={on => change({ on })} />
+      <p class="button-row">
+        <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(loadPreview)}>
+          {t('sources.preview')}
+        </button>
+        <span role="status">
+          {state === 'busy' ? t('sources.starting') : preview && t('sources.found', { n: preview.pages })}
+        </span>
+      </p>
+      <ErrorMessage problem={problem} />
+      {messages.length > 0 && <Warnings warnings={messages} />}
+      {preview && <Preview preview={preview.entries} entries={preview.entries.length} />}
+    </Sheet>
+  )
+}
