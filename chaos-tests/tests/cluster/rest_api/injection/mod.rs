@@ -11,6 +11,7 @@ mod client;
 mod fields;
 mod frames;
 mod operations;
+mod read_back;
 mod yaml;
 
 /// Tests of the fields, with one file for each way to send them.
