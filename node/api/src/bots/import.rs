@@ -41,7 +41,8 @@ pub struct ImportQuery {
     /// Restricts the imported entries to this bot.
     #[param(max_length = 64, nullable = false)]
     bot: Option<String>,
-    /// `replace` (default) overwrites entries with the same name. `merge` keeps edits, and what the file has no column for.
+    /// `replace` (default) overwrites entries with the same name. `merge` keeps edits, and what the file has no
+    /// column for.
     #[param(inline, nullable = false)]
     mode: Option<ImportMode>,
     /// Set to true to make a heading that is not a question the phrasing of its section.
