@@ -32,7 +32,7 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   'bots/knowledge': [
     ...['GET /v1/knowledge', 'PUT /v1/knowledge', 'GET /v1/knowledge/{name}', 'PUT /v1/knowledge/{name}'],
-    'DELETE /v1/knowledge/{name}',
+    ...['DELETE /v1/knowledge/{name}', 'POST /v1/knowledge'],
   ],
   'bots/sources': [
     'GET /v1/knowledge-sources',
@@ -117,7 +117,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
       'POST /v1/attachments',
     ],
     ...['GET /v1/pictures/*', 'GET /v1/images/*', 'GET /v1/files/*', '* /v1/visitors/transcript*'],
-    ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}'],
+    ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}', 'GET /v1/sites/{site}/articles'],
     ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
   'teammates choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],

@@ -15,6 +15,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
     'appearance.ask_name',
     'appearance.ask_email',
     'appearance.suggestions',
+    'help_center.title',
     'appearance.show_teammates',
     'appearance.branding',
     'field.add',

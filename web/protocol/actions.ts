@@ -1,5 +1,5 @@
 // The actions that views can perform on a chat, and their limits.
-import type { ChatState, Facts, SuggestionEntry } from './state.ts'
+import type { Article, ChatState, Facts, SuggestionEntry } from './state.ts'
 
 /** The size limit of a message, in UTF-8 bytes. Views should show a counter from 15,000 bytes. */
 export const TEXT_BYTES_MAX = 16_384
@@ -47,6 +47,8 @@ export interface ChatActions {
 
   /** The questions that may be suggested while the visitor types. Rejects when there is no connection. */
   suggestionEntries(): Promise<SuggestionEntry[]>
+  /** Searches the help center. An empty query lists its first articles. Rejects when there is no connection. */
+  articles(query: string): Promise<Article[]>
 
   /** Loads the page of `items` before the first one. */
   loadEarlier(): Promise<void>

@@ -8,7 +8,7 @@ import { Observable } from './observable.ts'
 import type { Online } from './online.ts'
 import { Outbox, randomId } from './outbox.ts'
 import { reuseUnchanged } from './reuse.ts'
-import type { Agent, ChatState, Facts, Identity, SuggestionEntry, Translations } from './state.ts'
+import type { Agent, Article, ChatState, Facts, Identity, SuggestionEntry, Translations } from './state.ts'
 import { deferredStore, memoryStore, openStore, type Store } from './store.ts'
 import type { Connect } from './transport.ts'
 import type { Page } from './visit.ts'
@@ -404,6 +404,10 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   async suggestionEntries(): Promise<SuggestionEntry[]> {
     return (await this.#whenOnline).api.suggestionEntries()
+  }
+
+  async articles(query: string): Promise<Article[]> {
+    return (await this.#whenOnline).api.articles(query)
   }
 
   /** Reloads the site's status, bypassing the browser's cache, because agents go online and offline. */

@@ -99,6 +99,7 @@ export interface Appearance {
   hide_agents?: boolean
   /** The widget suggests questions while the visitor types. */
   suggestions?: boolean
+  help_center?: boolean
   greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>
   /** The fields of the pre-chat form. A field's `name` is `name`, `email` or a custom name. */
@@ -282,3 +283,10 @@ export type Identity = { token: string } | { hmac: { user: string; hash: string 
 
 /** Up to 32 facts that the host page provides about the visitor. */
 export type Facts = Readonly<Record<string, string>>
+
+/** An article of the help center. */
+export interface Article {
+  title: string
+  /** In Markdown. */
+  answer: string
+}

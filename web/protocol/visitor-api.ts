@@ -1,7 +1,7 @@
-// The visitor's HTTP requests: identity, experiments, suggestions and transcripts.
+// The visitor's HTTP requests: identity, experiments, suggestions, articles and transcripts.
 import { ApiError, requestAnyNode } from './api.ts'
 import type { Account } from './outbox.ts'
-import type { Identity, SuggestionEntry, Translations } from './state.ts'
+import type { Article, Identity, SuggestionEntry, Translations } from './state.ts'
 
 const post = (body: unknown, token?: string): RequestInit => ({
   method: 'POST',
@@ -44,6 +44,11 @@ export class VisitorApi {
   async suggestionEntries(): Promise<SuggestionEntry[]> {
     const response = await requestAnyNode(this.#nodes, `sites/${encodeURIComponent(this.#site)}/suggestions`)
     return (await response.json()).entries
+  }
+
+  async articles(query: string): Promise<Article[]> {
+    const path = `sites/${encodeURIComponent(this.#site)}/articles?${new URLSearchParams({ q: query })}`
+    return (await (await requestAnyNode(this.#nodes, path)).json()).articles
   }
 
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {

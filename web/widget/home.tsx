@@ -26,6 +26,7 @@ interface HomeProps {
   onStart: (topic?: string) => void
   onContinue: () => void
   onEarlier: () => void
+  onArticles: () => void
 }
 
 export function Home(props: HomeProps) {
@@ -58,6 +59,12 @@ export function Home(props: HomeProps) {
       <div class="home-cards">
         {(site.isLoaded || props.state.refused) && <Start {...props} />}
         {conversation && <LastConversation {...props} />}
+        {appearance.help_center && !props.state.refused && (
+          <button type="button" class="card home-history" onClick={props.onArticles}>
+            {t('articles.search')}
+            <Icon path={next} size={16} flips />
+          </button>
+        )}
         {(conversations.length > 1 || (conversation && hasEarlier)) && (
           <button type="button" class="card home-history" onClick={props.onEarlier}>
             {t('home.history')}

@@ -14,6 +14,7 @@ import { Home } from './home.tsx'
 const ConversationScreen = lazy(() => import('./conversation/conversation.tsx').then(file => file.ConversationScreen))
 const PreChatForm = lazy(() => import('./pre-chat/pre-chat-form.tsx').then(file => file.PreChatForm))
 const EarlierConversations = lazy(() => import('./earlier.tsx').then(file => file.EarlierConversations))
+const Articles = lazy(() => import('./articles.tsx').then(file => file.Articles))
 
 export type Screen =
   | { name: 'home' }
@@ -21,6 +22,7 @@ export type Screen =
   /** The pre-chat form, which is also used to leave a message while the site is closed. */
   | { name: 'write' }
   | { name: 'earlier' }
+  | { name: 'articles' }
 
 export interface PanelProps {
   state: ChatState
@@ -108,7 +110,11 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           onStart={start}
           onContinue={() => navigate({ name: 'talk', shown: 'unread' })}
           onEarlier={() => navigate({ name: 'earlier' })}
+          onArticles={() => navigate({ name: 'articles' })}
         />
+      )}
+      {screen.name === 'articles' && (
+        <Articles until={loading} chat={chat} onBack={onBack} onClose={onClose} onStart={() => start()} />
       )}
       {screen.name === 'talk' && (
         <ConversationScreen

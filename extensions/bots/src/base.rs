@@ -1,6 +1,7 @@
 //! A site's knowledge base in memory, at one revision.
 
 use crate::TextIndex;
+use crate::help_center::HelpCenter;
 use knowledge::Entry;
 use matcher::{Class, EntryIndex, Ranking};
 use proto::model::resources::Item;
@@ -22,6 +23,8 @@ pub struct KnowledgeBase {
     pub bytes: usize,
     /// The words of the entries and passages that are on.
     pub index: EntryIndex,
+    /// The public entries. Public routes read nothing else.
+    pub help_center: HelpCenter,
 }
 
 /// What a follow-up question such as "how many days?" refers to.
@@ -54,7 +57,8 @@ impl KnowledgeBase {
         let entries: BTreeMap<String, Entry> = items.into_iter().filter_map(read).collect();
         let on = entries.iter().filter(|(_, entry)| entry.on);
         let index = EntryIndex::new(on.map(|(name, it)| (name.as_str(), &it.questions[..], it.answer.as_str())));
-        KnowledgeBase { revision, entries, bytes, index }
+        let help_center = HelpCenter::new(&entries);
+        KnowledgeBase { revision, entries, bytes, index, help_center }
     }
 
     /// The entry with this name, if `bot` may send its answer. Without a bot, the entries of all bots count.

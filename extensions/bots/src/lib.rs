@@ -10,6 +10,7 @@ mod dialog;
 #[cfg(test)]
 mod dialog_tests;
 mod entry_search;
+pub mod help_center;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;

@@ -12,6 +12,8 @@ pub const ENTRIES_MAX: usize = 10_000;
 pub const ENTRY_BYTES_MAX: usize = 16 << 10;
 /// Maximum length of an entry's name, in bytes of UTF-8.
 pub const NAME_BYTES_MAX: usize = 100;
+/// Maximum length of a category, in bytes of UTF-8.
+pub const CATEGORY_BYTES_MAX: usize = 100;
 /// Maximum number of phrasings per entry.
 pub const QUESTIONS_MAX: usize = 200;
 /// Maximum length of a phrasing, in bytes of UTF-8.
@@ -56,6 +58,13 @@ pub struct Entry {
     /// Whether bots use the entry. Default: true.
     #[serde(default = "on_by_default")]
     pub on: bool,
+    /// Whether the help center shows the entry's name and answer, while it is on. If omitted, the stored value stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub public: bool,
+    /// The entry's category, up to 100 bytes. If omitted, the stored value stays. An empty text removes it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schema(example = "Orders")]
+    pub category: String,
     /// Where the entry was imported from. If omitted, the stored value stays. Null detaches the entry from its source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Origin>,
@@ -104,6 +113,8 @@ impl Default for Entry {
             actions: Vec::new(),
             bots: Vec::new(),
             on: true,
+            public: false,
+            category: String::new(),
             source: None,
         }
     }
@@ -134,6 +145,16 @@ impl Entry {
         }
     }
 
+    /// Whether anyone may read the entry in the help center.
+    pub fn is_article(&self) -> bool {
+        self.public && self.on && self.check_article().is_ok()
+    }
+
+    /// The rules for publishing. An entry that breaks one is refused, and is never shown if it was stored anyway.
+    fn check_article(&self) -> Result<(), String> {
+        check_category(&self.category)
+    }
+
     /// Checks the entry against the limits. The error is a message for the user.
     pub fn validate(&self) -> Result<(), String> {
         if self.questions.len() > QUESTIONS_MAX {
@@ -154,6 +175,7 @@ impl Entry {
         if !self.bots.iter().all(|bot| is_line(bot, BOT_NAME_BYTES_MAX)) {
             return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
         }
+        self.check_article()?;
         if let Some(Origin { name, page, .. }) = &self.source {
             let fits = |text: &str, bytes_max| text.is_empty() || is_line(text, bytes_max);
             if !fits(name, SOURCE_NAME_BYTES_MAX) || !fits(page, PAGE_BYTES_MAX) {
@@ -204,6 +226,14 @@ pub fn check_name(name: &str) -> Result<&str, String> {
     } else {
         Ok(name)
     }
+}
+
+/// An empty category means none. The error is a message for the user.
+pub fn check_category(category: &str) -> Result<(), String> {
+    if category.is_empty() || is_line(category, CATEGORY_BYTES_MAX) {
+        return Ok(());
+    }
+    Err(format!("a category must be one line of at most {CATEGORY_BYTES_MAX} bytes"))
 }
 
 pub(crate) fn json_bytes(value: &impl Serialize) -> usize {
@@ -283,6 +313,8 @@ mod tests {
             ("actions", json!([{"close": ""}, {"label": "a"}]), "last"),
             ("actions", json!([{"handoff": {"team": "t03"}}]), "t3"),
             ("bots", json!([""]), "bot name"),
+            ("category", json!("a\nb"), "category"),
+            ("category", json!("退".repeat(34)), "category"),
         ] {
             assert!(check(field, value).unwrap_err().contains(message), "{message}");
         }

@@ -12,7 +12,7 @@ pub mod merge;
 pub use detect::Pattern;
 pub use entry::{
     ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
-    QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name,
+    QUESTION_BYTES_MAX, QUESTIONS_MAX, check_category, check_name,
 };
 pub use import::{
     CSV_DELIMITERS, Content, CsvField, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, csv_fields,

@@ -23,8 +23,8 @@ mod reports;
 pub mod routing;
 pub mod settings;
 
-pub(crate) use bots::current_base;
 pub(crate) use bots::reports::entry_stats as entry_usage;
+pub(crate) use bots::{cached_base, current_base};
 pub use conversations::writes::{ExpectedAssignee, wait_for_assignment};
 pub use customers::online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
 pub use customers::visitors::erase_all_sessions as erase_visitor;

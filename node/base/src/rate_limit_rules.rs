@@ -51,4 +51,6 @@ limits! {
     VisitorUploads = "visitor_uploads", 10, 16, "Uploads per visitor";
     AddressUploads = "address_uploads", 60, 120, "Visitor uploads per IP address";
     AddressUploadBytes = "address_upload_mib", 60, 200, "MiB of visitor uploads per IP address";
+    AddressArticles = "address_articles", 300, 120, "Help center requests per IP address";
+    SiteArticles = "site_articles", 12000, 2000, "Help center requests per site";
 }

@@ -12,6 +12,7 @@ import { BubbleFields } from './bubble-fields.tsx'
 import { ColorField } from './color-field.tsx'
 import { FormFields } from './form-fields.tsx'
 import { GreetingFields } from './greeting-fields.tsx'
+import { HelpCenterLink } from './help-center-link.tsx'
 import { type LogoChange, LogoField } from './logo-field.tsx'
 import { Preview, type PreviewScreen } from './preview.tsx'
 import { type AppearanceSettings, hasValidPrivacyUrl, withoutEmptyTexts } from './settings.ts'
@@ -107,6 +108,17 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
             isOn={settings.suggestions === true}
             onSwitch={suggestions => change({ suggestions })}
           />
+          <Switch
+            label={t('help_center.title')}
+            hint={t('help_center.hint')}
+            isOn={settings.help_center === true}
+            onSwitch={help_center => change({ help_center })}
+          />
+          {published.help_center && (
+            <p>
+              <HelpCenterLink />
+            </p>
+          )}
           <Switch
             label={t('appearance.show_teammates')}
             isOn={!settings.hide_agents}

@@ -5,6 +5,7 @@ import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { titleOf } from './bot.ts'
+import { CategoryField } from './category-field.tsx'
 import {
   type ActionRow,
   actionOf,
@@ -44,7 +45,15 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
   const name = draft.name.trim()
   const questions = uniquePhrasings(draft.questions.split('\n'))
-  const body = { questions, answer: draft.answer, actions: draft.actions.map(actionOf), bots: draft.bots, on: draft.on }
+  const body = {
+    questions,
+    answer: draft.answer,
+    actions: draft.actions.map(actionOf),
+    bots: draft.bots,
+    on: draft.on,
+    public: draft.public ?? false,
+    category: draft.category?.trim() ?? '',
+  }
   const save = async () => {
     const saved = await saveEntry(site, { ...(!isNew && entryOf(entry)), name, ...body }, isNew ? null : entry.name)
     if (saved) onSaved(saved)
@@ -107,6 +116,13 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
           )}
         </div>
       </div>
+      <CategoryField value={draft.category ?? ''} onText={category => change({ category })} />
+      <Switch
+        label={t('knowledge.public')}
+        hint={t('knowledge.public_hint')}
+        isOn={body.public}
+        onSwitch={isOn => change({ public: isOn })}
+      />
       <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Collapsible title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />

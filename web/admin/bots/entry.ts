@@ -14,8 +14,15 @@ export const NEW_ENTRY: Entry = { name: '', questions: [], answer: '', actions: 
 
 export const entryPath = (name: string) => `knowledge/${encodeURIComponent(name)}`
 
-export function pagePath(limit: number, query = '', after: string | null = null): string {
-  return `knowledge?${new URLSearchParams({ limit: String(limit), ...(query && { q: query }), ...(after && { after }) })}`
+/** An empty value matches every entry. */
+export interface EntryFilter {
+  category?: string
+  public?: '' | 'true' | 'false'
+}
+
+export function pagePath(limit: number, query = '', after: string | null = null, filter: EntryFilter = {}): string {
+  const all = Object.entries({ limit: String(limit), q: query, after: after ?? '', ...filter })
+  return `knowledge?${new URLSearchParams(all.filter(([, value]) => value))}`
 }
 
 /** Drops the fields that responses add to an entry. */
@@ -64,15 +71,21 @@ export function actionOf({ kind, text }: ActionRow): EntryAction {
   return kind === 'note' ? { note: text } : { close: text }
 }
 
-/** The whole knowledge base as a JSON file that the import reads. */
-export async function exportEntries(api: Pick<SiteApi, 'get'>): Promise<string> {
+/** The matching entries of all pages. */
+export async function allEntries(api: Pick<SiteApi, 'get'>, query = '', filter: EntryFilter = {}): Promise<Entry[]> {
   const entries: Entry[] = []
   let after: string | null = null
   do {
-    const page: EntryPage = await api.get(pagePath(EXPORT_PAGE_SIZE, '', after))
+    const page: EntryPage = await api.get(pagePath(EXPORT_PAGE_SIZE, query, after, filter))
     entries.push(...page.entries.map(entryOf))
     after = page.next
   } while (after !== null)
+  return entries
+}
+
+/** The whole knowledge base as a JSON file that the import reads. */
+export async function exportEntries(api: Pick<SiteApi, 'get'>): Promise<string> {
+  const entries = await allEntries(api)
   // One entry per line: indentation would push a full knowledge base over the import's size limit.
   return `{"entries":[\n${entries.map(entry => JSON.stringify(entry)).join(',\n')}\n]}\n`
 }

@@ -4,13 +4,16 @@ import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { saveFile } from '../../ui/save-file.ts'
+import { HelpCenterLink } from '../appearance/help-center-link.tsx'
+import type { AppearanceSettings } from '../appearance/settings.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { TextField } from '../components/form.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './bots.css'
-import { entryPath, exportEntries, NEW_ENTRY, plainText } from './entry.ts'
+import { BulkActions } from './bulk-actions.tsx'
+import { allEntries, entryPath, exportEntries, NEW_ENTRY, plainText } from './entry.ts'
+import { EntryFilters } from './entry-filters.tsx'
 import { KNOWLEDGE_HASH, linkedEntry } from './entry-link.tsx'
 import { EntrySheet } from './entry-sheet.tsx'
 import { KnowledgeImport } from './knowledge-import.tsx'
@@ -29,6 +32,14 @@ export function Knowledge() {
   const [opened, open] = useState<Entry | null>(null)
   const [saved, setSaved] = useState<SavedEntry | null>(null)
   const [isImporting, setImporting] = useState(false)
+  const appearance = useResource<AppearanceSettings>('appearance').value
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set())
+  const select = (names: Iterable<string>) => setSelected(new Set(names))
+  const toggle = (name: string) =>
+    select(selected.has(name) ? [...selected].filter(each => each !== name) : [...selected, name])
+  const loadNames = async () => (await allEntries(site.api, search.query, search.filter)).map(entry => entry.name)
+  // An action must not change entries that the filter hides.
+  useEffect(() => select([]), [search.query, search.filter])
   const { act, problem } = useAction()
   const download = useAction()
   useEffect(() => {
@@ -54,12 +65,13 @@ export function Knowledge() {
   }
   const save = async () => saveFile('knowledge-base.json', await exportEntries(site.api), 'application/json')
   const shown = search.resource.value
-  const isEmpty = shown?.page.total === 0 && !shown.query
+  const isEmpty = shown?.page.total === 0 && !shown.isFiltered
   return (
     <>
       <SectionTitle text={t('tab.knowledge')}>
         {!isEmpty && (
           <>
+            {appearance?.help_center && <HelpCenterLink />}
             <button type="button" class="btn small" onClick={() => setImporting(true)}>
               {t('csv.import')}
             </button>
@@ -89,6 +101,14 @@ export function Knowledge() {
           </a>
         </p>
       )}
+      {appearance && !appearance.help_center && shown?.page.entries.some(entry => entry.public) && (
+        <p class="next-step">
+          {t('help_center.off')}
+          <a class="btn small" href="#appearance">
+            {t('nav.appearance')}
+          </a>
+        </p>
+      )}
       <AsyncContent path={search.path} resource={search.resource}>
         {({ page, offset }) =>
           isEmpty ? (
@@ -107,23 +127,20 @@ export function Knowledge() {
             </EmptyState>
           ) : (
             <>
-              <TextField
-                label={t('action.search')}
-                type="search"
-                maxLength={100}
-                value={search.text}
-                onText={search.setText}
-              />
+              <EntryFilters search={search} categories={page.categories ?? []} />
               {page.entries.length === 0 ? (
                 <EmptyState title={t('empty.no_results')} />
               ) : (
                 <>
+                  <BulkActions page={page} selected={selected} onSelect={select} loadAll={loadNames} />
                   <Pager page={page} offset={offset} previous={search.previous} next={search.next} />
                   <ul class="rows">
                     {page.entries.map(entry => (
                       <EntryRow
                         key={entry.name}
                         entry={entry}
+                        isSelected={selected.has(entry.name)}
+                        onToggle={() => toggle(entry.name)}
                         onEdit={() => open(entry)}
                         onRemove={() => void remove(entry)}
                       />
@@ -182,10 +199,14 @@ function Pager({ page, offset, previous, next }: PagerProps) {
 
 function EntryRow({
   entry,
+  isSelected,
+  onToggle,
   onEdit,
   onRemove,
 }: {
   entry: EntryPage['entries'][number]
+  isSelected: boolean
+  onToggle: () => void
   onEdit: () => void
   onRemove: () => void
 }) {
@@ -193,8 +214,17 @@ function EntryRow({
   const { name, questions, answer, answered, handed_off, helped, not_helped } = entry
   return (
     <li>
+      <label class="entry-selection">
+        <input type="checkbox" aria-label={t('knowledge.select', { name })} checked={isSelected} onChange={onToggle} />
+      </label>
       <div class="entry-row">
         <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
+        {entry.public && <span class="tag info">{t('knowledge.public')}</span>}{' '}
+        {entry.category && (
+          <span class="tag entry-category" dir="auto">
+            {entry.category}
+          </span>
+        )}{' '}
         <span class="tag numeric">
           {questions.length > 0 ? t('knowledge.phrasings_count', { n: questions.length }) : t('knowledge.llm_only')}
         </span>

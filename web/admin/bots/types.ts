@@ -18,7 +18,7 @@ export type Evaluation = SiteResponse<'BotEvaluation'>
 export type BotReport = SiteResponse<'BotReport'>
 
 /** The fields of an entry that a node omits while they have their default values. */
-type OptionalField = 'source'
+type OptionalField = 'source' | 'public' | 'category'
 type AsSent<Response> = Omit<Response, OptionalField> & Pick<SiteSchema<'KnowledgeEntry'>, OptionalField>
 
 export type SavedEntry = AsSent<SiteResponse<'SavedEntry'>>

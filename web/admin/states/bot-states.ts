@@ -59,6 +59,13 @@ export const botStates: Record<string, State> = {
     section: 'bots/knowledge',
     act: () => fill('action.search', 'kayak').then(() => pause(400)),
   },
+  'knowledge-selection': {
+    section: 'bots/knowledge',
+    act: async () => {
+      document.querySelector<HTMLElement>('.entry-selection input')?.click()
+      await pause(30)
+    },
+  },
   'entry-new': { section: 'bots/knowledge', act: () => press('knowledge.new') },
   entry: { section: 'bots/knowledge/Returns' },
   'entry-actions': { section: 'bots/knowledge', act: () => press('action.edit_named', { name: 'Repairs' }) },

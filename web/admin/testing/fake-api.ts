@@ -119,6 +119,7 @@ export class FakeApi {
   }
 
   #writeEntry(method: string, name: string, body: Row): FakeResponse {
+    if (method === 'POST') return this.#changeEntries(body)
     if (!name) return { status: 200, body: importResult }
     const response = this.#change('knowledge', 'entries', 'name', method, this.#findEntry(name)?.name ?? name, {
       answered: 0,
@@ -127,6 +128,14 @@ export class FakeApi {
     })
     const saved = response.body as Entry | undefined
     return saved ? { status: 200, body: { ...saved, similar: similarTo(saved, this.#entries) } } : response
+  }
+
+  #changeEntries({ names, delete: isDeletion, ...change }: Row): FakeResponse {
+    const all = names as string[]
+    const changed = all.filter(name => this.#findEntry(name))
+    for (const name of changed)
+      this.#change('knowledge', 'entries', 'name', isDeletion ? 'DELETE' : 'PUT', name, change)
+    return { status: 200, body: { changed, missing: all.filter(name => !changed.includes(name)) } }
   }
 
   #dismiss(ids: readonly string[]): FakeResponse {

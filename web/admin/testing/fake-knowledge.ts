@@ -25,6 +25,7 @@ export const entries: readonly CountedEntry[] = [
   ),
   entry('Holiday hours', ['Are you open at Christmas?'], "We're closed from December 24 to 26.", { on: false }),
   entry('Refund status', ['Where is my refund?', 'Can I get my money back?'], 'Refunds take up to 5 business days.', {
+    category: 'Orders',
     answered: 88,
     handed_off: 19,
   }),
@@ -54,12 +55,22 @@ export const entries: readonly CountedEntry[] = [
 
 export function entryPage(all: readonly CountedEntry[], query: URLSearchParams): EntryPage {
   const text = query.get('q')?.toLowerCase() ?? ''
+  const [category, visibility] = [query.get('category'), query.get('public')]
+  const categories = [...new Set(all.flatMap(each => each.category || []))].sort()
   const found = all
+    .filter(
+      each => (!category || each.category === category) && (!visibility || `${each.public ?? false}` === visibility),
+    )
     .filter(({ name, questions, answer }) => [name, ...questions, answer].join('\n').toLowerCase().includes(text))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
   const rest = found.filter(({ name }) => name > (query.get('after') ?? ''))
   const page = rest.slice(0, Number(query.get('limit')))
-  return { entries: page, total: found.length, next: rest.length > page.length ? (page.at(-1)?.name ?? null) : null }
+  return {
+    categories,
+    entries: page,
+    total: found.length,
+    next: rest.length > page.length ? (page.at(-1)?.name ?? null) : null,
+  }
 }
 
 /** Only identical phrasings count as similar here. */

@@ -66,6 +66,7 @@ export interface components {
             readonly greeting?: {
                 readonly [key: string]: string;
             };
+            readonly help_center?: boolean;
             readonly hide_agents?: boolean;
             readonly hide_branding?: boolean;
             readonly label?: {
@@ -645,6 +646,7 @@ export interface components {
             readonly score: number;
         };
         readonly EntryPage: {
+            readonly categories: readonly string[];
             readonly entries: readonly components["schemas"]["CountedEntry"][];
             readonly next?: string | null;
             readonly total: number;
@@ -891,7 +893,9 @@ export interface components {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
             readonly answer: string;
             readonly bots?: readonly string[];
+            readonly category?: string;
             readonly on?: boolean;
+            readonly public?: boolean;
             readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
         };

@@ -17,6 +17,10 @@ export const ar: Words = {
   'home.start': 'أرسل لنا رسالة',
   'home.topics': 'الأسئلة الشائعة',
   'home.history': 'المحادثات السابقة',
+  'articles.search': 'البحث في المساعدة',
+  'articles.none': 'لم يتم العثور على مقالات.',
+  'articles.failed': 'تعذّر تحميل المقالات.',
+  'articles.chat': 'بدء محادثة',
   'home.unread': {
     one: 'رسالة جديدة واحدة',
     two: 'رسالتان جديدتان',

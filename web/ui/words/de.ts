@@ -11,6 +11,10 @@ export const de: Words = {
   'home.start': 'Nachricht schreiben',
   'home.topics': 'Häufige Fragen',
   'home.history': 'Frühere Unterhaltungen',
+  'articles.search': 'Hilfe durchsuchen',
+  'articles.none': 'Keine Artikel gefunden.',
+  'articles.failed': 'Artikel konnten nicht geladen werden.',
+  'articles.chat': 'Chat starten',
   'home.unread': { one: '{n} neue Nachricht', other: '{n} neue Nachrichten' },
 
   'form.topic': 'Worum geht es?',

@@ -11,6 +11,10 @@ export const en = {
   'home.start': 'Send us a message',
   'home.topics': 'Common questions',
   'home.history': 'Previous conversations',
+  'articles.search': 'Search for help',
+  'articles.none': 'No articles found.',
+  'articles.failed': "Couldn't load articles.",
+  'articles.chat': 'Start a chat',
   'home.unread': { one: '{n} new message', other: '{n} new messages' },
 
   'form.topic': 'Choose a topic',

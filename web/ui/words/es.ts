@@ -11,6 +11,10 @@ export const es: Words = {
   'home.start': 'Envíanos un mensaje',
   'home.topics': 'Preguntas frecuentes',
   'home.history': 'Conversaciones anteriores',
+  'articles.search': 'Buscar ayuda',
+  'articles.none': 'No se encontraron artículos.',
+  'articles.failed': 'No se pudieron cargar los artículos.',
+  'articles.chat': 'Iniciar un chat',
   'home.unread': { one: '{n} mensaje nuevo', other: '{n} mensajes nuevos' },
 
   'form.topic': 'Elige un tema',

@@ -11,6 +11,10 @@ export const fr: Words = {
   'home.start': 'Envoyez-nous un message',
   'home.topics': 'Questions fréquentes',
   'home.history': 'Conversations précédentes',
+  'articles.search': 'Rechercher de l’aide',
+  'articles.none': 'Aucun article trouvé.',
+  'articles.failed': 'Impossible de charger les articles.',
+  'articles.chat': 'Démarrer une conversation',
   'home.unread': { one: '{n} nouveau message', other: '{n} nouveaux messages' },
 
   'form.topic': 'Choisissez un sujet',

@@ -11,6 +11,10 @@ export const ja: Words = {
   'home.start': 'メッセージを送る',
   'home.topics': 'よくある質問',
   'home.history': '過去の会話',
+  'articles.search': 'ヘルプを検索',
+  'articles.none': '記事が見つかりません。',
+  'articles.failed': '記事を読み込めませんでした。',
+  'articles.chat': 'チャットを始める',
   'home.unread': '新着メッセージ{n}件',
 
   'form.topic': 'お問い合わせの種類',

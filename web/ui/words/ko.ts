@@ -11,6 +11,10 @@ export const ko: Words = {
   'home.start': '문의하기',
   'home.topics': '자주 묻는 질문',
   'home.history': '이전 대화',
+  'articles.search': '도움말 검색',
+  'articles.none': '문서를 찾을 수 없습니다.',
+  'articles.failed': '문서를 불러오지 못했습니다.',
+  'articles.chat': '채팅 시작',
   'home.unread': '새 메시지 {n}개',
 
   'form.topic': '문의 유형 선택',

@@ -14,6 +14,10 @@ export const pt: Words = {
   'home.start': 'Envie uma mensagem',
   'home.topics': 'Perguntas frequentes',
   'home.history': 'Conversas anteriores',
+  'articles.search': 'Buscar ajuda',
+  'articles.none': 'Nenhum artigo encontrado.',
+  'articles.failed': 'Não foi possível carregar os artigos.',
+  'articles.chat': 'Iniciar conversa',
   'home.unread': { one: '{n} nova mensagem', other: '{n} novas mensagens' },
 
   'form.topic': 'Escolha um assunto',

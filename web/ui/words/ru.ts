@@ -16,6 +16,10 @@ export const ru: Words = {
   'home.start': 'Написать нам',
   'home.topics': 'Частые вопросы',
   'home.history': 'Прошлые диалоги',
+  'articles.search': 'Поиск по справке',
+  'articles.none': 'Статьи не найдены.',
+  'articles.failed': 'Не удалось загрузить статьи.',
+  'articles.chat': 'Начать чат',
   'home.unread': {
     one: '{n} новое сообщение',
     few: '{n} новых сообщения',

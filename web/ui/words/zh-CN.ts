@@ -10,6 +10,10 @@ export const zhCN: Words = {
   'home.start': '发送消息',
   'home.topics': '常见问题',
   'home.history': '历史对话',
+  'articles.search': '搜索帮助文章',
+  'articles.none': '没有找到相关文章',
+  'articles.failed': '文章加载失败',
+  'articles.chat': '在线咨询',
   'home.unread': '{n} 条新消息',
 
   'form.topic': '请选择咨询类型',

@@ -11,6 +11,10 @@ export const zhTW: Words = {
   'home.start': '傳送訊息',
   'home.topics': '常見問題',
   'home.history': '過往對話',
+  'articles.search': '搜尋說明文章',
+  'articles.none': '找不到相關文章',
+  'articles.failed': '無法載入文章',
+  'articles.chat': '開始對話',
   'home.unread': '{n} 則新訊息',
 
   'form.topic': '請選擇諮詢類別',

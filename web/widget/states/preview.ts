@@ -52,6 +52,11 @@ export class PreviewChat extends PreviewStore<ChatState> implements ChatActions 
       topics.map(topic => ({ questions: [topic] })),
     )
   }
+  async articles(query: string) {
+    const titles = Object.values(this.state.site.appearance.topics ?? {}).flat()
+    const found = titles.filter(title => title.toLowerCase().includes(query.toLowerCase()))
+    return found.map(title => ({ title, answer: title }))
+  }
   retry(key: string) {
     this.set({
       items: this.state.items.map(item =>

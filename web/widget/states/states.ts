@@ -524,6 +524,8 @@ export const states: Record<string, (locale: string) => PreviewState> = {
     }
   },
 
+  articles: locale => ({ chat: state({ site: shop(locale) }), first: { name: 'articles' } }),
+
   card(locale) {
     const text = localize(
       locale,

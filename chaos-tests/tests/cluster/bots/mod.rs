@@ -15,6 +15,8 @@ mod experiments;
 mod faults;
 /// When a bot takes a conversation, and when it hands it off.
 mod handoffs;
+/// Public articles, and changes to many entries.
+mod help_center;
 /// The verified identity that plug-ins and custom bots receive.
 mod identity;
 /// Files that need too much memory to parse.

@@ -52,6 +52,24 @@ async fn a_new_visitor_does_not_reset_the_upload_limits_of_an_address() -> anyho
 }
 
 #[tokio::test]
+async fn help_center_is_limited_by_address_and_by_site() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    crate::rest_api::call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "help_center": true }))).await?;
+    let path = format!("/v1/sites/{SITE}/articles");
+    // Requests from the proxy itself have no public address.
+    for (limit, headers) in [("address_articles", &[("X-Forwarded-For", ADDRESS)][..]), ("site_articles", &[][..])] {
+        let status = async || Some(chaos_tests::http::get(&cluster.node(1).client, &path, headers).await.ok()?.status);
+        ensure!(status().await == Some(200), "{limit}");
+        set(&cluster, &format!("{limit}_per_minute"), "1").await?;
+        set(&cluster, &format!("{limit}_burst"), "2").await?;
+        let is_limited = async || (status().await == Some(429)).then_some(());
+        wait::until(limit, DEFAULT_TIMEOUT, is_limited).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_limited_send_arrives_once_and_in_order() -> anyhow::Result<()> {
     let cluster = start().await?;
     set(&cluster, "visitor_sends_burst", "2").await?;

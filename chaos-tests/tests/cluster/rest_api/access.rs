@@ -119,6 +119,7 @@ impl Resources {
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
             "knowledge set" => json!({ "answer": "by somebody else" }),
+            "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
             "customers import" => json!({ "customers": [{ "session": self.session, "name": "by somebody else" }] }),
             "customers merge" => json!({ "into": self.session }),

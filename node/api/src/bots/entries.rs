@@ -21,6 +21,7 @@ use proto::ids::SiteId;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use utoipa::{IntoParams, ToSchema};
 
 const PAGE_DEFAULT: u32 = 50;
@@ -32,6 +33,12 @@ pub struct EntriesQuery {
     /// Returns only entries whose name, phrasings or answer contain all of these words.
     #[param(max_length = 256, nullable = false)]
     q: Option<String>,
+    /// Returns only entries of this category.
+    #[param(nullable = false)]
+    category: Option<String>,
+    /// Returns only public entries, or only private ones.
+    #[param(nullable = false)]
+    public: Option<bool>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 100, nullable = false)]
     after: Option<String>,
@@ -70,6 +77,8 @@ pub struct EntryPage {
     pub total: usize,
     /// Pass this as `after` to get the next page. Null on the last page.
     pub next: Option<String>,
+    /// The categories of all entries, sorted.
+    pub categories: Vec<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -96,7 +105,7 @@ pub async fn list(
     Tenant(site): Tenant,
     query: Query<EntriesQuery>,
 ) -> Answer<EntryPage> {
-    let EntriesQuery { q, after, limit } = query.into_inner();
+    let EntriesQuery { q, category, public, after, limit } = query.into_inner();
     let (limit, q) = (limit.unwrap_or(PAGE_DEFAULT), q.unwrap_or_default());
     if !(1..=PAGE_MAX).contains(&limit) || q.chars().count() > 256 {
         return Err(Problem::bad_request("limit must be 1 to 200, and q at most 256 characters"));
@@ -107,15 +116,21 @@ pub async fn list(
             let text = normalize(&format!("{name}\n{}\n{}", entry.questions.join("\n"), entry.answer));
             words.split_whitespace().all(|word| text.contains(word))
         };
-        let found: Vec<_> = base.entries.iter().filter(|entry| words.is_empty() || has_words(entry)).collect();
+        let is_selected = |(_, entry): &(&String, &Entry)| {
+            category.as_ref().is_none_or(|it| *it == entry.category) && public.is_none_or(|it| it == entry.public)
+        };
+        let categories: BTreeSet<&String> = base.entries.values().map(|entry| &entry.category).collect();
+        let categories: Vec<String> = categories.into_iter().filter(|it| !it.is_empty()).cloned().collect();
+        let found: Vec<_> =
+            base.entries.iter().filter(is_selected).filter(|entry| words.is_empty() || has_words(entry)).collect();
         let rest = &found[found.partition_point(|(name, _)| Some(*name) <= after.as_ref())..];
         let page = rest
             .iter()
             .take(limit as usize)
             .map(|(name, entry)| EntryView { name: (*name).clone(), entry: (*entry).clone() });
-        (page.collect::<Vec<_>>(), found.len(), rest.len() > limit as usize)
+        (page.collect::<Vec<_>>(), found.len(), rest.len() > limit as usize, categories)
     };
-    let (page, total, has_more) = background::run(search).await.ok_or_else(failed)?;
+    let (page, total, has_more, categories) = background::run(search).await.ok_or_else(failed)?;
     let next = page.last().filter(|_| has_more).map(|last| last.name.clone());
     let counts = reports::entry_stats(&app, site).await;
     let counted = |entry: EntryView| {
@@ -123,11 +138,11 @@ pub async fn list(
             counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
         EntryWithStats { entry, answered, handed_off, helped, not_helped }
     };
-    Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next }))
+    Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next, categories }))
 }
 
 /// Returns the name from a path with the spelling that the knowledge base stores.
-fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Problem> {
+pub(super) fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Problem> {
     let name = knowledge::check_name(name).map_err(Problem::refused)?;
     Ok(chat::text::find_name(base.entries.keys().map(String::as_str), name).unwrap_or(name).to_owned())
 }

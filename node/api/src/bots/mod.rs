@@ -2,6 +2,7 @@
 //! `node_services::bots`.
 
 pub mod assist;
+pub mod bulk;
 pub mod connectors;
 pub mod conversations;
 pub mod entries;
@@ -54,6 +55,11 @@ where
 /// Returns the site's knowledge base, including every acknowledged change.
 pub(crate) async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
     run(app, bots, site, |bots, site| async move { bots.refresh(&site).await }).await
+}
+
+/// Returns this node's copy of the knowledge base, which may be a second behind. It needs no leader once it is loaded.
+pub(crate) async fn cached_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
+    run(app, bots, site, |bots, site| async move { bots.base_of(&site).await }).await
 }
 
 /// Changes a connector, and waits until this node has the change.

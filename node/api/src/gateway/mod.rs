@@ -9,6 +9,7 @@ pub(crate) mod visitors;
 
 pub(crate) mod emails;
 mod experiments;
+mod help_center;
 mod pages;
 pub mod pictures;
 mod public_questions;
@@ -59,6 +60,7 @@ pub fn routes(config: &mut ServiceConfig) {
         register_public(config, web::resource(path).route(route).default_service(only("GET")));
     }
     pages::configure(config);
+    help_center::configure(config);
     node_services::transports::http::configure(config);
     node_services::attachments::configure(config);
     crate::gateway::emails::configure(config);

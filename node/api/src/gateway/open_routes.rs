@@ -4,7 +4,7 @@
 
 use super::login::{self, login};
 use super::widget::{site_key, suggestions, widget};
-use super::{pictures, visitors};
+use super::{help_center, pictures, visitors};
 use crate::gateway::experiments::{Conversion, VisitorVariant, convert, enroll};
 use crate::gateway::public_questions::PublicQuestions;
 use crate::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
@@ -141,7 +141,16 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         .takes::<Conversion>()
         .refuses(&[400, 401, 403, 429, 503]),
         site_key_route(),
+        articles_route(),
     ]
+}
+
+fn articles_route() -> Route<Open> {
+    let (path, about) = ("/v1/sites/{site}/articles", "Search the help center's articles");
+    Route::get(path, Open::Anyone, "sites articles", about, || web::get().to(help_center::search))
+        .query::<help_center::ArticlesQuery>()
+        .answers::<help_center::ArticleList>(200)
+        .refuses(&[400, 403, 404, 429, 503])
 }
 
 fn site_key_route() -> Route<Open> {

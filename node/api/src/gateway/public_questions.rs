@@ -1,5 +1,5 @@
 //! Lists the questions that the widget suggests while a visitor types.
-//! Invariant: the list has no answers, actions, names or passages.
+//! Invariant: the list has no answers, actions, names or passages. On a site with a help center, it has only articles.
 
 use crate::{current_base, entry_usage};
 use actix_web::web::{Bytes, Data};
@@ -31,6 +31,9 @@ struct PublicEntry {
 pub async fn load(app: &Data<App>, bots: &Data<Bots>, site: SiteId) -> Result<Bytes, Problem> {
     let (base, usage) = (current_base(app, bots, site).await?, entry_usage(app, site).await);
     let mut all: Vec<_> = base.entries.iter().filter(|(_, entry)| entry.on && !entry.questions.is_empty()).collect();
+    if app.public_sites.appearance(app, site).await?.has_help_center() {
+        all.retain(|(_, entry)| entry.is_article());
+    }
     all.sort_by_cached_key(|(name, _)| Reverse(usage.get(&chat::label_id(name)).map(|(answers, _)| *answers)));
     let entries = all.into_iter().take(ENTRIES_MAX).map(|(_, entry)| {
         let questions = entry.questions.iter().take(QUESTIONS_MAX).scan(ENTRY_BYTES_MAX, |room, question| {

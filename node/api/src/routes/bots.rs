@@ -1,6 +1,6 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
-use crate::bots::{assist, connectors, conversations, entries, import, reports, reviews, settings, sources};
+use crate::bots::{assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::bots::settings::BotSettings;
@@ -73,6 +73,10 @@ pub(crate) fn knowledge_routes() -> Vec<Route<Access>> {
         .takes_file()
         .once()
         .answers::<import::ImportResult>(200),
+        Route::post(all, write, "knowledge change", "Change or delete many entries", || web::post().to(bulk::change))
+            .audited()
+            .takes::<bulk::EntryChanges>()
+            .answers::<bulk::ChangedEntries>(200),
         Route::get(one, read, "knowledge get", "Get an entry", || web::get().to(entries::one))
             .answers::<entries::EntryView>(200),
         Route::put(one, write, "knowledge set", "Create or replace an entry", || web::put().to(entries::set))

@@ -33,6 +33,7 @@ pub async fn set(
     }
     let before = of_site(&app, site).await?;
     check_unchanged(&request, &before.tag(), "the appearance")?;
+    let appearance = appearance.replacing(&before, app.cluster.version())?;
     resources::put(&app, site, ItemKind::Appearance, ITEM.to_owned(), Some(&appearance)).await?;
     app.public_sites.reload(&app, site).await;
     Ok(respond(&Appearance { logo: before.logo, ..appearance }))

@@ -12,7 +12,7 @@ use crate::resources;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderMap};
-use cluster::node::ClusterNode;
+use cluster::node::{ClusterNode, UPGRADE_PENDING_TEXT};
 use form_fields::Field;
 use node_base::http::problem::Problem;
 use proto::ids::{SiteId, TeamId};
@@ -32,6 +32,8 @@ pub const LOGO_ITEM: &str = "logo";
 /// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance
 /// with them, even its origins.
 pub const EXTENDED_SINCE: u16 = 4;
+/// The version that added the help center.
+pub const HELP_CENTER_SINCE: u16 = 5;
 /// The maximum length of the name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
 /// The maximum number of languages per text.
@@ -88,8 +90,14 @@ pub struct Appearance {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hide_agents: bool,
     /// Set to true to suggest questions while a visitor types. This makes the questions of the knowledge base public.
+    /// With a help center, only its articles are suggested.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suggestions: bool,
+    /// Set to true to publish the public knowledge base entries at `/help/{site}` and in the widget. If omitted, the
+    /// stored value stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub help_center: Option<bool>,
     /// The public URL of the logo. It is ignored in requests: use `PUT /v1/appearance/logo`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logo: Option<String>,
@@ -177,6 +185,21 @@ impl Appearance {
     /// Whether pages of that origin may embed the widget and call the API for visitors.
     pub fn allows(&self, origin: &str) -> bool {
         self.origins.is_empty() || self.origins.iter().any(|allowed| covers(allowed, origin))
+    }
+
+    pub fn has_help_center(&self) -> bool {
+        self.help_center == Some(true)
+    }
+
+    /// Keeps the help center of `stored` if this request omits it. Off is stored as nothing, which older nodes can read.
+    /// # Errors
+    /// The cluster's format `version` has no help center.
+    pub fn replacing(self, stored: &Appearance, version: u16) -> Result<Appearance, Problem> {
+        let help_center = self.help_center.or(stored.help_center).filter(|is_on| *is_on);
+        if help_center.is_some() && version < HELP_CENTER_SINCE {
+            return Err(Problem::refused(format!("help_center: {UPGRADE_PENDING_TEXT}")));
+        }
+        Ok(Appearance { help_center, ..self })
     }
 
     /// Whether it has settings that were added in `EXTENDED_SINCE`.
@@ -358,6 +381,17 @@ mod tests {
         ] {
             assert!(checked(new.clone()).unwrap().is_extended(), "{new}");
         }
+    }
+
+    #[test]
+    fn help_center_needs_version_5_and_stays_if_omitted() {
+        let with = |help_center| Appearance { help_center, ..Appearance::default() };
+        let stored =
+            |request, before, version| with(request).replacing(&with(before), version).ok().map(|it| json!(it));
+        assert_eq!(stored(Some(true), None, 4), None);
+        assert_eq!(stored(Some(false), None, 4), Some(json!({})));
+        assert_eq!(stored(None, Some(true), 5), Some(json!({ "help_center": true })));
+        assert_eq!(stored(Some(false), Some(true), 5), Some(json!({})));
     }
 
     #[test]

@@ -138,6 +138,7 @@ impl PublicSites {
         if let Ok(appearance) = super::of_site(app, site).await {
             self.appearances.put(site, Arc::new(appearance));
         }
+        self.questions.forget(site);
         self.forget(site);
     }
 

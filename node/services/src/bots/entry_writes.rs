@@ -68,7 +68,7 @@ impl Bots {
             let command = Command::ReplaceResources { site, kind: ItemKind::Knowledge, items };
             let reply = self.call(Target::Desk(site), ShardCall::Propose(command)).await;
             if matches!(reply, ShardReply::Refused(Refused::Changed)) {
-                return Err(Problem::new(StatusCode::CONFLICT, "an entry was edited during the import: try again"));
+                return Err(Problem::new(StatusCode::CONFLICT, "an entry was edited in the meantime: try again"));
             }
             done(reply)?;
         }

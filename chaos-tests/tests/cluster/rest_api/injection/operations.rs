@@ -6,7 +6,8 @@ use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors or to everyone. `public_routes` tests them.
-pub const OPEN: [&str; 34] = [
+pub const OPEN: [&str; 35] = [
+    "sites_articles",
     "agents_login",
     "agents_login_challenge",
     "agents_login_code",
@@ -47,7 +48,8 @@ pub const OPEN: [&str; 34] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 16] = [
+const QUERIES: [&str; 17] = [
+    "knowledge_list query category",
     "conversations_transcript query language",
     "conversations_transcript query zone",
     "conversations_upload query name",
@@ -126,7 +128,8 @@ const CLOSED: [&str; 53] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 20] = [
+const SECRET: [&str; 21] = [
+    "knowledge_change body category",
     "plugins_set body secrets{value}",
     "agents_add body password",
     "agents_mail_link body language",
@@ -381,8 +384,9 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "task": "rewrite", "text": "hello", "style": "shorter" }),
             json!({ "task": "translate", "text": "hello", "language": "de" }),
         ],
+        "knowledge_change" => vec![json!({ "names": ["absent"], "on": false, "category": "Orders" })],
         "knowledge_set" => vec![
-            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "bots": ["custom"],
+            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "category": "Orders", "bots": ["custom"],
                 "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
             json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md" } }),
             json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),

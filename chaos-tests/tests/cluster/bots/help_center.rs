@@ -1,0 +1,71 @@
+//! Tests the help center's routes, and the changes to many entries that fill it.
+
+use super::*;
+use chaos_tests::http::{Answer, get, header};
+
+/// Each text of a private entry ends with this word.
+const SECRET: &str = "zebrafish";
+
+async fn read(shop: &Shop, path: &str) -> anyhow::Result<Answer> {
+    get(&shop.cluster.node(1).client, path, &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_public_route_returns_a_word_of_a_private_entry() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    for (name, on, public) in [("Private", true, false), ("Disabled", false, true)] {
+        let text = format!("Returns {SECRET}");
+        let entry = json!({ "questions": [text], "answer": text, "category": text, "on": on, "public": public });
+        shop.put(&format!("/v1/knowledge/{name}%20{SECRET}"), entry).await?;
+    }
+    let change = json!({ "names": ["hours", "Returns", "Absent"], "public": true, "category": "Shop" });
+    let result = shop.post("/v1/knowledge", change).await?;
+    ensure!(result == json!({ "changed": ["hours", "Returns"], "missing": ["Absent"] }), "{result}");
+    let list = shop.get("/v1/knowledge?category=Shop&public=true").await?;
+    ensure!(list["total"] == 2 && has_item(&list["categories"], "Shop"), "{list}");
+    // Requests of programs that do not know the new fields keep them.
+    let entry = json!({ "questions": [RETURNS_QUESTION], "answer": RETURNS_ANSWER, "actions": [{ "note": SECRET }] });
+    shop.put("/v1/knowledge/Returns", entry).await?;
+    let pages = [
+        "/help/shop",
+        "/help/shop/?q=returns",
+        "/help/shop?category=Shop",
+        "/help/shop/articles/Returns",
+        "/help/shop/sitemap.xml",
+        "/v1/sites/shop/articles",
+        "/v1/sites/shop/articles?q=returns",
+    ];
+    for path in pages {
+        ensure!(read(&shop, path).await?.status == 404, "{path} is off by default");
+    }
+    shop.put("/v1/appearance", json!({ "help_center": true })).await?;
+    shop.put("/v1/appearance", json!({ "suggestions": true })).await?;
+
+    let others = [("/v1/sites/shop/suggestions", RETURNS_QUESTION), ("/v1/sites/shop/widget", "help_center")];
+    for (path, shown) in pages.map(|path| (path, "Returns")).into_iter().chain(others) {
+        let response = read(&shop, path).await?;
+        let text = response.text();
+        ensure!(response.status == 200 && text.contains(shown), "{path}: {text}");
+        ensure!(!text.contains(SECRET) && !text.contains(HANDBOOK), "{path}: {text}");
+    }
+    ensure!(json_of(&read(&shop, &format!("/v1/sites/shop/articles?q={SECRET}")).await?)? == json!({ "articles": [] }));
+    for path in ["/articles/Private%20", "/articles/Disabled%20", "?category=Returns%20"] {
+        let response = read(&shop, &format!("/help/shop{path}{SECRET}")).await?;
+        ensure!(response.status == 404 && !response.text().contains(SECRET), "{path}: {}", response.text());
+    }
+
+    let page = read(&shop, "/help/shop/articles/Returns").await?;
+    ensure!(page.text().contains(r#"src="../../../widget.js""#), "{}", page.text());
+    ensure!(header(&page.head, "content-security-policy").is_some_and(|policy| policy.contains("'sha256-")));
+    let found = json_of(&read(&shop, "/v1/sites/shop/articles?q=returns").await?)?;
+    ensure!(found == json!({ "articles": [{ "title": "Returns", "answer": RETURNS_ANSWER }] }), "{found}");
+    ensure!(read(&shop, &format!("/v1/sites/shop/articles?q={}", "x".repeat(257))).await?.status == 400);
+
+    shop.post("/v1/knowledge", json!({ "names": ["Returns"], "public": false })).await?;
+    shop.post("/v1/knowledge", json!({ "names": ["Hours"], "delete": true })).await?;
+    ensure!(read(&shop, "/help/shop/articles/Returns").await?.status == 404);
+    ensure!(json_of(&read(&shop, "/v1/sites/shop/articles").await?)? == json!({ "articles": [] }));
+    shop.put("/v1/appearance", json!({ "help_center": false })).await?;
+    ensure!(read(&shop, "/help/shop").await?.status == 404);
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! The public articles of a knowledge base, their search, and their HTML pages.
+//! Invariant: everything here is computed from the entries that `Entry::is_article` selects, so a private entry cannot
+//! even change the order of results.
+
+mod pages;
+mod style;
+#[cfg(test)]
+mod tests;
+mod words;
+
+pub use pages::{Pages, SCRIPT, View};
+pub use style::style_sheet;
+
+use knowledge::Entry;
+use knowledge::detect::is_chinese;
+use matcher::{EntryIndex, normalize};
+use std::collections::BTreeMap;
+
+/// Maximum number of results of a search.
+pub const RESULTS_MAX: usize = 10;
+
+#[derive(Default)]
+pub struct HelpCenter {
+    /// Sorted by title.
+    articles: Vec<Article>,
+    /// Each category with the positions of its articles, sorted by name. Articles without a category come last.
+    categories: Vec<(String, Vec<usize>)>,
+    index: EntryIndex,
+    chinese_articles: usize,
+}
+
+pub struct Article {
+    pub title: String,
+    /// In Markdown.
+    pub answer: String,
+    category: String,
+    normalized_title: String,
+    is_chinese: bool,
+}
+
+impl HelpCenter {
+    pub fn new(entries: &BTreeMap<String, Entry>) -> HelpCenter {
+        let public: Vec<(&String, &Entry)> = entries.iter().filter(|(_, entry)| entry.is_article()).collect();
+        let index = EntryIndex::new(public.iter().map(|(name, it)| (name.as_str(), &it.questions[..], &*it.answer)));
+        let (mut articles, mut categories) = (Vec::new(), BTreeMap::<String, Vec<usize>>::new());
+        for (name, entry) in public {
+            categories.entry(entry.category.clone()).or_default().push(articles.len());
+            articles.push(Article {
+                title: name.clone(),
+                answer: entry.answer.clone(),
+                category: entry.category.clone(),
+                normalized_title: normalize(name),
+                is_chinese: is_chinese(&entry.answer),
+            });
+        }
+        let mut categories: Vec<_> = categories.into_iter().collect();
+        categories.sort_by_key(|(name, _)| name.is_empty());
+        let chinese_articles = articles.iter().filter(|article| article.is_chinese).count();
+        HelpCenter { articles, categories, index, chinese_articles }
+    }
+
+    /// The best articles for a text. Titles that contain it follow, so that an unfinished word finds something too.
+    /// An empty text finds the first articles.
+    pub fn search(&self, text: &str) -> Vec<&Article> {
+        let (best, part) = (self.index.search(text, RESULTS_MAX, |_| true), normalize(text));
+        let (part, is_blank) = (part.trim(), text.trim().is_empty());
+        let has_part = |article: &Article| is_blank || (!part.is_empty() && article.normalized_title.contains(part));
+        let by_title = self.articles.iter().filter(|it| has_part(it) && !best.contains(&it.title.as_str()));
+        best.iter().filter_map(|title| self.article(title)).chain(by_title).take(RESULTS_MAX).collect()
+    }
+
+    fn article(&self, title: &str) -> Option<&Article> {
+        let position = self.articles.binary_search_by(|article| article.title.as_str().cmp(title)).ok()?;
+        self.articles.get(position)
+    }
+
+    fn category(&self, name: &str) -> Option<&[usize]> {
+        self.categories.iter().find(|(known, _)| known == name).map(|(_, positions)| positions.as_slice())
+    }
+}

@@ -1,0 +1,17 @@
+import { afterEach, expect, it, vi } from 'vitest'
+import { Site } from '../site/site.ts'
+import { FakeApi } from '../testing/fake-api.ts'
+import { changeEntries } from './change-entries.ts'
+import { allEntries } from './entry.ts'
+
+afterEach(() => vi.unstubAllGlobals())
+
+it('changes a long selection in batches, and counts entries that are gone', async () => {
+  const api = new FakeApi()
+  vi.stubGlobal('fetch', api.fetch)
+  const site = new Site({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' }, ['http://node/'], () => {})
+  const gone = Array.from({ length: 200 }, (_, index) => `Gone ${index}`)
+  expect(await changeEntries(site, ['Returns', ...gone, '发票'], { public: true })).toBe(200)
+  expect(api.writeRequests).toHaveLength(3)
+  expect((await allEntries(site.api, '', { public: 'true' })).map(entry => entry.name)).toEqual(['Returns', '发票'])
+})

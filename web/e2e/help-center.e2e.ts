@@ -1,0 +1,45 @@
+// An admin publishes entries in the admin pages, and a visitor reads them in the help center and in the widget.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { removeDemoBot } from './demo-bot.ts'
+import { TestSite } from './test-site.ts'
+
+const ANSWER = 'Returns are free for 30 days.'
+const site = new TestSite()
+
+beforeAll(async () => {
+  await site.start()
+  await removeDemoBot(site.base, site.token)
+  await site.api('PUT', 'knowledge/Returns', { questions: ['Can I send this back?'], answer: ANSWER })
+  await site.api('PUT', 'knowledge/Staff', { answer: 'Staff can send anything back.' })
+})
+afterAll(() => site.stop())
+
+test('a published entry appears in the help center and in its widget', async () => {
+  const admin = await site.logIn('/desk/admin/#bots/knowledge')
+  await admin.getByRole('checkbox', { name: 'Select Returns', exact: true }).check()
+  await admin.getByRole('button', { name: 'Make public' }).click()
+  await admin.locator('dialog').getByRole('button', { name: 'Make public' }).click()
+  await admin.locator('.next-step').getByRole('link', { name: 'Appearance' }).click()
+  await admin.getByRole('switch', { name: 'Help center' }).click()
+  await admin.getByRole('button', { name: 'Publish' }).click()
+  await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { help_center: true } })
+
+  const page = await site.open('/desk/help/demo')
+  await page.getByRole('searchbox').fill('send back')
+  await page.keyboard.press('Enter')
+  await page.getByRole('heading', { name: 'Search results' }).waitFor()
+  expect(await page.locator('.list bdi').allInnerTexts()).toEqual(['Returns'])
+  await page.getByRole('link', { name: 'Returns' }).click()
+  await page.getByRole('article').getByText(ANSWER).waitFor()
+  // The page's policy allows its style sheet and its script.
+  expect(await page.evaluate(() => getComputedStyle(document.body).margin)).toBe('0px')
+  await page.locator('iframe').first().waitFor({ state: 'attached' })
+
+  await page.getByRole('link', { name: 'Start a chat' }).click()
+  const panel = page.frameLocator('iframe')
+  await panel.getByRole('button', { name: 'Search for help' }).click()
+  await panel.getByRole('button', { name: 'Returns' }).click()
+  await panel.getByRole('article').getByText(ANSWER).waitFor()
+  await panel.getByRole('button', { name: 'Start a chat' }).click()
+  await panel.getByRole('textbox').first().waitFor()
+})
