@@ -55,6 +55,8 @@ impl<'a> Message<'a> {
             Command::Channel { change, .. } => Message::of_change(change),
             // The leader makes these from a `Send` that it has admitted.
             Command::SendOpening { .. } | Command::Experiment { .. } => None,
+            // Intake filters all parts of an email, and a shard accepts only a visitor's.
+            Command::SendEmail { .. } | Command::Thread { .. } => None,
             // No node can read it.
             Command::SendEncrypted { .. } => None,
             // The site's own texts.

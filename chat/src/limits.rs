@@ -138,6 +138,12 @@ pub const CHANNEL_MAX: u8 = proto::model::desk::Channel::NAMES.len() as u8 - 1;
 pub const CHANNEL_QUEUE_MAX: usize = 256;
 /// The size of one change to a session's channel link, in bytes. It fits a whole message with its IDs.
 pub const CHANNEL_TEXT_BYTES_MAX: usize = TEXT_BYTES_MAX + 1_024;
+/// The messages that one email becomes.
+pub const EMAIL_PARTS_MAX: usize = 128;
+/// The stored headers of an email, in bytes.
+pub const EMAIL_HEADERS_BYTES_MAX: usize = 64 << 10;
+/// The pins that a thread remembers for a restore.
+pub const THREAD_PINS_MAX: usize = 64;
 /// Conversations offered to one agent at once.
 pub const OFFERS_PER_SEAT_MAX: usize = 16;
 /// The longest time that an agent has to accept an offer, in milliseconds.

@@ -137,6 +137,9 @@ impl Session {
         if self.open.is_some() {
             return Some(IndexSection::Open);
         }
+        if let Some(filtered) = self.link.filtered() {
+            return Some(IndexSection::Dated { section: Dated::Filtered, last_ms: filtered.at_ms });
+        }
         let is_listed = self.conversations > 0 && self.merged_into.is_none() && self.erased < self.log.head();
         let section = if is_listed { Some(Dated::Closed) } else { self.is_contact().then_some(Dated::Contact) };
         section.map(|section| IndexSection::Dated { section, last_ms: self.log.last_ms() })
@@ -149,7 +152,7 @@ impl Session {
 
     /// Returns the session's index row, or `None` if it is not in any conversation list.
     pub(crate) fn inbox_row(&self) -> Option<InboxRow> {
-        self.index_position().filter(|_| !self.is_contact()).map(|_| self.current_row())
+        self.index_position().filter(|_| self.conversations > 0).map(|_| self.current_row())
     }
 
     pub(crate) fn current_row(&self) -> InboxRow {

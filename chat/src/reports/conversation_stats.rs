@@ -255,13 +255,18 @@ impl Session {
             }
             return;
         }
+        self.count_resumed(work, Some(agent));
+    }
+
+    /// Counts a reopening that is not an undo. `agent` is `None` if an email reopened the conversation.
+    pub(crate) fn count_resumed(&mut self, work: &mut Work, agent: Option<AgentId>) {
         if self.stats.row.opened_ms > 0 {
             self.stats.reset(self.stats.row.agent.is_none() && self.last_part == 0);
         }
         let now_ms = work.clock_ms;
         let stats = self.stats.change();
         (stats.opened_ms, stats.waiting_since_ms, stats.unanswered_since_ms) = (now_ms, now_ms, 0);
-        work.tally(self.scope(Some(agent)), Tally::Reopened);
+        work.tally(self.scope(agent), Tally::Reopened);
     }
 
     /// Counts the close of the open conversation. `assignee` is its agent.

@@ -6,6 +6,7 @@ use crate::apply::{Shard, Work};
 use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::{SendContent, Sender};
+use crate::session::thread::{EmailLink, ThreadRow};
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
@@ -14,6 +15,7 @@ use crate::state::rows::{self, Changes, Rows, TimerRow};
 use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
 use bincode::{Decode, Encode};
+use proto::codec::Frozen;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
@@ -22,6 +24,7 @@ use proto::model::channel::{
     QueuedSend, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
+use proto::model::thread::{EmailThread, Filtered};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -43,6 +46,8 @@ proto::frozen!(ChannelRow = 212,);
 pub(crate) struct LinkState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<ChannelRow>>,
+    /// Set only together with `row`.
+    email: Option<Box<EmailLink>>,
     mark: DirtyState,
 }
 
@@ -51,6 +56,8 @@ pub(crate) struct LinkState {
 pub struct ChannelWork {
     pub site: SiteId,
     pub link: ChannelLink,
+    /// In an email thread, the addresses that get replies in addition to the contact.
+    pub thread_cc: Option<Vec<String>>,
     /// The event is `None` if the message is archived.
     pub messages: Vec<(QueuedSend, Option<Arc<Event>>)>,
 }
@@ -67,8 +74,37 @@ impl LinkState {
         if channel.is_visitor_selectable() {
             return Ok(LinkState::default());
         }
-        let row: Option<ChannelRow> = rows::read(rows, "channel", &keys::channel(session))?;
-        Ok(LinkState { row: row.map(Box::new), mark: DirtyState::Clean })
+        let Some(bytes) = rows.get(&keys::channel(session))? else { return Ok(LinkState::default()) };
+        let (row, email) = if bytes.first() == Some(&ThreadRow::TAG) {
+            let ThreadRow { link, email } = rows::decode("channel", &bytes)?;
+            (ChannelRow { link }, Some(Box::new(email)))
+        } else {
+            (rows::decode::<ChannelRow>("channel", &bytes)?, None)
+        };
+        Ok(LinkState { row: Some(Box::new(row)), email, mark: DirtyState::Clean })
+    }
+
+    pub(crate) fn email(&self) -> Option<&EmailLink> {
+        self.email.as_deref()
+    }
+
+    pub(crate) fn thread(&self) -> Option<&EmailThread> {
+        self.email()?.thread.as_ref()
+    }
+
+    pub(crate) fn filtered(&self) -> Option<&Filtered> {
+        self.thread()?.filtered.as_ref()
+    }
+
+    /// The session must have a link.
+    pub(super) fn change_email(&mut self) -> &mut EmailLink {
+        self.mark.touch();
+        self.email.get_or_insert_default()
+    }
+
+    pub(super) fn change_or_create(&mut self) -> &mut ChannelLink {
+        self.mark.touch();
+        &mut self.row.get_or_insert_with(|| Box::new(ChannelRow { link: ChannelLink::default() })).link
     }
 
     pub(crate) fn get(&self) -> Option<&ChannelLink> {
@@ -90,7 +126,11 @@ impl LinkState {
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.mark.begin() {
-            out.push((keys::channel(session), self.row.as_deref().map(proto::codec::encode)));
+            let encode = |row: &ChannelRow| match self.email() {
+                Some(email) => proto::codec::encode(&ThreadRow { link: row.link.clone(), email: email.clone() }),
+                None => proto::codec::encode(row),
+            };
+            out.push((keys::channel(session), self.row.as_deref().map(encode)));
         }
     }
 
@@ -102,7 +142,7 @@ impl LinkState {
         let Some(link) = self.get() else { return 0 };
         let downloads: usize = link.downloads.iter().map(|file| 144 + file.id.len() + file.name.len()).sum();
         let choices: usize = link.choices.iter().map(|choice| 24 + choice.len()).sum();
-        let lists = size_of_val(&*link.queue) + size_of_val(&*link.failures);
+        let lists = size_of_val(&*link.queue) + size_of_val(&*link.failures) + self.email().map_or(0, EmailLink::bytes);
         size_of::<ChannelRow>() + link.to.address.len() + link.to.thread.len() + downloads + choices + lists
     }
 }
@@ -158,6 +198,7 @@ impl Session {
     /// Removes the link, and with it the visitor's address.
     pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
         if self.link.row.take().is_some() {
+            self.link.email = None;
             self.link.mark.touch();
             self.track_pending_work(id, work, timers);
         }
@@ -293,9 +334,8 @@ impl Shard {
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
             let session = guard.change();
             session.about = about;
-            let row = session.link.row.get_or_insert_with(|| Box::new(ChannelRow { link: ChannelLink::default() }));
-            (row.link.account, row.link.to) = (account, to);
-            session.link.mark.touch();
+            let link = session.link.change_or_create();
+            (link.account, link.to) = (account, to);
         }
         Ok(Reply::Done)
     }
@@ -366,7 +406,8 @@ impl Shard {
                 let is_archived = queued.seq <= session.log.archived.last();
                 messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
             }
-            Ok(Some(ChannelWork { site: session.site, link: link.clone(), messages }))
+            let thread_cc = session.link.thread().map(|thread| thread.cc.clone());
+            Ok(Some(ChannelWork { site: session.site, link: link.clone(), thread_cc, messages }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }

@@ -54,6 +54,7 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
             let files: usize = encrypted.attachments.iter().map(attachment_bytes).sum();
             size_of_val(&**encrypted) + encrypted.envelope.wrapped.0.len() + encrypted.envelope.data.0.len() + files
         }
+        EventBody::Headers(headers) => crate::session::thread::headers_bytes(headers),
         EventBody::Closed { reason, .. } => reason.len(),
         EventBody::Delivery(state) => size_of_val(&**state) + state.detail.len() + state.platform_id.len(),
         EventBody::BotTurn(turn) => {

@@ -130,6 +130,7 @@ impl Shard {
             Command::Identify { session, .. }
             | Command::SetVisitorInfo { session, .. }
             | Command::Customer { session, .. }
+            | Command::Thread { session, .. }
             | Command::AttachmentChunk { session, number: 0, .. } => *session,
             Command::Channel { session, change, .. } if matches!(**change, ChannelChange::Open { .. }) => *session,
             _ => return Ok(()),

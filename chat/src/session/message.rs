@@ -125,6 +125,9 @@ impl Shard {
             }
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         }
+        if matches!(data, SendContent::Message { .. }) && self.is_outdated_email(rows, id, &sender)? {
+            return Ok(Reply::Rejected(Rejection::Changed));
+        }
         self.append_send(rows, id, sender, data)
     }
 
@@ -137,7 +140,7 @@ impl Shard {
             && self.find_sent(rows, id, sender.from, DEVICE_WITHOUT_BOTS, sender.n, sender.cid.as_str())?.is_none())
     }
 
-    fn append_send(
+    pub(super) fn append_send(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -226,7 +229,7 @@ impl Session {
         is_encrypted: bool,
     ) {
         if from == Party::Visitor {
-            if self.open.is_none() {
+            if self.open.is_none() && !self.resume_thread(id, work, seq, opening) {
                 self.begin(id, work, seq, None, opening);
             }
             if is_encrypted {

@@ -13,6 +13,7 @@ pub(crate) mod event_log;
 pub(crate) mod event_rewrite;
 pub(crate) mod experiments;
 pub(crate) mod expiry;
+mod filtered;
 pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod inherited;
@@ -25,6 +26,7 @@ mod restored;
 pub(crate) mod snooze;
 mod stored;
 pub(crate) mod ticket;
+pub(crate) mod thread;
 pub(crate) mod visitor_facts;
 
 pub(crate) use stored::{hold, hold_or_create};

@@ -159,6 +159,7 @@ impl Shard {
                 EventBody::Act { .. }
                 | EventBody::Private(_)
                 | EventBody::Delivery(_)
+                | EventBody::Headers(_)
                 | EventBody::Message { .. }
                 | EventBody::Encrypted(_)
                 | EventBody::Gone
@@ -183,6 +184,6 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         | EventBody::Erased { .. }
         | EventBody::Delivery(_)
         | EventBody::BotRecord { .. }
-        | EventBody::BotTurn(_) => None,
+        | EventBody::BotTurn(_) | EventBody::Headers(_) => None,
     }
 }

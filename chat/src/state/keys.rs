@@ -209,7 +209,7 @@ pub(crate) fn bot(session: SessionId) -> Vec<u8> {
     key(Kind::Bot, &[&session.0.to_be_bytes()])
 }
 
-/// A session's link to a messaging platform: `ChannelRow`.
+/// A session's link to a messaging platform: `ChannelRow` or `ThreadRow`.
 pub(crate) fn channel(session: SessionId) -> Vec<u8> {
     key(Kind::Channel, &[&session.0.to_be_bytes()])
 }
@@ -278,6 +278,8 @@ pub(crate) enum Dated {
     Closed = 1,
     /// Customers who never had a conversation. Added in version 4.
     Contact = 2,
+    /// Emails that were filtered out. Added in version 5.
+    Filtered = 3,
 }
 
 /// A session in a dated section, newest first: `InboxRow`.

@@ -385,6 +385,7 @@ impl Shard {
                 is_erased: earlier.as_ref().map_or(is_gone, |(_, seq)| *seq <= session.erased),
                 earlier,
                 is_linked,
+                email: session.email_state().map(Box::new),
                 is_identified: session.is_identified(),
                 blocked_until_ms: session.blocked_ms,
                 unarchived: session.log.head().saturating_sub(session.log.archived.last()),

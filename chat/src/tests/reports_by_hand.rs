@@ -164,6 +164,7 @@ impl Conversation {
             | EventBody::BotTurn(_)
             | EventBody::Private(_)
             | EventBody::Encrypted(_)
+            | EventBody::Headers(_)
             | EventBody::Delivery(_) => {}
         }
     }

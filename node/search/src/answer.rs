@@ -183,7 +183,7 @@ impl CandidateFilter<'_> {
             labels: view.labels.clone(),
             snippet: Vec::new(),
         };
-        Ok(Some((hit, text.to_owned())))
+        Ok(Some((hit, text)))
     }
 
     fn matches_filters(&self, view: &SessionView) -> bool {
@@ -200,12 +200,15 @@ impl CandidateFilter<'_> {
 }
 
 /// The author, kind and text of a candidate, if the event still has them.
-fn author_and_text<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
+fn author_and_text(event: &Event, found: &Candidate) -> Option<(Party, SaidBy, String)> {
+    if let EventBody::Headers(email) = &event.body {
+        return Some((Party::Visitor, found.by, email.headers.search_text()));
+    }
     let (from, text): (_, &str) = match (&event.body, event.body.act()) {
         (EventBody::Message { from, text, .. }, _) => (*from, text),
         (_, Some((from, Act::Note { text, .. } | Act::Ask { text, .. }))) => (from, text),
         (_, Some((from, Act::Edit { seq, text }))) if *seq == found.place.seq => (from, text),
         _ => return None,
     };
-    (!text.is_empty()).then_some((from, found.by, text))
+    (!text.is_empty()).then(|| (from, found.by, text.to_owned()))
 }

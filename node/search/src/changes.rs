@@ -57,6 +57,8 @@ pub fn push_changes(
                 None => Change::Remove { session, seq: *seq },
             }
         }
+        // Filtered emails are not searched.
+        EventBody::Headers(email) if email.of > 0 => put(place, SaidBy::Visitor, &email.headers.search_text(), false),
         EventBody::Gone => Change::Remove { session, seq: event.seq },
         // All events before this one were erased.
         EventBody::Erased { upto } if upto + 1 == event.seq => Change::RemoveSession { session },
@@ -69,6 +71,7 @@ pub fn push_changes(
         EventBody::Act { .. }
         | EventBody::Assigned { .. }
         | EventBody::Delivery(_)
+        | EventBody::Headers(_)
         | EventBody::Encrypted(_)
         | EventBody::BotRecord { .. }
         | EventBody::BotTurn(_)

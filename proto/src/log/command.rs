@@ -22,6 +22,7 @@ use crate::model::notice::{NOTICES_SINCE, Notice};
 use crate::model::resources::ItemKind;
 use crate::model::sla::{SiteSla, SlaSchedule};
 use crate::model::ticket::{TICKETS_SINCE, TicketChange};
+use crate::model::thread::{EmailSend, THREADS_SINCE, ThreadChange};
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
 use crate::version::VERSION_FIRST;
@@ -272,6 +273,10 @@ pub enum Command {
     /// Stores resources, each with the XXH3-64 hash of the text that it replaces, or `None` if it is new. If any has
     /// changed since, none is stored. Idempotent. Version 5.
     ReplaceResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<u64>, String)> },
+    /// Appends the messages of an email and its headers to a session that is linked to a mailbox. Version 5.
+    SendEmail { session: SessionId, site: SiteId, email: Box<EmailSend> },
+    /// Changes an email thread or a sender's session. Idempotent. Version 5.
+    Thread { session: SessionId, site: SiteId, change: Box<ThreadChange> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -292,6 +297,7 @@ impl Command {
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
             Command::BotTurn { .. } => DIALOG_SINCE,
+            Command::SendEmail { .. } | Command::Thread { .. } => THREADS_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }
@@ -351,6 +357,8 @@ impl Command {
             | Command::NoteWithFiles { session, .. }
             | Command::Customer { session, .. }
             | Command::Channel { session, .. }
+            | Command::SendEmail { session, .. }
+            | Command::Thread { session, .. }
             | Command::Experiment { session, .. }
             | Command::SendEncrypted { session, .. }
             | Command::RejectPlainText { session, .. }

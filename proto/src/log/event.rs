@@ -9,6 +9,7 @@ use crate::model::bot::BotRecord;
 use crate::model::channel::Delivery;
 use crate::model::dialog::BotTurn;
 use crate::model::end_to_end::EncryptedEvent;
+use crate::model::thread::HeadersEvent;
 use crate::text::Text;
 use bincode::{Decode, Encode};
 
@@ -78,6 +79,8 @@ pub enum EventBody {
     Encrypted(Box<EncryptedEvent>),
     /// Like `BotRecord`, with the state of the dialog. It is never a handoff. Version 5.
     BotTurn(Box<BotTurn>),
+    /// The headers of the email whose messages precede it. Version 5.
+    Headers(Box<HeadersEvent>),
 }
 
 impl EventBody {
@@ -86,7 +89,7 @@ impl EventBody {
         match self {
             EventBody::Act { act, .. } => act.is_internal(),
             EventBody::Encrypted(encrypted) => encrypted.envelope.note,
-            EventBody::BotRecord { .. } | EventBody::BotTurn(_) => true,
+            EventBody::BotRecord { .. } | EventBody::BotTurn(_) | EventBody::Headers(_) => true,
             body => matches!(body, EventBody::Private(_) | EventBody::Delivery(_)),
         }
     }
@@ -129,12 +132,13 @@ impl EventBody {
         }
     }
 
-    /// The files of a message or a note.
+    /// The files of a message, a note or an email's headers.
     pub fn attachments(&self) -> &[Attachment] {
         match self {
             EventBody::Message { attachments, .. } => attachments,
             EventBody::Private(private) => &private.attachments,
             EventBody::Encrypted(encrypted) => &encrypted.attachments,
+            EventBody::Headers(headers) => &headers.files,
             _ => &[],
         }
     }
@@ -154,6 +158,7 @@ impl EventBody {
             | EventBody::Erased { .. }
             | EventBody::Delivery(_)
             | EventBody::BotTurn(_)
+            | EventBody::Headers(_)
             | EventBody::BotRecord { .. } => None,
         }
     }

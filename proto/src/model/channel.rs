@@ -4,6 +4,7 @@
 
 use crate::ids::VisitorId;
 use crate::model::desk::Channel;
+use crate::model::thread::EmailState;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -37,6 +38,9 @@ pub struct InboundState {
     /// How many of the sender's messages are held.
     #[serde(default)]
     pub held: usize,
+    /// Set if the session is linked to a mailbox.
+    #[serde(default)]
+    pub email: Option<Box<EmailState>>,
 }
 
 /// Where the replies to a visitor go.

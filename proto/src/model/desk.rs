@@ -15,6 +15,7 @@ impl Channel {
     pub const WEB: Channel = Channel(0);
     /// An app on a phone.
     pub const APP: Channel = Channel(1);
+    /// A mailbox.
     pub const EMAIL: Channel = Channel(3);
     /// New names are only added at the end, because the indexes are stored.
     pub const NAMES: [&str; 9] = ["web", "app", "api", "email", "wechat", "wecom", "feishu", "telegram", "whatsapp"];

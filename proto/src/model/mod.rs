@@ -23,4 +23,5 @@ pub mod restore_record;
 pub mod sign_in;
 pub mod sla;
 pub mod ticket;
+pub mod thread;
 pub mod webhook;

@@ -68,6 +68,7 @@ fn work(messages: &[(Party, u64, &str)]) -> ChannelWork {
     ChannelWork {
         site: fixture().account.site,
         link: ChannelLink { to, ..ChannelLink::default() },
+        thread_cc: None,
         messages: queue.collect(),
     }
 }

@@ -116,7 +116,7 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
         EventBody::Closed { .. } => ("closed", None),
         EventBody::Queued { .. } => ("queued", None),
         EventBody::BotRecord { .. } | EventBody::BotTurn(_) | EventBody::Private(_) => ("note", None),
-        EventBody::Delivery(_) => ("hidden", None),
+        EventBody::Delivery(_) | EventBody::Headers(_) => ("hidden", None),
         EventBody::Gone | EventBody::Erased { .. } => ("erased", None),
         EventBody::Act { from, act, .. } => (proto::client::acts::kind(act), Some(party_text(*from))),
     };

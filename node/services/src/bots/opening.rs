@@ -12,6 +12,7 @@ use proto::model::bot::BotCandidate;
 use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::model::connector::ConnectorKind;
 use proto::model::experiment::ExperimentStep;
+use proto::model::thread::EmailSend;
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
@@ -30,7 +31,8 @@ impl Opening {
     /// opens.
     pub fn with_bots(&mut self, bots: &Bots, shard: &Shard, command: &Command) -> Option<Command> {
         let (session, device) = match command {
-            Command::Send { from: Party::Visitor, session, device, .. } => (*session, device),
+            Command::Send { from: Party::Visitor, session, device, .. } => (*session, device.as_str()),
+            Command::SendEmail { session, email, .. } => (*session, email.device.as_str()),
             Command::Send { .. } | Command::Cursor { .. } => return None,
             // Any other command may close the conversation.
             _ => {
@@ -41,7 +43,7 @@ impl Opening {
         let now = Instant::now();
         let is_open = self.open_until.replace(now + OPEN_STATE_TTL).is_some_and(|until| now < until);
         // An email is a reply to an agent's email, so it goes to agents.
-        if is_open || *device == channels::email::DEVICE || *device == DEVICE_WITHOUT_BOTS {
+        if is_open || device == channels::email::DEVICE || device == DEVICE_WITHOUT_BOTS {
             return None;
         }
         let node = bots.node()?;
@@ -54,9 +56,13 @@ impl Opening {
         }
         let candidates = if has_bots { bots.candidates(site) } else { Vec::new() };
         let opening = experiments::opening(&experiments, session, candidates);
-        let Command::Send { device, n, cid, text, reply_to, attachments, .. } = command.clone() else { return None };
         // This message may be a duplicate or be refused, so the next one checks again.
         self.open_until = None;
+        if let Command::SendEmail { site, email, .. } = command {
+            let email = Box::new(EmailSend { opening, ..EmailSend::clone(email) });
+            return Some(Command::SendEmail { session, site: *site, email });
+        }
+        let Command::Send { device, n, cid, text, reply_to, attachments, .. } = command.clone() else { return None };
         if !opening.assignments.is_empty() {
             let step = Box::new(ExperimentStep::Send { device, n, cid, text, reply_to, attachments, opening });
             return Some(Command::Experiment { session, step });

@@ -14,6 +14,7 @@ use node_base::http::problem::Problem;
 use node_base::util::background;
 use node_sockets::calls::ask::ask;
 use node_sockets::calls::inbound::{self, InboundRequest};
+use node_sockets::calls::sessions;
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
 use proto::ids::{AttachmentId, SessionId, SiteId};
@@ -42,10 +43,12 @@ impl Host for NodeHost {
         {
             return Err(Error::new(422, UPGRADE_PENDING_TEXT));
         }
+        let is_email = matches!(&call, ShardCall::Propose(Command::SendEmail { .. }));
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
-            app.hub.deliver_up_to(session, *seq);
+            let head = if is_email { Box::pin(sessions::of(app, session)).await.ok().map(|view| view.head) } else { None };
+            app.hub.deliver_up_to(session, head.unwrap_or(*seq));
         }
         Ok(reply)
     }

@@ -240,6 +240,7 @@ fn keeps_assignment(body: &EventBody) -> bool {
         | EventBody::BotTurn(_)
         | EventBody::Private(_)
         | EventBody::Delivery(_)
+        | EventBody::Headers(_)
         | EventBody::Encrypted(_) => true,
         EventBody::Act { act, .. } => !matches!(act, Act::Snooze { .. } | Act::Reopen { .. }),
         EventBody::Assigned { .. }

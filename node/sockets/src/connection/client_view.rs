@@ -53,7 +53,7 @@ pub fn client_event(
         }
         EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
         EventBody::Gone => EventKind::Gone,
-        EventBody::Delivery(_) => EventKind::Hidden,
+        EventBody::Delivery(_) | EventBody::Headers(_) => EventKind::Hidden,
         EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
         // Clients that do not know bots show the record as a note.
         EventBody::BotRecord { .. } | EventBody::BotTurn(_) => {

@@ -1,0 +1,296 @@
+//! Stores emails with their headers, and keeps the participants of a thread.
+//! Invariant: a thread's contact never changes. After its first email, an unverified email adds no recipient.
+
+use crate::apply::{Shard, Work};
+use crate::attachments::attachment_bytes;
+use crate::limits::{EMAIL_HEADERS_BYTES_MAX, EMAIL_PARTS_MAX, THREAD_PINS_MAX};
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::message::{SendContent, Sender, check_text};
+use crate::session::visitor_facts::is_well_formed;
+use crate::session::{self, Session};
+use crate::state::rows::{OpenRow, Rows};
+use crate::state::state_hash::Note;
+use bincode::{Decode, Encode};
+use proto::codec::encode_bare;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{EventBody, Mail, Party};
+use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddress};
+use proto::model::desk::{About, Channel, RoutingRequest};
+use proto::model::experiment::Opening;
+use proto::model::thread::{
+    EMAIL_ADDRESSES_MAX, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, THREADS_SINCE,
+    ThreadChange,
+};
+
+/// Replaces `ChannelRow` in a thread, and in the session of a sender who is always allowed.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ThreadRow {
+    pub link: ChannelLink,
+    pub email: EmailLink,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EmailLink {
+    pub thread: Option<EmailThread>,
+    pub is_always_allowed: bool,
+}
+
+proto::frozen!(ThreadRow = 213,);
+
+impl EmailLink {
+    pub(crate) fn bytes(&self) -> usize {
+        let thread = self.thread.iter().map(|thread| {
+            let addresses = thread.participants.iter().chain(&thread.cc).map(|address| 24 + address.len());
+            addresses.sum::<usize>() + size_of_val(&*thread.pins)
+        });
+        size_of::<EmailLink>() + thread.sum::<usize>()
+    }
+}
+
+/// The size of the event's content in memory.
+pub(crate) fn headers_bytes(event: &HeadersEvent) -> usize {
+    let EmailHeaders { author, subject, message_id, references, .. } = &event.headers;
+    let addresses: usize = event.headers.addresses().map(|one| 48 + one.address.len() + one.name.len()).sum();
+    let texts = [author, subject, message_id, &event.preview].into_iter().chain(references).map(String::len);
+    size_of::<HeadersEvent>()
+        + addresses
+        + texts.sum::<usize>()
+        + event.files.iter().map(attachment_bytes).sum::<usize>()
+}
+
+impl Shard {
+    pub(crate) fn change_thread(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        change: ThreadChange,
+    ) -> Result<Reply, ApplyError> {
+        let bytes = encode_bare(&(id, &change));
+        if bytes.len() > EMAIL_HEADERS_BYTES_MAX {
+            return Ok(Reply::Rejected(Rejection::TextTooLarge));
+        }
+        self.work.journal.note_bytes(Note::Channel, u64::from(site.0), &bytes);
+        let is_linked = self.with_session(rows, id, |session| session.site == site && session.has_mailbox())?;
+        match change {
+            ThreadChange::Open(new) => self.open_thread(rows, (id, site), new),
+            _ if is_linked != Some(true) => Ok(Reply::Rejected(Rejection::UnknownSession)),
+            ThreadChange::Filter(email) => self.filter_email(rows, id, *email),
+            ThreadChange::DropOriginal => self.drop_original(rows, id),
+            ThreadChange::Discard => self.discard_filtered(rows, id),
+            ThreadChange::AlwaysAllow { on } => {
+                if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
+                    session.change().link.change_email().is_always_allowed = on;
+                }
+                Ok(Reply::Done)
+            }
+        }
+    }
+
+    fn open_thread(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        NewThread { visitor, account, mailbox, parent, contact, subject }: NewThread,
+    ) -> Result<Reply, ApplyError> {
+        // Only erasure leaves a session without its thread.
+        let is_same = |one: &Session| (one.site, one.visitor) == (site, visitor) && one.link.thread().is_some();
+        let known = self.with_session(rows, id, is_same)?;
+        let facts = [("email", &contact.address), ("name", &contact.name)].into_iter();
+        let facts = facts.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.to_owned(), value.clone()));
+        let about = About { team: None, facts: facts.collect(), channel: Channel::EMAIL };
+        if known == Some(false) {
+            return Ok(Reply::Rejected(Rejection::NotYours));
+        }
+        if !is_well_formed(&about) {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
+        }
+        let owner = Some((site, visitor));
+        let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, self.work.tick, owner)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        let session = guard.change();
+        if known.is_none() {
+            session.about = about;
+            let participants = vec![contact.address.clone()];
+            session.link.change_or_create().to =
+                ReplyAddress { address: contact.address, thread: subject, is_verified: false };
+            session.link.change_email().thread =
+                Some(EmailThread { mailbox, parent, participants, ..EmailThread::default() });
+        }
+        session.link.change_or_create().account = account;
+        Ok(Reply::Done)
+    }
+
+    /// Appends all messages of an email and its headers, or nothing. A refusal is not stored, because an agent may
+    /// release the email later.
+    pub(crate) fn send_email(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        mut email: EmailSend,
+    ) -> Result<Reply, ApplyError> {
+        let Some(cid) = email.parts.first().map(|part| part.cid.clone()) else {
+            return Ok(Reply::Rejected(Rejection::TextEmpty));
+        };
+        let is_open_to_email = |session: &Session| {
+            session.site == site && session.has_mailbox() && session.link.filtered().is_none()
+        };
+        if email.from != Party::Visitor || self.with_session(rows, id, is_open_to_email)? != Some(true) {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        }
+        // Two nodes that receive the same email may choose different devices.
+        let mut is_known = false;
+        for device in [DEVICE, DEVICE_WITHOUT_BOTS] {
+            if self.find_sent(rows, id, email.from, device, 0, &cid)?.is_some() {
+                (email.device, is_known) = (device.to_owned(), true);
+            }
+        }
+        if !is_known && let Some(refusal) = self.check_email(rows, id, &email)? {
+            return Ok(Reply::Rejected(refusal));
+        }
+        let block = if email.is_released { self.replace_block(rows, id, None)? } else { None };
+        let (mut first, mut last) = (None, 0);
+        for part in std::mem::take(&mut email.parts) {
+            let (device, cid) = (email.device.as_str().into(), part.cid.into());
+            let (text, opening) = (part.text.into(), std::mem::take(&mut email.opening));
+            let content = SendContent::Message { text, reply_to: None, attachments: part.attachments, opening };
+            let reply = self.append_send(rows, id, Sender { from: email.from, site: None, device, n: 0, cid }, content)?;
+            let stored = if let Reply::Sent { seq, .. } = reply { Some(seq) } else { None };
+            first.get_or_insert(reply);
+            let Some(seq) = stored else { break };
+            last = seq;
+        }
+        if block.is_some() {
+            self.replace_block(rows, id, block)?;
+        }
+        if let Some(Reply::Sent { seq, dup: false, .. }) = first {
+            self.append_headers(rows, id, (seq, last), email)?;
+        }
+        Ok(first.unwrap_or(Reply::Done))
+    }
+
+    fn check_email(&self, rows: &dyn Rows, id: SessionId, email: &EmailSend) -> Result<Option<Rejection>, ApplyError> {
+        let bytes = encode_bare(&(&email.headers, &email.recipients, &email.pins)).len();
+        if email.parts.len() > EMAIL_PARTS_MAX || bytes > EMAIL_HEADERS_BYTES_MAX {
+            return Ok(Some(Rejection::TextTooLarge));
+        }
+        for part in &email.parts {
+            if self.attachments.resolve(rows, id, email.from, &part.attachments)?.is_none() {
+                return Ok(Some(Rejection::AttachmentInvalid));
+            }
+            if let Some(refusal) = check_text(&part.text).filter(|_| !part.text.is_empty() || part.attachments.is_empty()) {
+                return Ok(Some(refusal));
+            }
+        }
+        let blocked = self.with_session(rows, id, |session| session.check_visitor(email.from, self.work.clock_ms))?;
+        Ok(blocked.flatten().filter(|_| !email.is_released))
+    }
+
+    fn replace_block(&mut self, rows: &dyn Rows, id: SessionId, new: Option<u64>) -> Result<Option<u64>, ApplyError> {
+        let session = session::hold(&mut self.sessions, rows, id, self.work.tick)?;
+        Ok(session.and_then(|mut session| std::mem::replace(&mut session.change().blocked_ms, new)))
+    }
+
+    fn append_headers(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (of, last): (u64, u64),
+        email: EmailSend,
+    ) -> Result<(), ApplyError> {
+        let files = self.attachments.resolve(rows, id, email.from, email.html.as_slice())?.unwrap_or_default();
+        if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
+            session.change().follow_email(&email, of == 1);
+        }
+        let event = HeadersEvent { of, last, headers: email.headers, files, preview: String::new() };
+        self.append_headers_event(rows, id, event).map(drop)
+    }
+
+    /// Returns the event's seq.
+    pub(super) fn append_headers_event(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        headers: HeadersEvent,
+    ) -> Result<u64, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(0) };
+        let session = guard.change();
+        let seq = session.log.head() + 1;
+        self.attachments.mark_sent(rows, work, &mut self.timers, (id, seq), &headers.files)?;
+        let event = session.log.append(work.clock_ms, EventBody::Headers(Box::new(headers)));
+        work.event(session.site, id, event);
+        Ok(seq)
+    }
+
+    /// Whether an intake that began before version 5 sends this message. It must start again, and look for a thread.
+    pub(super) fn is_outdated_email(&self, rows: &dyn Rows, id: SessionId, sender: &Sender) -> Result<bool, ApplyError> {
+        Ok((sender.device == DEVICE || sender.device == DEVICE_WITHOUT_BOTS)
+            && sender.from == Party::Visitor
+            && self.work.version >= THREADS_SINCE
+            && self.with_session(rows, id, Session::has_mailbox)? == Some(true))
+    }
+}
+
+impl Session {
+    fn has_mailbox(&self) -> bool {
+        self.about.channel == Channel::EMAIL && self.link.get().is_some()
+    }
+
+    pub(crate) fn email_state(&self) -> Option<EmailState> {
+        let link = self.link.get().filter(|_| self.has_mailbox())?;
+        Some(EmailState {
+            site: self.site,
+            visitor: self.visitor,
+            account: link.account.clone(),
+            contact: link.to.address.clone(),
+            subject: link.to.thread.lines().next().unwrap_or_default().to_owned(),
+            thread: self.link.thread().cloned(),
+            is_always_allowed: self.link.email().is_some_and(|email| email.is_always_allowed),
+        })
+    }
+
+    /// Makes the thread's next reply an answer to this email. Like "Reply all", it skips those whom the email left out.
+    fn follow_email(&mut self, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
+        if self.link.thread().is_none() {
+            return;
+        }
+        let to = &mut self.link.change_or_create().to;
+        let subject = to.thread.lines().next().filter(|known| !known.is_empty()).unwrap_or(&headers.subject);
+        let ids = headers.references.iter().chain(Some(&headers.message_id).filter(|id| !id.is_empty()));
+        to.thread = ids.fold(subject.to_owned(), |all, id| format!("{all}\n{id}"));
+        to.is_verified = headers.is_verified && headers.author == to.address;
+        let contact = to.address.clone();
+        let Some(thread) = &mut self.link.change_email().thread else { return };
+        let may_add = headers.is_verified || is_first;
+        let mut cc = Vec::new();
+        for address in [&headers.author].into_iter().chain(recipients) {
+            if may_add && !thread.participants.contains(address) && thread.participants.len() < EMAIL_ADDRESSES_MAX {
+                thread.participants.push(address.clone());
+            }
+            let allowed = if may_add { &thread.participants } else { &thread.cc };
+            if allowed.contains(address) && *address != contact && !cc.contains(address) {
+                cc.push(address.clone());
+            }
+        }
+        thread.cc = cc;
+        thread.pins.extend(pins);
+        thread.pins.drain(..thread.pins.len().saturating_sub(THREAD_PINS_MAX));
+    }
+
+    /// Reopens the last conversation of a thread with its labels and number. Returns false if a new one must begin: a
+    /// bot may take a thread that no agent has had.
+    pub(super) fn resume_thread(&mut self, id: SessionId, work: &mut Work, first_seq: u64, opening: &Opening) -> bool {
+        let is_for_agents = self.last_agent.is_some() || *opening == Opening::default();
+        if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
+            return false;
+        }
+        let (conversation, part, team) = (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
+        self.count_resumed(work, None);
+        let open = OpenRow { number: conversation, first_seq, agent: None, is_requeued: false, part, snoozed: None, team };
+        self.open = Some(open);
+        let request = Box::new(RoutingRequest { preferred_agent: self.last_agent, ..self.routing_request(&open) });
+        work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, request });
+        true
+    }
+}

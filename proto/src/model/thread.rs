@@ -1,0 +1,194 @@
+//! Email threads, the headers of emails, and the emails that were filtered out. All of this is format version 5.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::{AttachmentId, SessionId, SiteId, VisitorId};
+use crate::log::command::Party;
+use crate::model::attachment::Attachment;
+use crate::model::experiment::Opening;
+use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+/// The first format version with threads and headers.
+pub const THREADS_SINCE: u16 = 5;
+/// The maximum number of addresses in the headers of an email, and of participants in a thread.
+pub const EMAIL_ADDRESSES_MAX: usize = 50;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct EmailAddress {
+    /// In lower case.
+    pub address: String,
+    /// May be empty.
+    pub name: String,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct EmailHeaders {
+    pub from: Option<EmailAddress>,
+    pub reply_to: Vec<EmailAddress>,
+    pub to: Vec<EmailAddress>,
+    pub cc: Vec<EmailAddress>,
+    pub bcc: Vec<EmailAddress>,
+    /// The address of the person who wrote it. It differs from `from` if a group or a form sent the email.
+    pub author: String,
+    pub subject: String,
+    /// Without brackets. May be empty.
+    pub message_id: String,
+    /// The Message-IDs of earlier emails, oldest first.
+    pub references: Vec<String>,
+    /// Whether DMARC confirms `author`.
+    pub is_verified: bool,
+}
+
+impl EmailHeaders {
+    pub fn addresses(&self) -> impl Iterator<Item = &EmailAddress> {
+        self.from.iter().chain(&self.reply_to).chain(&self.to).chain(&self.cc).chain(&self.bcc)
+    }
+
+    /// The subject and the addresses, as the search index has them.
+    pub fn search_text(&self) -> String {
+        let mut text = self.subject.clone();
+        for one in self.addresses() {
+            text.extend(["\n", one.name.as_str(), " ", one.address.as_str()]);
+        }
+        if self.addresses().all(|one| one.address != self.author) {
+            text.extend(["\n", self.author.as_str()]);
+        }
+        text
+    }
+}
+
+/// An event with the headers of an email. Only agents see it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct HeadersEvent {
+    /// The seq of the email's first message, or 0 if the email was filtered out.
+    pub of: u64,
+    /// The seq of its last message, or 0.
+    pub last: u64,
+    pub headers: EmailHeaders,
+    /// The email's HTML. For a filtered email, the consecutive parts of its original.
+    pub files: Vec<Attachment>,
+    /// The start of a filtered email's text.
+    pub preview: String,
+}
+
+/// One of the messages that an email becomes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct EmailPart {
+    pub cid: String,
+    pub text: String,
+    pub attachments: Vec<AttachmentId>,
+}
+
+/// The content of `Command::SendEmail`.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct EmailSend {
+    pub from: Party,
+    pub device: String,
+    /// Never empty. The cid of the first part identifies a retry.
+    pub parts: Vec<EmailPart>,
+    pub headers: EmailHeaders,
+    pub html: Option<AttachmentId>,
+    /// The addresses that a reply to all would reach, without our own.
+    pub recipients: Vec<String>,
+    /// The hashes under which the directory has pinned the email.
+    pub pins: Vec<u128>,
+    /// Whether an agent released it from the Filtered list. It then passes the session's block.
+    pub is_released: bool,
+    /// The shard's leader fills this in.
+    pub opening: Opening,
+}
+
+/// A change of a thread or a sender's session. Each is idempotent.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum ThreadChange {
+    /// Creates the thread, or moves it to this account. An erased thread refuses.
+    Open(NewThread),
+    /// Stores an email in a thread without messages, and lists the thread as filtered.
+    Filter(Box<FilteredEmail>),
+    /// Deletes the original of a filtered email.
+    DropOriginal,
+    /// Erases a filtered email.
+    Discard,
+    /// Sets whether the automatic emails of this sender open conversations.
+    AlwaysAllow { on: bool },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct NewThread {
+    pub visitor: VisitorId,
+    /// The name of the channel account.
+    pub account: String,
+    /// The account's address, in lower case.
+    pub mailbox: String,
+    pub parent: Option<SessionId>,
+    /// The address may be empty for a filtered email.
+    pub contact: EmailAddress,
+    pub subject: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct FilteredEmail {
+    pub code: String,
+    pub reason: String,
+    pub headers: EmailHeaders,
+    pub preview: String,
+    pub original: Vec<AttachmentId>,
+    /// False if the original holds a credential.
+    pub allows_download: bool,
+}
+
+/// A session that is one email thread. Its link has the contact, the subject and the references.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct EmailThread {
+    pub mailbox: String,
+    /// The session of the contact at this mailbox.
+    pub parent: Option<SessionId>,
+    /// The addresses whose replies join the thread. The contact is first.
+    pub participants: Vec<String>,
+    /// The participants who get replies in addition to the contact.
+    pub cc: Vec<String>,
+    /// The pins of the newest emails, from which a restore rebuilds the directory.
+    #[serde(skip)]
+    pub pins: Vec<u128>,
+    pub filtered: Option<Filtered>,
+}
+
+/// Why and when an email was filtered out. It holds nothing that the sender wrote.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct Filtered {
+    /// Milliseconds since 1970.
+    pub at_ms: u64,
+    pub code: String,
+    pub reason: String,
+    /// The seq of its `HeadersEvent`.
+    pub seq: u64,
+    /// The parts of the original. Empty if there is none.
+    pub original: Vec<AttachmentId>,
+    pub original_bytes: u64,
+    /// Whether the original was deleted to make room.
+    pub was_dropped: bool,
+    pub allows_download: bool,
+}
+
+/// What intake and the API read of a session that is linked to a mailbox.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EmailState {
+    pub site: SiteId,
+    pub visitor: VisitorId,
+    pub account: String,
+    pub contact: String,
+    pub subject: String,
+    /// `None` in a sender's session.
+    pub thread: Option<EmailThread>,
+    pub is_always_allowed: bool,
+}
+
+/// An entry of a site's Filtered list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FilteredLine {
+    pub session: SessionId,
+    pub email: EmailState,
+    pub filtered: Filtered,
+    /// Empty once the event is archived or erased.
+    pub preview: String,
+}
