@@ -37,6 +37,10 @@ pub fn identifier_hash(site: SiteId, kind: IdentifierKind, value: &str) -> Optio
 impl Session {
     /// `entered`: the identifiers that an agent or an import has just set.
     fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
+        // The parent of a thread has its address.
+        if self.link.thread().is_some() {
+            return Identifiers::default();
+        }
         let is_channel = !self.about.channel.is_visitor_selectable() && self.link.get().is_some();
         let signed = self.signed_identity();
         // No visitor has used this session, so all its attributes come from the site.
@@ -148,6 +152,13 @@ impl Shard {
     ) -> Result<Reply, ApplyError> {
         for id in sessions.iter().take(REPORTS_PER_COMMAND_MAX) {
             self.report_unless(rows, *id, &[], &Identifiers::default())?;
+            let mail = |session: &Session| {
+                let thread = session.link.thread()?;
+                Some(Mail::Thread { site: session.site, session: *id, parent: thread.parent, pins: thread.pins.clone() })
+            };
+            if let Some(mail) = self.with_session(rows, *id, mail)?.flatten() {
+                self.work.mail(mail);
+            }
         }
         self.directory.put(Key::SCAN, Some(DirectoryRow::Scan(next)));
         Ok(Reply::Done)

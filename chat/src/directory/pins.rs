@@ -3,7 +3,8 @@
 
 use super::Refusal;
 use super::store::{DirectoryRow, Editor, Node, Section, Usage};
-use crate::outcome::Rejection;
+use crate::outcome::{ApplyError, Rejection};
+use proto::ids::SessionId;
 use proto::model::directory::{LinkKind, Pin, SenderQuota};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -43,6 +44,11 @@ impl Editor<'_> {
             })?;
         }
         Ok(None)
+    }
+
+    /// Restores the link and the pins of a thread.
+    pub(crate) fn repin(&mut self, thread: SessionId, parent: Option<SessionId>, pins: &[u128]) -> Result<(), ApplyError> {
+        pins.iter().try_for_each(|&email| self.pin(&Pin { email, message_id: None, thread, parent, quota: None }).map(drop))
     }
 
     fn count(&mut self, quota: SenderQuota) -> Refusal {

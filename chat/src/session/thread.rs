@@ -3,7 +3,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::attachments::attachment_bytes;
-use crate::limits::{EMAIL_HEADERS_BYTES_MAX, EMAIL_PARTS_MAX, THREAD_PINS_MAX};
+use crate::limits::{ATTRIBUTES_MAX, EMAIL_HEADERS_BYTES_MAX, EMAIL_PARTS_MAX, THREAD_PINS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::{SendContent, Sender, check_text};
 use crate::session::visitor_facts::is_well_formed;
@@ -90,7 +90,7 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),
-        NewThread { visitor, account, mailbox, parent, contact, subject }: NewThread,
+        NewThread { visitor, account, mailbox, parent, pin, contact, subject }: NewThread,
     ) -> Result<Reply, ApplyError> {
         // Only erasure leaves a session without its thread.
         let is_same = |one: &Session| (one.site, one.visitor) == (site, visitor) && one.link.thread().is_some();
@@ -115,7 +115,7 @@ impl Shard {
             session.link.change_or_create().to =
                 ReplyAddress { address: contact.address, thread: subject, is_verified: false };
             session.link.change_email().thread =
-                Some(EmailThread { mailbox, parent, participants, ..EmailThread::default() });
+                Some(EmailThread { mailbox, parent, participants, pins: vec![pin], ..EmailThread::default() });
         }
         session.link.change_or_create().account = account;
         Ok(Reply::Done)
@@ -148,7 +148,7 @@ impl Shard {
         if !is_known && let Some(refusal) = self.check_email(rows, id, &email)? {
             return Ok(Reply::Rejected(refusal));
         }
-        let block = if email.is_released { self.replace_block(rows, id, None)? } else { None };
+        let before = self.override_session(rows, id, &email)?;
         let (mut first, mut last) = (None, 0);
         for part in std::mem::take(&mut email.parts) {
             let (device, cid) = (email.device.as_str().into(), part.cid.into());
@@ -160,8 +160,12 @@ impl Shard {
             let Some(seq) = stored else { break };
             last = seq;
         }
-        if block.is_some() {
-            self.replace_block(rows, id, block)?;
+        if let Some((blocked_ms, about)) = before
+            && let Some(mut guard) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
+        {
+            let session = guard.change();
+            session.blocked_ms = blocked_ms;
+            session.about = about;
         }
         if let Some(Reply::Sent { seq, dup: false, .. }) = first {
             self.append_headers(rows, id, (seq, last), email)?;
@@ -186,9 +190,23 @@ impl Shard {
         Ok(blocked.flatten().filter(|_| !email.is_released))
     }
 
-    fn replace_block(&mut self, rows: &dyn Rows, id: SessionId, new: Option<u64>) -> Result<Option<u64>, ApplyError> {
-        let session = session::hold(&mut self.sessions, rows, id, self.work.tick)?;
-        Ok(session.and_then(|mut session| std::mem::replace(&mut session.change().blocked_ms, new)))
+    /// Lifts the block for a released email, and lets routes see the customer's attributes. Returns what to restore.
+    fn override_session(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        email: &EmailSend,
+    ) -> Result<Option<(Option<u64>, About)>, ApplyError> {
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(None) };
+        let session = guard.change();
+        let before = (session.blocked_ms, session.about.clone());
+        session.blocked_ms = before.0.filter(|_| !email.is_released);
+        for (name, value) in email.customer_attributes.iter().take(ATTRIBUTES_MAX) {
+            if session.attribute(name).is_none() {
+                session.about.facts.push((format!("attribute.{name}"), value.clone()));
+            }
+        }
+        Ok(Some(before))
     }
 
     fn append_headers(
@@ -274,6 +292,7 @@ impl Session {
             }
         }
         thread.cc = cc;
+        thread.pins.retain(|known| !pins.contains(known));
         thread.pins.extend(pins);
         thread.pins.drain(..thread.pins.len().saturating_sub(THREAD_PINS_MAX));
     }

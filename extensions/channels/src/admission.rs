@@ -67,12 +67,8 @@ pub(crate) async fn leave_out(
     left_out: LeftOut,
     content: Option<&str>,
 ) -> Result<LeftOut, Error> {
-    // The link lets a supervisor find and erase the sender. An existing one keeps its thread.
-    if !state.is_linked && unless_final(open(host, account, from).await)?.is_none() {
-        return Ok(left_out);
-    }
-    let (session, LeftOut { cid, reason, .. }) = (visitor_of(account, &from.user).session, &left_out);
-    remember(host, session, DEVICE_LEFT_OUT, cid).await?;
+    let left_out = remember_left_out(host, (account, from), state, left_out).await?;
+    let (Some(session), LeftOut { cid, reason, .. }) = (left_out.session, &left_out) else { return Ok(left_out.clone()) };
     let (key, mut text) = match content {
         Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
         None => (format!("left out {} {reason}", host.now_ms() / DAY_MS), format!("A message was refused: {reason}.")),
@@ -86,7 +82,25 @@ pub(crate) async fn leave_out(
         Some(ShardReply::Sent { seq, .. }) => Some(seq),
         _ => None,
     };
-    Ok(LeftOut { session: Some(session), seq, ..left_out })
+    Ok(LeftOut { seq, ..left_out })
+}
+
+/// Like [`leave_out`], without a note.
+/// # Errors
+/// A temporary failure: the message must be delivered again.
+pub(crate) async fn remember_left_out(
+    host: &impl Host,
+    (account, from): (&Account, &Sender),
+    state: &InboundState,
+    left_out: LeftOut,
+) -> Result<LeftOut, Error> {
+    // The link lets a supervisor find and erase the sender. An existing one keeps its thread.
+    if !state.is_linked && unless_final(open(host, account, from).await)?.is_none() {
+        return Ok(left_out);
+    }
+    let session = visitor_of(account, &from.user).session;
+    remember(host, session, DEVICE_LEFT_OUT, &left_out.cid).await?;
+    Ok(LeftOut { session: Some(session), ..left_out })
 }
 
 /// Adds a private note, once for each `key`. It opens no conversation. Filters skip the notes of `DEVICE_LEFT_OUT`, so

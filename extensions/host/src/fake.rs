@@ -97,6 +97,10 @@ impl Host for FakeHost {
         })
     }
 
+    async fn visitor_attributes(&self, _: SessionId) -> Result<Vec<(String, String)>, Error> {
+        Ok(Vec::new())
+    }
+
     async fn moderate(&self, _: Visitor, _: &InboundState, _: &str) -> Result<(), Error> {
         self.state().moderation_error.clone().map_or(Ok(()), Err)
     }

@@ -92,6 +92,8 @@ pub struct EmailSend {
     pub recipients: Vec<String>,
     /// The hashes under which the directory has pinned the email.
     pub pins: Vec<u128>,
+    /// The attributes of a verified contact's customer. They route the conversation, and are not stored.
+    pub customer_attributes: Vec<(String, String)>,
     /// Whether an agent released it from the Filtered list. It then passes the session's block.
     pub is_released: bool,
     /// The shard's leader fills this in.
@@ -121,6 +123,8 @@ pub struct NewThread {
     /// The account's address, in lower case.
     pub mailbox: String,
     pub parent: Option<SessionId>,
+    /// The hash under which the directory has pinned the thread.
+    pub pin: u128,
     /// The address may be empty for a filtered email.
     pub contact: EmailAddress,
     pub subject: String,

@@ -3,6 +3,7 @@
 use super::tests::{MAILBOX, PASS, accept_after, email, fixture, stored};
 use super::*;
 use crate::testing::ready;
+use proto::peer::ShardCall;
 
 fn with_headers(headers: &str) -> Incoming {
     Incoming::read(format!("{headers}\nSubject: Order 7\n\nHello").into()).unwrap()
@@ -46,13 +47,13 @@ fn a_verified_generated_email_opens_a_conversation_without_bots() {
 #[test]
 fn automatic_replies_and_bulk_mail_become_notes() {
     let fixture = fixture();
-    for (id, header) in (1..).zip(["Auto-Submitted: auto-replied", "X-QQ-Auto-Reply: true", "Precedence: bulk"]) {
+    for (id, header) in (1..).zip(["Auto-Submitted: auto-replied", "X-QQ-Auto-Reply: true", "Precedence: bulk", "X-Apple-Action: VACATION"]) {
         let arrival = accept_after(&fixture, &[], email(&format!("{header}\r\n"), id, "Away"));
         let Arrival::Ignored(LeftOut { session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
         assert_eq!(seq, Some(u64::from(id)));
     }
     let is_note = |text: &String| text.starts_with("note: A message was left out") && text.ends_with("Order 7\n\nAway");
-    assert_eq!(stored(&fixture).into_iter().filter(is_note).count(), 3);
+    assert_eq!(stored(&fixture).into_iter().filter(is_note).count(), 4);
     assert_eq!(fixture.host.state().links.len(), 1);
 }
 

@@ -17,7 +17,7 @@ const FROM_LABELS: &str =
 const ADDRESSES_MAX: usize = 16;
 
 /// Somebody to whom replies can go.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Contact {
     /// In lower case.
     pub address: String,
@@ -28,7 +28,7 @@ pub(super) struct Contact {
 /// The possible contacts, best first: `Reply-To` (RFC 5322, section 3.6.2), a group's original sender, and `From`.
 /// A group can set `Reply-To` to any address of its owner, so one in the group's domain comes after the original sender.
 pub(super) fn candidates(email: &Part<'_>) -> Vec<Contact> {
-    let mut group = addresses_in(email, &GROUP_HEADERS);
+    let mut group = group_addresses(email);
     let original = addresses_in(email, &[ORIGINAL_SENDER]).into_iter().find(|sender| !group.contains(sender));
     if is_from_group(email) {
         group.extend(contacts(email.headers.to()).into_iter().map(|to| to.address));
@@ -74,6 +74,10 @@ fn bare_sender(email: &Part<'_>) -> Option<Contact> {
     let (_, value) = email.fields().find(|(name, _)| name.eq_ignore_ascii_case("From"))?;
     let address = value.split_whitespace().find_map(normalized).filter(|_| !value.contains(['<', '"', '(']))?;
     Some(Contact { address, name: String::new() })
+}
+
+pub(super) fn group_addresses(email: &Part<'_>) -> Vec<String> {
+    addresses_in(email, &GROUP_HEADERS)
 }
 
 pub(super) fn is_from_group(email: &Part<'_>) -> bool {

@@ -7,7 +7,7 @@ use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
 use super::reply_text::SentText;
-use crate::admission::{Written, admit};
+use crate::admission::{Written, admit, parts};
 use crate::inbound::derive_cid;
 use host::{Error, File, Host, Visitor};
 use lettre::Address;
@@ -16,12 +16,14 @@ use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
+use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
 
 /// The device name of replies by email.
 pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
 const ORIGINAL_NAME: &str = "original-email.eml";
+const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
 
@@ -65,7 +67,7 @@ pub async fn deliver(
         if !Box::pin(admit_email(host, visitor, &state, "", &mut content)).await? {
             return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
         }
-        Box::pin(store(host, (to.site, to.session, DEVICE), &id, content)).await
+        Box::pin(store(host, (to.site, to.session, DEVICE), &id, content, None)).await
     };
     let stored = stored.await;
     if let Err(error) = &stored
@@ -133,18 +135,27 @@ pub(super) async fn admit_email(
     if !admit(host, from, state, &Written { text, names, is_edit: false }).await? {
         return Ok(false);
     }
-    if content.original.is_some() && !passes_filters(host, from, content.original_text.as_deref()).await? {
-        content.original = None;
+    drop_unfiltered(host, from, content).await.map(|()| true)
+}
+
+/// Removes the original and the HTML if a filter would change them.
+pub(super) async fn drop_unfiltered(host: &impl Host, from: Visitor, content: &mut Content) -> Result<(), Error> {
+    let has_copy = content.original.is_some() || content.html.is_some();
+    if !has_copy || passes_filters(host, from, content.original_text.as_deref()).await? {
+        return Ok(());
+    }
+    content.html = None;
+    if content.original.take().is_some() {
         content.omissions.push("The original was not kept, because it did not pass the message filters.".to_owned());
         if content.text.is_empty() && content.files.is_empty() {
             content.text = "[This email has no new text]".to_owned();
         }
     }
-    Ok(true)
+    Ok(())
 }
 
 /// Whether the site's filters leave the text unchanged. `None` is a text that is too long for them.
-async fn passes_filters(host: &impl Host, from: Visitor, text: Option<&str>) -> Result<bool, Error> {
+pub(super) async fn passes_filters(host: &impl Host, from: Visitor, text: Option<&str>) -> Result<bool, Error> {
     let mut rest = text.unwrap_or(ORIGINAL_NAME);
     loop {
         let part = &rest[..rest.floor_char_boundary(TEXT_BYTES_MAX)];
@@ -166,43 +177,51 @@ pub(super) fn message_cid(id: &str, number: usize) -> String {
     derive_cid(&format!("{id}\n{number}"))
 }
 
-/// Stores what fits of an admitted email as the visitor's message, and lists what was left out in a note.
+/// Applies the site's filters to the text. The shard's leader does not filter `Command::SendEmail`.
+pub(super) async fn mask(host: &impl Host, from: Visitor, content: &mut Content) -> Result<(), Error> {
+    let mut all = String::new();
+    for part in parts(&content.text).into_iter().chain(parts(&content.overflow)) {
+        let Some(filtered) = host.filter(from, part, false).await? else { return Ok(()) };
+        all.push_str(&filtered);
+    }
+    content.overflow = all.split_off(all.floor_char_boundary(TEXT_BYTES_MAX));
+    content.text = all;
+    Ok(())
+}
+
+/// Stores what fits of an admitted email as the visitor's messages, and lists what was left out in a note. With
+/// `whole`, one command stores all messages and the headers.
 pub(super) async fn store(
     host: &impl Host,
     (site, session, device): (SiteId, SessionId, &str),
     id: &str,
     mut content: Content,
+    whole: Option<Box<EmailSend>>,
 ) -> Result<Stored, Error> {
-    // The original is stored first, so that it still fits when the files exhaust a quota.
-    let original =
-        content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
-    let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (at.to_string(), file));
-    let (mut attachments, mut has_original) = (Vec::new(), false);
-    for (key, file) in original.into_iter().chain(files) {
-        let name = file.name.clone();
-        match host.store_file(site, session, &format!("{id}\n{key}"), file).await {
-            Ok(attachment) => {
-                attachments.push(attachment);
-                has_original |= key == "original";
-            }
-            Err(error) if error.is_temporary() => return Err(error),
-            Err(error) => content.omit_file(&name, &error.detail),
-        }
-    }
+    let (attachments, has_original) = Box::pin(store_files(host, (site, session), id, &mut content)).await?;
     if content.text.is_empty() && attachments.is_empty() {
         return Err(Error::new(422, "the email has no text, and its files exceed a storage limit"));
     }
-    attachments.rotate_left(usize::from(has_original));
-    let stored = send(host, (session, device), id, content.text, &attachments).await?;
+    let mut groups = attachments.chunks(ATTACHMENTS_PER_MESSAGE_MAX);
+    let part = |cid, text: &str, files: &[AttachmentId]| EmailPart { cid, text: text.to_owned(), attachments: files.to_vec() };
+    let mut all = vec![part(message_cid(id, 0), &content.text, groups.next().unwrap_or_default())];
+    all.extend((1..).zip(groups).map(|(number, files)| part(message_cid(id, number), "", files)));
     if !has_original && !content.overflow.is_empty() {
-        let mut rest = content.overflow.as_str();
-        while !rest.is_empty() {
-            let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
-            send(host, (session, device), &format!("{id}\nrest {}", rest.len()), text.to_owned(), &[]).await?;
-            rest = after;
+        let mut rest = content.overflow.len();
+        for text in parts(&content.overflow) {
+            all.push(part(message_cid(&format!("{id}\nrest {rest}"), 0), text, &[]));
+            rest -= text.len();
         }
         content.omissions.push("The rest of the text was stored as further messages.".to_owned());
     }
+    let stored = match whole {
+        Some(mut email) => {
+            email.parts = all;
+            email.html = Box::pin(store_html(host, (site, session), id, content.html.take())).await?;
+            append(host, session, Command::SendEmail { session, site, email }).await?
+        }
+        None => send_each(host, (session, device), all).await?,
+    };
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
@@ -211,30 +230,67 @@ pub(super) async fn store(
     Ok(stored)
 }
 
-/// Sends the visitor's message. Files that do not fit into one message are sent in further ones.
-async fn send(
+/// Returns the attachments, and whether the last one is the original.
+async fn store_files(
     host: &impl Host,
-    (session, device): (SessionId, &str),
+    (site, session): (SiteId, SessionId),
     id: &str,
-    text: String,
-    attachments: &[AttachmentId],
-) -> Result<Stored, Error> {
-    let message = |number: usize, text: String, files: &[AttachmentId]| Command::Send {
-        session,
-        from: Party::Visitor,
-        device: device.into(),
-        n: 0,
-        cid: message_cid(id, number).into(),
-        text: text.into(),
-        reply_to: None,
-        attachments: files.to_vec(),
-    };
-    let mut groups = attachments.chunks(ATTACHMENTS_PER_MESSAGE_MAX);
-    let mut stored = append(host, session, message(0, text, groups.next().unwrap_or_default())).await?;
-    for (number, files) in (1..).zip(groups) {
-        stored.dup = append(host, session, message(number, String::new(), files)).await?.dup;
+    content: &mut Content,
+) -> Result<(Vec<AttachmentId>, bool), Error> {
+    // The original is stored first, so that it still fits when the files exhaust a quota.
+    let original = content.original.take().map(|bytes| (None, File { name: ORIGINAL_NAME.into(), bytes }));
+    let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (Some(at), file));
+    let (mut attachments, mut has_original) = (Vec::new(), false);
+    for (at, file) in original.into_iter().chain(files) {
+        let (name, key) = (file.name.clone(), at.map_or_else(|| "original".to_owned(), |at| at.to_string()));
+        match host.store_file(site, session, &format!("{id}\n{key}"), file).await {
+            Ok(attachment) => {
+                attachments.push(attachment);
+                has_original |= at.is_none();
+                let inline = content.content_ids.iter().find(|(known, _)| Some(*known) == at);
+                if let (Some(html), Some((_, content_id))) = (&mut content.html, inline) {
+                    for quote in ['"', '\''] {
+                        *html = html.replace(&format!("cid:{content_id}{quote}"), &format!("cid:{attachment}{quote}"));
+                    }
+                }
+            }
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(error) => content.omit_file(&name, &error.detail),
+        }
     }
-    Ok(stored)
+    attachments.rotate_left(usize::from(has_original));
+    Ok((attachments, has_original))
+}
+
+/// The messages have the same text, so an email does not wait for room for its HTML.
+async fn store_html(
+    host: &impl Host,
+    (site, session): (SiteId, SessionId),
+    id: &str,
+    html: Option<String>,
+) -> Result<Option<AttachmentId>, Error> {
+    let Some(html) = html else { return Ok(None) };
+    // The comment keeps the content from being taken for another type of file.
+    let file = File { name: HTML_NAME.into(), bytes: format!("<!-- -->{html}").into_bytes() };
+    match host.store_file(site, session, &format!("{id}\nhtml"), file).await {
+        Err(error) if error.is_outage() => Err(error),
+        stored => Ok(stored.ok()),
+    }
+}
+
+/// Sends each part as a plain message. The email is a duplicate if all of them are.
+async fn send_each(host: &impl Host, (session, device): (SessionId, &str), all: Vec<EmailPart>) -> Result<Stored, Error> {
+    let (mut seq, mut dup) = (None, true);
+    for EmailPart { cid, text, attachments } in all {
+        let (from, device, cid, text) = (Party::Visitor, device.into(), cid.into(), text.into());
+        let send = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments };
+        let stored = append(host, session, send).await.map_err(|error| match error.status {
+            409 => Error::new(503, "the cluster has just been upgraded: deliver the email again"),
+            _ => error,
+        })?;
+        (seq, dup) = (seq.or(Some(stored.seq)), dup && stored.dup);
+    }
+    Ok(Stored { seq: seq.unwrap_or(0), dup })
 }
 
 /// Adds a note about a stored email, once for each `key`. Only a temporary failure is an error.

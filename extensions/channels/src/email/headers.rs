@@ -2,8 +2,10 @@
 
 use lettre::Address;
 
-/// Longest name or subject, in characters.
+/// Longest name, in characters.
 const LINE_CHARS_MAX: usize = 120;
+/// Longest subject, in bytes.
+pub(super) const SUBJECT_BYTES_MAX: usize = 1_024;
 /// Longest address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
 const ADDRESS_BYTES_MAX: usize = 254;
 
@@ -17,13 +19,20 @@ pub fn address(text: &str) -> Option<Address> {
     address.domain().contains('.').then_some(address)
 }
 
-/// Makes a name or subject safe: one line, not too long, and without characters that change the direction of reading.
+/// Makes a name safe: one line, not too long, and without characters that change the direction of reading.
 pub fn one_line(text: &str) -> String {
+    subject_line(text).chars().take(LINE_CHARS_MAX).collect()
+}
+
+/// Like [`one_line`], with room for a long subject.
+pub fn subject_line(text: &str) -> String {
     let spaced: String =
         text.chars().map(|c| if c.is_control() { ' ' } else { c }).filter(|c| !is_bidi_control(*c)).collect();
     let words: Vec<&str> = spaced.split_whitespace().collect();
     // "=?" begins an encoded word (RFC 2047). Mail programs would decode it, which could produce arbitrary text.
-    words.join(" ").replace("=?", "= ?").chars().take(LINE_CHARS_MAX).collect()
+    let mut line = words.join(" ").replace("=?", "= ?");
+    line.truncate(line.floor_char_boundary(SUBJECT_BYTES_MAX));
+    line
 }
 
 /// Whether a character changes the direction in which others are read.

@@ -3,6 +3,7 @@
 //! trusts.
 
 use super::contact::{self, Contact};
+use super::envelope::Envelope;
 use super::headers::address;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
@@ -19,10 +20,12 @@ use sha2::{Digest, Sha256};
 const BOUNCE_BYTES_MAX: usize = 64 << 10;
 /// As `trusted_authserv`, it selects the first `Authentication-Results` header. That of Microsoft 365 has no name.
 const TOPMOST: &str = "topmost";
+/// Bytes of a header that are read if the whole email cannot be.
+const PARTIAL_BYTES_MAX: usize = 64 << 10;
 const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
 /// An email whose body has not been parsed yet.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Incoming {
     /// Whether a recipient is a signed reply address.
     pub has_reply_address: bool,
@@ -32,6 +35,10 @@ pub struct Incoming {
     pub received_ms: u64,
     /// Whether a group or a program sent the email. It then gets no automatic reply.
     pub is_relayed: bool,
+    /// Whether an agent has released it from the Filtered list. Only message filters can then refuse it.
+    pub is_released: bool,
+    /// The addresses of the site's mailboxes, which never get our replies.
+    pub mailboxes: Vec<String>,
     /// The address in `From`, in lower case. `None`: nobody can reply to it.
     pub(super) from: Option<String>,
     /// The address under which the text is kept if there is no contact. `None` for reports and for Everdesk's own
@@ -47,11 +54,14 @@ pub struct Incoming {
     /// The header that marks the email as an automatic reply, a report or bulk mail.
     pub(super) automatic: Option<&'static str>,
     pub(super) bounce: Option<Bounce>,
+    pub(super) envelope: Envelope,
     pub(super) raw: Bytes,
+    /// The whole email. Empty if it was too large.
+    pub(super) original: Bytes,
 }
 
 /// A report that one of our emails was not delivered.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Bounce {
     pub session: SessionId,
     /// Our email's Message-ID, without brackets.
@@ -74,21 +84,46 @@ impl Incoming {
         let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
         let is_ours =
             suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
+        let thread = Thread::from_email(&email);
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
             received_ms: 0,
+            is_released: false,
+            mailboxes: Vec::new(),
             is_relayed: is_marked || contact::is_from_group(&email),
             forwarder: from.clone().filter(|from| !is_report && !is_ours && Signed::parse(from).is_none()),
             from,
             contacts: if is_report { Vec::new() } else { contact::candidates(&email) },
             suppresses_replies,
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
-            thread: Thread::from_email(&email),
+            envelope: Envelope::read(&email, &thread),
+            thread,
             automatic: automatic_reply_or_bulk(&email).or(is_daemon.then_some("From")),
             bounce: if is_marked || is_daemon { Bounce::find(&raw) } else { None },
             raw: raw.clone(),
+            original: raw.clone(),
         })
+    }
+
+    /// Like [`Incoming::read`], but reads only the start of a header that exceeds its limit. `size_limit`: the limit
+    /// that the email exceeds, in bytes, if `raw` is only its start.
+    /// # Errors
+    /// None in practice, because the start of a header is within the limit.
+    pub fn read_leniently(raw: Bytes, size_limit: Option<usize>) -> Result<Incoming, Error> {
+        let mut email = Incoming::read(raw.clone()).or_else(|error| {
+            let start = &raw[..raw.len().min(PARTIAL_BYTES_MAX)];
+            let end = start.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+            let mut email = Incoming::read(raw.slice(..end))?;
+            if email.envelope.headers.message_id.is_empty() {
+                email.id = hex::encode(Sha256::digest(&raw));
+            }
+            Ok::<_, Error>(Incoming { skip_reason: Some(error.detail), original: raw.clone(), ..email })
+        })?;
+        if let Some(bytes) = size_limit {
+            (email.skip_reason, email.original) = (Some(format!("it is larger than {} MiB", bytes >> 20)), Bytes::new());
+        }
+        Ok(email)
     }
 
     /// Leaves the email out if it is a notification from the cluster's own mailer, which has this address.

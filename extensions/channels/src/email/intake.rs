@@ -1,34 +1,30 @@
-//! Stores an incoming email in its sender's session. For a bounce, it marks the original message as failed.
-//! Invariant: the mailbox and the contact alone select the session, and replies go only to that contact. So no header
-//! can reach a web visitor, or redirect another customer's replies.
+//! Stores an incoming email in its thread or its sender's session, or lists it as filtered. For a bounce, it marks the
+//! original message as failed.
+//! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
 use super::contact::{Contact, forwarded_sender};
-use super::delivery::{Stored, add_note, admit_email, message_cid, store};
-use super::headers::one_line;
+use super::context::{HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text};
+use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
+use super::filtered;
+use super::headers::subject_line;
 use super::incoming::{Bounce, Incoming};
-use super::reply_body::{Content, content_of};
-use super::reply_text::SentText;
+use super::mailbox::Mailbox;
+use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread};
+use super::reply_body::Content;
 use super::thread::Thread;
-use crate::admission::{leave_out, visitor_of};
-use crate::inbound::{self, Outcome, derive_cid};
-use crate::{Account, LeftOut, Reason, Sender, outbound, wire};
-use host::{Error, Host};
-use proto::client::limits::{ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
+use crate::admission::{leave_out, remember_left_out, visitor_of};
+use crate::inbound::{self, Outcome};
+use crate::{Account, LeftOut, Reason, Sender};
+use host::{Error, Host, Visitor};
 use proto::ids::SessionId;
-use proto::log::command::{Command, Event, EventBody, Party, Target};
-use proto::model::action::{Act, Whose};
+use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{
     ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailureReason, InboundState, ReplyAddress,
 };
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::experiment::Opening;
+use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
-/// How many emails per hour bots answer for one sender. Further ones go to agents, which ends a loop with an
-/// auto-responder.
-const EMAILS_PER_HOUR_MAX: usize = 20;
-const HOUR_MS: u64 = 3_600_000;
-/// The conversation attribute with the subject.
-const SUBJECT: &str = "subject";
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
 
 /// The result of processing an email.
@@ -47,34 +43,274 @@ pub enum Arrival {
 /// # Errors
 /// A temporary failure: deliver the email again.
 pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_from: &str) -> Result<Arrival, Error> {
-    let cid = message_cid(&email.id, 0);
-    if let Some(bounce) = &email.bounce {
-        return mark_failed(host, account, bounce, &cid).await;
-    }
+    let (has_headers, own) = (host.version() >= THREADS_SINCE, [account.get("address"), sent_from]);
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
-    let Some(contact) = email.contact([account.get("address"), sent_from]).or_else(forwarder) else {
-        return Ok(match (email.automatic, &email.from) {
-            (Some(header), _) => Arrival::Ignored(automatic(&cid, header)),
-            (None, Some(_)) => Arrival::Ignored(LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT)),
-            (None, None) => {
-                let reason = "the email has no sender to which we can reply";
-                Arrival::Refused(LeftOut::new(&cid, Reason::NoSender, reason), 400)
-            }
-        });
-    };
-    let sender = sender_of(contact);
-    let session = visitor_of(account, &sender.user).session;
-    if host.takeover(session).has_erased(email.received_ms) {
-        let reason = "the sender was erased after this email arrived";
-        return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
-    }
-    let state = host.find_message(session, &cid).await?;
-    match Box::pin(admit_and_store(host, (account, &sender), &state, email, sent_from)).await {
-        Err(error) if !error.is_temporary() => {
-            let left_out = leave_out(host, (account, &sender), &state, LeftOut::refused(&cid, &error), None).await?;
-            Ok(Arrival::Refused(left_out, error.status))
+    let (contact, copy) = (email.contact(own).or_else(forwarder), Box::new(email.clone()));
+    let intake = Intake { host, account, sent_from, has_headers };
+    let arrival = Box::pin(intake.sort(email, contact.clone())).await?;
+    let contact = contact.unwrap_or_default();
+    match &arrival {
+        _ if !has_headers => {}
+        Arrival::Message(..) => Box::pin(filtered::remove(host, account, &copy, &contact)).await?,
+        Arrival::Ignored(left_out) | Arrival::Refused(left_out, _) if left_out.code != Reason::Erased => {
+            Box::pin(filtered::keep(host, account, (*copy, contact), left_out)).await?;
         }
-        result => result,
+        _ => {}
+    }
+    Ok(arrival)
+}
+
+struct Intake<'a, H> {
+    host: &'a H,
+    account: &'a Account,
+    sent_from: &'a str,
+    /// False until the upgrade to version 5 is finalized. Until then, there are no threads and no Filtered list.
+    has_headers: bool,
+}
+
+/// An email that may be stored.
+struct Admitted {
+    email: Incoming,
+    content: Content,
+    /// The latest events of its session.
+    events: Vec<Event>,
+    /// Whether the body has text. Otherwise `content` has the subject.
+    has_text: bool,
+    /// Whether an agent released it, or an earlier delivery stored it.
+    is_exempt: bool,
+}
+
+impl<H: Host> Intake<'_, H> {
+    async fn sort(&self, email: Incoming, contact: Option<Contact>) -> Result<Arrival, Error> {
+        let (host, account, cid) = (self.host, self.account, message_cid(&email.id, 0));
+        if let Some(bounce) = &email.bounce {
+            return mark_failed(host, account, bounce, &cid).await;
+        }
+        let Some(contact) = contact else {
+            return Ok(match (email.automatic, &email.from, &email.skip_reason) {
+                (Some(header), ..) => Arrival::Ignored(automatic(&cid, header)),
+                (None, Some(_), _) => Arrival::Ignored(LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT)),
+                (None, None, Some(why)) => Arrival::Refused(unreadable(&cid, why), 422),
+                (None, None, None) => {
+                    let reason = "the email has no sender to which we can reply";
+                    Arrival::Refused(LeftOut::new(&cid, Reason::NoSender, reason), 400)
+                }
+            });
+        };
+        let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
+        if host.takeover(visitor.session).has_erased(email.received_ms) {
+            let reason = "the sender was erased after this email arrived";
+            return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
+        }
+        let state = host.find_message(visitor.session, &cid).await?;
+        let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
+        let placement = Placement::new(account, &contact.address, &email, own.clone());
+        let stored = async {
+            let place = if self.has_headers { placement.locate(host, &contact.address).await? } else { own.clone() };
+            match Box::pin(self.admit(email, &sender, (&own, &place))).await? {
+                Ok(admitted) => Box::pin(self.store(admitted, contact, (&own, place), &placement)).await,
+                Err(arrival) => Ok(arrival),
+            }
+        };
+        let stored: Result<Arrival, Error> = Box::pin(stored).await;
+        match stored {
+            Err(error) if !error.is_temporary() => {
+                let left_out = self.leave_out(&sender, &own.state, LeftOut::refused(&cid, &error), None).await?;
+                Ok(Arrival::Refused(left_out, error.status))
+            }
+            result => result,
+        }
+    }
+
+    /// Reads the body, and applies blocklists and filters. The inner error is the result for an email that is not
+    /// stored. `own` is the sender's session.
+    async fn admit(
+        &self,
+        email: Incoming,
+        sender: &Sender,
+        (own, place): (&Place, &Place),
+    ) -> Result<Result<Box<Admitted>, Arrival>, Error> {
+        let (host, account, session) = (self.host, self.account, place.visitor.session);
+        let events = history(host, account, session, &place.state).await?;
+        let sent = sent_text(account, session, &events, self.sent_from);
+        let ((mut content, skip_reason), email) = host.parse(move || (read_body(&email, session, sent), email)).await?;
+        let (cid, has_text) = (message_cid(&email.id, 0), !content.text.is_empty() && skip_reason.is_none());
+        if content.text.is_empty() {
+            content.text.clone_from(&email.thread.subject);
+        }
+        content.html = content.html.take().filter(|_| self.has_headers && place.state.earlier.is_none());
+        // Threads have the block and the rate limits of their sender.
+        let blocked_until_ms = own.state.blocked_until_ms.max(place.state.blocked_until_ms);
+        let state = InboundState { blocked_until_ms, ..place.state.clone() };
+        if email.is_released && !state.is_erased {
+            drop_unfiltered(host, own.visitor, &mut content).await?;
+        } else if !admit_email(host, own.visitor, &state, &email.thread.subject, &mut content).await? {
+            return Ok(Err(known_arrival(place, &cid)));
+        }
+        let addresses = [account.get("address"), self.sent_from];
+        let (has_contact, is_allowed) = (email.contact(addresses).is_some(), own.state.email.as_ref());
+        let is_exempt = email.is_released || state.earlier.is_some();
+        let is_allowed = is_exempt || is_allowed.is_some_and(|sender| sender.is_always_allowed);
+        let left_out = match (email.automatic, &skip_reason) {
+            (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
+            _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
+            (_, Some(why)) if self.has_threads() && !is_exempt => unreadable(&cid, why),
+            _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
+        };
+        let text = summary(&email, &content);
+        let left_out = match forwarded_sender(&text, addresses).filter(|_| !has_contact).map(sender_of) {
+            Some(customer) => Box::pin(self.leave_out_forward(&customer, email.received_ms, left_out, &text)).await?,
+            None => self.leave_out(sender, &own.state, left_out, Some(&text)).await?,
+        };
+        Ok(Err(Arrival::Ignored(left_out)))
+    }
+
+    async fn store(
+        &self,
+        mut admitted: Box<Admitted>,
+        contact: Contact,
+        (own, place): (&Place, Place),
+        placement: &Placement<'_>,
+    ) -> Result<Arrival, Error> {
+        let (host, account, cid) = (self.host, self.account, message_cid(&admitted.email.id, 0));
+        let (subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
+            Err(error) if !error.is_temporary() && place.state.earlier.is_some() => return Ok(known_arrival(&place, &cid)),
+            masked => masked?,
+        };
+        let Admitted { email, content, events, has_text, is_exempt } = *admitted;
+        let (place, is_flood) = Box::pin(placement.pin(host, place)).await?;
+        let (session, id, authserv) = (place.visitor.session, email.id.as_str(), account.get("trusted_authserv"));
+        let is_from = email.from.as_ref() == Some(&contact.address);
+        (headers.author, headers.is_verified) = (contact.address.clone(), is_from && email.passes_dmarc(authserv));
+        // During an upgrade, an older leader does not report earlier deliveries.
+        let earlier = place.state.earlier.as_ref().map(|(device, _)| device.as_str());
+        let earlier = earlier.or(find_message_device(&events, &cid));
+        let is_over_limit =
+            earlier.is_none() && (is_flood || count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX as usize);
+        let is_contact = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
+        let is_trusted = headers.is_verified && is_contact;
+        let may_be_answered = is_exempt || host.takeover(session).follows(email.received_ms);
+        let is_for_bots = is_trusted && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
+        // A repeated delivery of an older email must not move the thread back.
+        if earlier.is_none() {
+            let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
+            let opened = self.open((own, &place), (contact, headers.is_verified), thread, placement.pins[0]);
+            if place.state.is_erased || !Box::pin(opened).await? {
+                return Ok(known_arrival(&place, &cid));
+            }
+            if !is_for_bots {
+                let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
+                inbound::propose(host, session, handoff).await?;
+            }
+        }
+        // A session recognizes a duplicate only on the same device.
+        let device = earlier.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
+        let is_verified = headers.is_verified;
+        let mut whole = self.has_headers.then(|| self.command(&email, headers, device, placement));
+        if let Some(whole) = whole.as_mut().filter(|_| place.is_thread && is_trusted) {
+            whole.customer_attributes = Box::pin(customer_attributes(host, own.visitor)).await?;
+        }
+        let stored = Box::pin(store(host, (account.site, session, device), id, content, whole)).await?;
+        // A thread keeps its first subject.
+        let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
+        set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
+        if !is_from || !is_verified && !authserv.is_empty() {
+            let (key, text) = (format!("{id}\nunverified"), unverified_text(&email, is_from));
+            add_note(host, account.site, session, &key, text).await?;
+        }
+        if is_over_limit {
+            let text = format!("This sender wrote more than {EMAILS_PER_HOUR_MAX} emails in an hour, so no bot answers.");
+            add_note(host, account.site, session, &format!("limit {}", host.now_ms() / HOUR_MS), text).await?;
+        }
+        Ok(Arrival::Message(session, stored))
+    }
+
+    /// Applies the filters. Returns the subject without `Re:`, and the headers.
+    async fn mask(&self, admitted: &mut Admitted, from: Visitor) -> Result<(String, EmailHeaders), Error> {
+        let (mut subject, mut headers) = (admitted.email.thread.subject.clone(), admitted.email.envelope.headers.clone());
+        if !subject.is_empty()
+            && let Some(new) = self.host.filter(from, &subject, false).await?.filter(|new| *new != subject)
+        {
+            subject = subject_line(&new);
+            headers.subject.clone_from(&subject);
+        }
+        if self.has_headers {
+            mask(self.host, from, &mut admitted.content).await?;
+        }
+        Ok((subject, headers))
+    }
+
+    /// Creates the sessions that the email needs. Returns false if its thread was erased.
+    async fn open(
+        &self,
+        (own, place): (&Place, &Place),
+        (contact, is_verified): (Contact, bool),
+        thread: Thread,
+        pin: u128,
+    ) -> Result<bool, Error> {
+        let (host, account, mut sender) = (self.host, self.account, sender_of(contact.clone()));
+        if !place.is_thread {
+            (sender.to.thread, sender.to.is_verified) = (thread.stored(), is_verified);
+            return inbound::open(host, account, &sender).await.map(|_| true);
+        }
+        let is_parent = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
+        let ids = (place.visitor, Some(own.visitor.session), pin);
+        let is_open = open_thread(host, account, ids, (contact, &thread.subject)).await?;
+        if is_open && is_parent && !own.state.is_linked {
+            inbound::open(host, account, &sender).await?;
+        }
+        Ok(is_open)
+    }
+
+    fn command(&self, email: &Incoming, headers: EmailHeaders, device: &str, placement: &Placement<'_>) -> Box<EmailSend> {
+        let mailboxes = email.mailboxes.iter().map(String::as_str);
+        let own: Vec<&str> = mailboxes.chain([self.account.get("address"), self.sent_from]).collect();
+        Box::new(EmailSend {
+            from: Party::Visitor,
+            device: device.to_owned(),
+            parts: Vec::new(),
+            recipients: email.envelope.recipients(&headers.author, &own),
+            headers,
+            html: None,
+            pins: placement.pins.to_vec(),
+            customer_attributes: Vec::new(),
+            is_released: email.is_released,
+            opening: Opening::default(),
+        })
+    }
+
+    fn has_threads(&self) -> bool {
+        self.has_headers && Mailbox::has_threads(self.account)
+    }
+
+    /// A mailbox with threads shows the email only in the Filtered list. Any other also adds a note.
+    async fn leave_out(
+        &self,
+        from: &Sender,
+        state: &InboundState,
+        left_out: LeftOut,
+        text: Option<&str>,
+    ) -> Result<LeftOut, Error> {
+        if self.has_threads() {
+            return remember_left_out(self.host, (self.account, from), state, left_out).await;
+        }
+        Box::pin(leave_out(self.host, (self.account, from), state, left_out, text)).await
+    }
+
+    /// Keeps a forward with the customer whom it quotes, so that it is erased with them.
+    async fn leave_out_forward(
+        &self,
+        customer: &Sender,
+        received_ms: u64,
+        left_out: LeftOut,
+        text: &str,
+    ) -> Result<LeftOut, Error> {
+        let session = visitor_of(self.account, &customer.user).session;
+        let state = self.host.find_message(session, &left_out.cid).await?;
+        if state.is_erased || self.host.takeover(session).has_erased(received_ms) {
+            return Ok(LeftOut::new(&left_out.cid, Reason::Erased, "the forwarded email's sender was erased"));
+        }
+        self.leave_out(customer, &state, left_out, Some(text)).await
     }
 }
 
@@ -83,188 +319,20 @@ fn sender_of(Contact { address: user, name }: Contact) -> Sender {
     Sender { facts: vec![("email", user.clone()), ("name", name)], user, to }
 }
 
-/// Keeps a forward in the session of the customer whom it quotes, so that it is erased with them.
-async fn leave_out_forward(
-    host: &impl Host,
-    (account, customer): (&Account, &Sender),
-    received_ms: u64,
-    left_out: LeftOut,
-    text: &str,
-) -> Result<LeftOut, Error> {
-    let session = visitor_of(account, &customer.user).session;
-    let state = host.find_message(session, &left_out.cid).await?;
-    if state.is_erased || host.takeover(session).has_erased(received_ms) {
-        return Ok(LeftOut::new(&left_out.cid, Reason::Erased, "the forwarded email's sender was erased"));
+/// The result for an email that an earlier delivery stored, or whose session was erased.
+fn known_arrival(place: &Place, cid: &str) -> Arrival {
+    match &place.state.earlier {
+        Some((_, seq)) => Arrival::Message(place.visitor.session, Stored { seq: *seq, dup: true }),
+        None => Arrival::Ignored(LeftOut::new(cid, Reason::Erased, "the sender was erased after an earlier delivery")),
     }
-    leave_out(host, (account, customer), &state, left_out, Some(text)).await
 }
 
-async fn admit_and_store(
-    host: &impl Host,
-    (account, sender): (&Account, &Sender),
-    state: &InboundState,
-    email: Incoming,
-    sent_from: &str,
-) -> Result<Arrival, Error> {
-    let visitor = visitor_of(account, &sender.user);
-    let (session, events) = (visitor.session, history(host, account, visitor.session, state).await?);
-    let sent = sent_text(account, session, &events, sent_from);
-    let (mut content, email) = host.parse(move || (read_body(&email, session, sent), email)).await?;
-    let (id, cid, has_text) = (email.id.as_str(), message_cid(&email.id, 0), !content.text.is_empty());
-    if !has_text {
-        content.text.clone_from(&email.thread.subject);
-    }
-    if !admit_email(host, visitor, state, &email.thread.subject, &mut content).await? {
-        return Ok(match &state.earlier {
-            Some((_, seq)) => Arrival::Message(session, Stored { seq: *seq, dup: true }),
-            None => {
-                Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, "the sender was erased after an earlier delivery"))
-            }
-        });
-    }
-    let has_contact = email.contact([account.get("address"), sent_from]).is_some();
-    let own = || (!has_contact).then(|| LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT));
-    if let Some(left_out) = email.automatic.map(|header| automatic(&cid, header)).or_else(own) {
-        let text = summary(&email, &content);
-        let quoted = forwarded_sender(&text, [account.get("address"), sent_from]).filter(|_| !has_contact);
-        let left_out = match quoted.map(sender_of) {
-            Some(customer) => {
-                Box::pin(leave_out_forward(host, (account, &customer), email.received_ms, left_out, &text)).await?
-            }
-            None => leave_out(host, (account, sender), state, left_out, Some(text.as_str())).await?,
-        };
-        return Ok(Arrival::Ignored(left_out));
-    }
-    let mut subject = email.thread.subject.clone();
-    if !subject.is_empty() {
-        subject = host.filter(visitor, &email.thread.subject, false).await?.map_or(subject, |new| one_line(&new));
-    }
-    let (authserv, is_from) = (account.get("trusted_authserv"), email.from.as_ref() == Some(&sender.user));
-    let is_verified = is_from && email.passes_dmarc(authserv);
-    // During an upgrade, an older leader does not report earlier deliveries.
-    let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str()).or(find_message_device(&events, &cid));
-    let is_over_limit = earlier.is_none() && count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX;
-    let may_be_answered = host.takeover(session).follows(email.received_ms);
-    let is_for_bots = is_verified && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
-    // A repeated delivery of an older email must not move the thread back.
-    if earlier.is_none() {
-        let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() }.stored();
-        let to = ReplyAddress { address: sender.user.clone(), thread, is_verified };
-        inbound::open(host, account, &Sender { to, ..sender.clone() }).await?;
-        if !is_for_bots {
-            let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
-            inbound::propose(host, session, handoff).await?;
-        }
-    }
-    // A session recognizes a duplicate only on the same device.
-    let device = earlier.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
-    let stored = Box::pin(store(host, (account.site, session, device), id, content)).await?;
-    set_subject(host, account, (session, &events), id, &subject).await?;
-    if !is_from || !is_verified && !authserv.is_empty() {
-        add_note(host, account.site, session, &format!("{id}\nunverified"), unverified_text(&email, is_from)).await?;
-    }
-    if is_over_limit {
-        let text = format!("This sender wrote more than {EMAILS_PER_HOUR_MAX} emails in an hour, so no bot answers.");
-        add_note(host, account.site, session, &format!("limit {}", host.now_ms() / HOUR_MS), text).await?;
-    }
-    Ok(Arrival::Message(session, stored))
+fn unreadable(cid: &str, why: &str) -> LeftOut {
+    LeftOut::new(cid, Reason::Unreadable, format!("the email could not be read: {why}"))
 }
 
 fn automatic(cid: &str, header: &str) -> LeftOut {
     LeftOut::new(cid, Reason::Automatic, format!("the header {header} marks this email as automatic"))
-}
-
-/// What agents see of an email that was left out.
-fn summary(email: &Incoming, content: &Content) -> String {
-    let files: String =
-        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
-    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
-    format!("Subject: {}\n{files}\n{}{omissions}", email.thread.subject, content.text)
-}
-
-fn unverified_text(email: &Incoming, is_from: bool) -> String {
-    if is_from {
-        return "The email above did not pass DMARC, so its sender may be forged.".to_owned();
-    }
-    let from = email.from.as_deref().unwrap_or("an invalid address");
-    format!("The email above came from {from}. It names this customer's address, which is not verified.")
-}
-
-/// The latest events of a session, which may not exist yet. Archived ones are skipped, so that no email waits for the
-/// archive.
-async fn history(
-    host: &impl Host,
-    account: &Account,
-    session: SessionId,
-    state: &InboundState,
-) -> Result<Vec<Event>, Error> {
-    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX) as u32, Some(account.site));
-    if limit == 0 {
-        return Ok(Vec::new());
-    }
-    match host.call(Target::Session(session), ShardCall::History { session, page, limit, site }).await {
-        Ok(ShardReply::History { events, .. }) => Ok(events),
-        Err(error) if error.is_temporary() => Err(error),
-        _ => Ok(Vec::new()),
-    }
-}
-
-/// The device of the visitor's message with this cid.
-fn find_message_device<'a>(events: &'a [Event], wanted: &str) -> Option<&'a str> {
-    events.iter().find_map(|event| match &event.body {
-        EventBody::Message { from: Party::Visitor, device, cid, .. } if &**cid == wanted => Some(&**device),
-        _ => None,
-    })
-}
-
-fn count_recent(events: &[Event], now_ms: u64) -> usize {
-    let recent = events.iter().filter(|event| event.ts_ms + HOUR_MS > now_ms);
-    recent.filter(|event| matches!(event.body, EventBody::Message { from: Party::Visitor, .. })).count()
-}
-
-/// The text that the email may quote. It is empty until the site has replied, so a forwarded email is kept in full.
-fn sent_text(account: &Account, session: SessionId, events: &[Event], sent_from: &str) -> SentText {
-    let replies = events.iter().filter(|event| !matches!(event.body, EventBody::Message { from: Party::Visitor, .. }));
-    let texts = replies.map(|event| super::outgoing::text_with_choices(outbound::content_of(account, event)));
-    let paragraphs: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
-    let address = if paragraphs.is_empty() { String::new() } else { sent_from.to_ascii_lowercase() };
-    SentText { address, session: session.to_string(), paragraphs, ..SentText::default() }
-}
-
-/// An email that cannot be read becomes a placeholder, because a sender gets no bounce from a mailbox.
-fn read_body(email: &Incoming, session: SessionId, sent: SentText) -> Content {
-    let read = || content_of(&email.raw, &email.id, session, &sent).map_err(|limit| limit.to_string());
-    let mut content = email
-        .skip_reason
-        .clone()
-        .map_or_else(read, Err)
-        .unwrap_or_else(|why| Content { text: format!("[This email could not be read: {why}]"), ..Content::default() });
-    // The subject is an attribute of the conversation.
-    content.omissions.retain(|omission| !omission.starts_with(super::reply_body::SUBJECT_OMISSION));
-    content
-}
-
-async fn set_subject(
-    host: &impl Host,
-    account: &Account,
-    (session, events): (SessionId, &[Event]),
-    id: &str,
-    subject: &str,
-) -> Result<(), Error> {
-    let subject = wire::one_line(subject, ATTRIBUTE_BYTES_MAX);
-    let mut open = events.iter().rev().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
-    let known = open.find_map(|event| match event.body.act() {
-        Some((_, Act::Attribute { whose: Whose::Conversation, name, value })) if name == SUBJECT => value.as_ref(),
-        _ => None,
-    });
-    if subject.is_empty() || known == Some(&subject) {
-        return Ok(());
-    }
-    let act = Act::Attribute { whose: Whose::Conversation, name: SUBJECT.into(), value: Some(subject) };
-    let (site, cid) = (Some(account.site), derive_cid(&format!("{id}\nsubject")).into());
-    let command = Command::Act { session, site, from: Party::System, device: DEVICE.into(), n: 0, cid, act };
-    let result = host.call(Target::Session(session), ShardCall::Propose(command)).await;
-    result.err().filter(Error::is_temporary).map_or(Ok(()), Err)
 }
 
 /// Only a bounce with the exact Message-ID counts, which a stranger cannot guess.
@@ -302,3 +370,6 @@ mod admission_tests;
 #[cfg(test)]
 #[path = "intake_tests.rs"]
 mod tests;
+#[cfg(test)]
+#[path = "thread_tests.rs"]
+mod thread_tests;

@@ -8,14 +8,19 @@ use chat::ChannelWork;
 use mail_parser::{MessageParser, MimeHeaders};
 use proto::ids::AgentId;
 use proto::model::channel::{ChannelLink, QueuedSend};
+use proto::model::action::Act;
+use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 
 pub(super) const MAILBOX: &str = "support@shop.example";
 pub(super) const PASS: &str =
     "Authentication-Results: mx.shop.example; spf=pass;\r\n dmarc=pass (p=none) header.from=example.org\r\n";
 
+/// The fake host has no directory, so the cluster is at version 4.
 pub(super) fn fixture() -> Fixture {
-    Fixture::new("email", &[("address", MAILBOX), ("trusted_authserv", "mx.shop.example")])
+    let fixture = Fixture::new("email", &[("address", MAILBOX), ("trusted_authserv", "mx.shop.example")]);
+    fixture.host.state().version = Some(4);
+    fixture
 }
 
 pub(super) fn email(headers: &str, id: u32, body: &str) -> Incoming {

@@ -20,6 +20,7 @@ static SPEC: Spec = Spec {
         Field::setting("client_id").optional(),
         Field::secret("client_secret").optional(),
         Field::setting("trusted_authserv").optional(),
+        Field::setting("threading").optional(),
     ],
     poll_interval: Some(Duration::from_secs(15)),
     ..Spec::DEFAULT
@@ -66,6 +67,13 @@ impl Mailbox {
     }
 }
 
+impl Mailbox {
+    /// Whether each thread gets its own conversation. Otherwise each sender has one.
+    pub fn has_threads(account: &Account) -> bool {
+        account.get("threading") == "threads"
+    }
+}
+
 impl Platform for Mailbox {
     fn spec(&self) -> &'static Spec {
         &SPEC
@@ -74,6 +82,9 @@ impl Platform for Mailbox {
     fn validate(&self, account: &Account) -> Result<(), String> {
         if address(account.get("address")).is_none() {
             return Err("address must be a valid email address".into());
+        }
+        if !["", "sender", "threads"].contains(&account.get("threading")) {
+            return Err("threading must be sender or threads".into());
         }
         for (name, server) in [("imap_server", MailServer::imap(account)), ("smtp_server", MailServer::smtp(account))] {
             if server.is_none() && !account.get(name).is_empty() {

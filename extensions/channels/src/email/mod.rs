@@ -5,7 +5,10 @@
 
 mod charset;
 mod contact;
+mod context;
 mod delivery;
+mod envelope;
+mod filtered;
 mod headers;
 mod html_text;
 mod incoming;
@@ -15,17 +18,20 @@ mod mime;
 pub mod oauth;
 mod outgoing;
 pub mod probe;
+mod placement;
 mod reply;
 pub mod reply_address;
 mod reply_body;
 mod reply_text;
+pub mod safe_html;
 mod thread;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
-pub use headers::{address, one_line};
+pub use headers::{address, one_line, subject_line};
 pub use incoming::Incoming;
 pub use intake::{Arrival, accept};
 pub use mailbox::{MailServer, Mailbox};
 pub use outgoing::Batch;
+pub use placement::start_thread;
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;

@@ -12,7 +12,7 @@ use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart, SinglePart};
 use lettre::{Address, Message};
 use proto::ids::SessionId;
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::attachment::Attachment;
 use proto::model::channel::{FailureReason, QueuedSend, ReplyAddress};
 use sha2::{Digest, Sha256};
@@ -35,6 +35,8 @@ pub struct Batch {
     pub files: Vec<Attachment>,
     texts: Vec<String>,
     is_automatic: bool,
+    /// The other recipients. `None`: the session is not a thread.
+    cc: Option<Vec<String>>,
 }
 
 impl Batch {
@@ -46,12 +48,16 @@ impl Batch {
         if now_ms < queued_send.since_ms + BATCH_MS {
             return Ok(None);
         }
+        let (mut cc, is_for_all) = (work.thread_cc.clone(), work.messages[0].1.as_deref().is_some_and(is_reply));
+        let has_cc = cc.as_ref().is_some_and(|cc| !cc.is_empty());
+        // Automatic texts go only to the contact.
+        cc.iter_mut().filter(|_| !is_for_all).for_each(Vec::clear);
         let mut batch =
-            Batch { queued_send, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true };
+            Batch { queued_send, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true, cc };
         let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + BATCH_MS);
         for event in due.map_while(|(_, event)| event.as_deref()) {
             let content @ (_, choices, files) = &content_of(account, event);
-            if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX {
+            if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX || has_cc && is_reply(event) != is_for_all {
                 break;
             }
             batch.texts.extend(Some(text_with_choices(content.clone())).filter(|text| !text.is_empty()));
@@ -103,9 +109,17 @@ impl Batch {
         if *from != mailbox {
             builder = builder.reply_to(Mailbox::new(None, mailbox));
         }
-        let references: Vec<String> = thread.references.iter().map(|id| format!("<{id}>")).collect();
+        for other in self.cc.iter().flatten().filter_map(|other| address(other)) {
+            builder = builder.cc(Mailbox::new(None, other));
+        }
+        let mut references: Vec<String> = thread.references.iter().map(|id| format!("<{id}>")).collect();
         if let Some(last) = references.last() {
-            builder = builder.in_reply_to(last.clone()).references(references.join(" "));
+            builder = builder.in_reply_to(last.clone());
+        }
+        // Amazon SES replaces the Message-ID, and answers must still find the thread.
+        references.extend(self.cc.is_some().then(|| format!("<{id}>")));
+        if !references.is_empty() {
+            builder = builder.references(references.join(" "));
         }
         if self.is_automatic {
             // Exchange ignores `Auto-Submitted`.
@@ -125,6 +139,14 @@ impl Batch {
                 .multipart(files.into_iter().fold(MultiPart::mixed().singlepart(SinglePart::plain(text)), attach)),
         };
         Ok((message.map_err(|_| invalid())?, id))
+    }
+}
+
+/// Whether an agent or an API key wrote the message.
+fn is_reply(event: &Event) -> bool {
+    match &event.body {
+        EventBody::Message { from: Party::System, device, .. } => device.starts_with("rest"),
+        body => matches!(body, EventBody::Message { from: Party::Agent(_), .. }),
     }
 }
 

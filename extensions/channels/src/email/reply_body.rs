@@ -1,7 +1,7 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
 //! Invariant: if any text other than our own email is left out, the original is kept.
 
-use super::headers::one_line;
+use super::headers::{one_line, subject_line};
 use super::html_text::html_to_text;
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
@@ -17,6 +17,8 @@ use sha2::{Digest, Sha256};
 const READ_BYTES_MAX: usize = 512 << 10;
 /// Bytes of an original that message filters examine.
 const FILTERED_BYTES_MAX: usize = 256 << 10;
+/// Bytes of HTML that are kept for display.
+const HTML_BYTES_MAX: usize = 2 << 20;
 /// Maximum number of files in one email. A session may upload 100 a day.
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
@@ -44,8 +46,12 @@ pub struct Content {
     pub files: Vec<File>,
     /// The email with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
-    /// The decoded text of `original`, for message filters. `None`: it is too long for them.
+    /// The decoded text of `original` and `html`, for message filters. `None`: it is too long for them.
     pub original_text: Option<String>,
+    /// The HTML version.
+    pub html: Option<String>,
+    /// The Content-IDs by which the HTML refers to files, each with its position in `files`.
+    pub content_ids: Vec<(usize, String)>,
     /// What was left out, as sentences for the agent.
     pub omissions: Vec<String>,
 }
@@ -59,7 +65,7 @@ struct Text<'a> {
 impl Reply {
     /// Parses the body. This can take a second, so do not call it on an async thread.
     pub fn content(&self, sent: &SentText) -> Result<Content, LimitExceeded> {
-        content_of(&self.raw, &self.id, self.to.session, sent)
+        content_of(&self.raw, &self.id, self.to.session, sent).map(|content| Content { html: None, ..content })
     }
 }
 
@@ -73,7 +79,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     let (mut content, mut texts) = (Content::default(), Vec::new());
     if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
         let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
-        content.omissions.push(format!("{SUBJECT_OMISSION} {}", one_line(excerpt)));
+        content.omissions.push(format!("{SUBJECT_OMISSION} {}", subject_line(excerpt)));
     }
     for part in email.leaves()? {
         if part.is_text() {
@@ -110,6 +116,9 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     }
     if !omissions.is_empty() {
         content.original = Some(original(&header, id, &texts, &mut omissions));
+    }
+    content.html = html_of(&texts);
+    if content.original.is_some() || content.html.is_some() {
         content.original_text = readable(format!("{header}{subject}"), &texts);
     }
     omissions.append(&mut content.omissions);
@@ -133,6 +142,7 @@ impl Content {
         } else if self.files.len() == FILES_MAX {
             self.omit_file(name, &format!("the email has more than {FILES_MAX} files"));
         } else {
+            self.content_ids.extend(part.headers.content_id().map(|id| (self.files.len(), id.to_owned())));
             self.files.push(File { name: name.to_owned(), bytes: bytes.into_owned() });
         }
     }
@@ -203,6 +213,23 @@ fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
         let credential = credential.take_while(|byte| byte.is_ascii_alphanumeric() || b"?=%.-".contains(byte));
         credential.filter(|byte| byte.is_ascii_alphanumeric()).for_each(|byte| *byte = b'x');
     }
+}
+
+/// The HTML parts, unless they are too long to show.
+fn html_of(texts: &[Text<'_>]) -> Option<String> {
+    let parts = || texts.iter().filter(|text| text.part.is_html());
+    let bytes: usize = parts().map(|text| text.bytes.len()).sum();
+    let decoded = parts().map(|text| charset::decode(&text.bytes, text.part.parameter("charset")).0);
+    (1..=HTML_BYTES_MAX).contains(&bytes).then(|| decoded.collect())
+}
+
+/// The subject and all texts of an email, for message filters. `None`: they cannot be read, or are too long.
+pub(super) fn readable_text(raw: &[u8]) -> Option<String> {
+    let email = Part::parse_email_header(raw).ok()?;
+    let subject = email.headers.subject().unwrap_or_default().to_owned();
+    let parts = email.leaves().ok()?.into_iter().filter(|part| part.is_text());
+    let texts: Vec<Text<'_>> = parts.map(|part| Text { bytes: part.decoded().into_owned(), part }).collect();
+    readable(subject, &texts)
 }
 
 /// Appends all texts to `all`. HTML is added with and without its tags, because they can hide a text or split it.

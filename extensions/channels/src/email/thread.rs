@@ -1,7 +1,7 @@
 //! The subject and references that put a reply into the visitor's thread.
 //! Invariant: the stored form has less than 4 KiB, and nothing in it can add a header.
 
-use super::headers::one_line;
+use super::headers::subject_line;
 use super::mime::Part;
 
 /// The Message-IDs that are kept: the first of the thread, and the newest.
@@ -10,7 +10,7 @@ const ID_BYTES_MAX: usize = 250;
 /// What mail clients put before the subject of a reply.
 const PREFIXES: [&str; 5] = ["re", "aw", "回复", "回覆", "答复"];
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Thread {
     /// Without `Re:`.
     pub subject: String,
@@ -36,7 +36,7 @@ impl Thread {
         {
             subject = rest;
         }
-        Thread { subject: one_line(subject), references }
+        Thread { subject: subject_line(subject), references }
     }
 
     /// Reads `ReplyAddress::thread`.

@@ -64,6 +64,13 @@ impl Host for NodeHost {
         Ok(Box::pin(inbound::find(&self.0, &request)).await?)
     }
 
+    async fn visitor_attributes(&self, session: SessionId) -> Result<Vec<(String, String)>, Error> {
+        match Box::pin(sessions::of(&self.0, session)).await {
+            Err(problem) if problem.status == 404 => Ok(Vec::new()),
+            view => Ok(view?.shown.attributes.visitor.into_iter().collect()),
+        }
+    }
+
     async fn moderate(&self, from: Visitor, state: &InboundState, text: &str) -> Result<(), Error> {
         let (Visitor { site, session, .. }, is_identified) = (from, state.is_identified || state.is_linked);
         let way = match from.is_on_platform {

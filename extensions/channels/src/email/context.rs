@@ -1,0 +1,122 @@
+//! Reads an email's body against the latest events of its session, and writes the texts that accompany it.
+//! Invariant: nothing here reads the archive.
+
+use super::headers::one_line;
+use super::incoming::Incoming;
+use super::reply_body::{Content, SUBJECT_OMISSION, content_of};
+use super::reply_text::SentText;
+use crate::inbound::derive_cid;
+use crate::{Account, outbound, wire};
+use host::{Error, File, Host};
+use proto::client::limits::{ATTACHMENT_BYTES_MAX, ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
+use proto::ids::SessionId;
+use proto::log::command::{Command, Event, EventBody, Party, Target};
+use proto::model::action::{Act, Whose};
+use proto::model::channel::{DEVICE, InboundState};
+use proto::peer::{Page, ShardCall, ShardReply};
+
+pub(super) const HOUR_MS: u64 = 3_600_000;
+/// The conversation attribute with the subject.
+const SUBJECT: &str = "subject";
+
+/// What agents see of an email that was left out.
+pub(super) fn summary(email: &Incoming, content: &Content) -> String {
+    let files: String =
+        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
+    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
+    format!("Subject: {}\n{files}\n{}{omissions}", email.thread.subject, content.text)
+}
+
+pub(super) fn unverified_text(email: &Incoming, is_from: bool) -> String {
+    if is_from {
+        return "The email above did not pass DMARC, so its sender may be forged.".to_owned();
+    }
+    let from = email.from.as_deref().unwrap_or("an invalid address");
+    format!("The email above came from {from}. It names this customer's address, which is not verified.")
+}
+
+/// The latest events of a session, which may not exist yet. Archived ones are skipped, so that no email waits for the
+/// archive.
+pub(super) async fn history(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    state: &InboundState,
+) -> Result<Vec<Event>, Error> {
+    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX) as u32, Some(account.site));
+    if limit == 0 {
+        return Ok(Vec::new());
+    }
+    match host.call(Target::Session(session), ShardCall::History { session, page, limit, site }).await {
+        Ok(ShardReply::History { events, .. }) => Ok(events),
+        Err(error) if error.is_temporary() => Err(error),
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// The device of the visitor's message with this cid.
+pub(super) fn find_message_device<'a>(events: &'a [Event], wanted: &str) -> Option<&'a str> {
+    events.iter().find_map(|event| match &event.body {
+        EventBody::Message { from: Party::Visitor, device, cid, .. } if &**cid == wanted => Some(&**device),
+        _ => None,
+    })
+}
+
+pub(super) fn count_recent(events: &[Event], now_ms: u64) -> usize {
+    let recent = events.iter().filter(|event| event.ts_ms + HOUR_MS > now_ms);
+    recent.filter(|event| matches!(event.body, EventBody::Message { from: Party::Visitor, .. })).count()
+}
+
+/// The text that the email may quote. It is empty until the site has replied, so a forwarded email is kept in full.
+pub(super) fn sent_text(account: &Account, session: SessionId, events: &[Event], sent_from: &str) -> SentText {
+    let replies = events.iter().filter(|event| !matches!(event.body, EventBody::Message { from: Party::Visitor, .. }));
+    let texts = replies.map(|event| super::outgoing::text_with_choices(outbound::content_of(account, event)));
+    let paragraphs: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
+    let address = if paragraphs.is_empty() { String::new() } else { sent_from.to_ascii_lowercase() };
+    SentText { address, session: session.to_string(), paragraphs, ..SentText::default() }
+}
+
+/// Also returns why the email cannot be read. It then becomes a placeholder, because a sender gets no bounce from a
+/// mailbox.
+pub(super) fn read_body(email: &Incoming, session: SessionId, sent: SentText) -> (Content, Option<String>) {
+    let read = || content_of(&email.raw, &email.id, session, &sent).map_err(|limit| limit.to_string());
+    match email.skip_reason.clone().map_or_else(read, Err) {
+        Ok(mut content) => {
+            // The subject is an attribute of the conversation.
+            content.omissions.retain(|omission| !omission.starts_with(SUBJECT_OMISSION));
+            content.omissions.extend_from_slice(&email.envelope.omissions);
+            (content, None)
+        }
+        Err(why) => {
+            let mut content = Content { text: format!("[This email could not be read: {why}]"), ..Content::default() };
+            // Releasing deletes the filtered original.
+            let parts = email.original.chunks(ATTACHMENT_BYTES_MAX).filter(|_| email.is_released && !email.has_reply_address);
+            let file = |(number, bytes): (usize, &[u8])| File { name: format!("email-{}.eml", number + 1), bytes: bytes.to_vec() };
+            content.files = parts.enumerate().map(file).collect();
+            (content, Some(why))
+        }
+    }
+}
+
+pub(super) async fn set_subject(
+    host: &impl Host,
+    account: &Account,
+    (session, events): (SessionId, &[Event]),
+    id: &str,
+    subject: &str,
+) -> Result<(), Error> {
+    let subject = wire::one_line(subject, ATTRIBUTE_BYTES_MAX);
+    let mut open = events.iter().rev().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
+    let known = open.find_map(|event| match event.body.act() {
+        Some((_, Act::Attribute { whose: Whose::Conversation, name, value })) if name == SUBJECT => value.as_ref(),
+        _ => None,
+    });
+    if subject.is_empty() || known == Some(&subject) {
+        return Ok(());
+    }
+    let act = Act::Attribute { whose: Whose::Conversation, name: SUBJECT.into(), value: Some(subject) };
+    let (site, cid) = (Some(account.site), derive_cid(&format!("{id}\nsubject")).into());
+    let command = Command::Act { session, site, from: Party::System, device: DEVICE.into(), n: 0, cid, act };
+    let result = host.call(Target::Session(session), ShardCall::Propose(command)).await;
+    result.err().filter(Error::is_temporary).map_or(Ok(()), Err)
+}

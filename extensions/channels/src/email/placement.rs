@@ -1,0 +1,229 @@
+//! Chooses the session of an email, and pins that choice in the site's directory.
+//! Invariant: an email joins a thread only if it refers to it and its author is a participant. Subjects and numbers
+//! select nothing.
+
+use super::contact::Contact;
+use super::delivery::message_cid;
+use super::incoming::Incoming;
+use super::mailbox::Mailbox;
+use crate::admission::visitor_of;
+use crate::inbound::propose;
+use crate::{Account, Reference};
+use host::{Error, Host, Visitor};
+use proto::ids::SessionId;
+use proto::log::command::{Command, Target};
+use proto::model::channel::InboundState;
+use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota};
+use proto::model::thread::{EmailAddress, NewThread, ThreadChange};
+use proto::peer::{ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+
+/// How many emails per hour bots answer for one sender. Further ones go to agents, which ends a loop with an
+/// auto-responder.
+pub(super) const EMAILS_PER_HOUR_MAX: u32 = 20;
+/// How many emails per hour one sender can add to threads. Further ones are deferred.
+const THREAD_EMAILS_PER_HOUR_MAX: u32 = 200;
+
+/// A session that an email can go to.
+#[derive(Debug, Clone)]
+pub(super) struct Place {
+    pub visitor: Visitor,
+    /// What the session knows about the email.
+    pub state: InboundState,
+    pub is_thread: bool,
+    pub is_pinned: bool,
+}
+
+/// An email's identity at a mailbox.
+pub(super) struct Placement<'a> {
+    account: &'a Account,
+    /// The session of the email's author.
+    sender: Place,
+    cid: String,
+    /// The pins of the email and of its Message-ID.
+    pub pins: [u128; 2],
+    references: Vec<String>,
+    bytes: u64,
+}
+
+impl<'a> Placement<'a> {
+    pub fn new(account: &'a Account, author: &str, email: &Incoming, sender: Place) -> Placement<'a> {
+        let pins = [pin_of(account, "email", &format!("{author}\n{}", email.id)), pin_of(account, "id", &email.id)];
+        let references = email.envelope.headers.references.iter().rev().cloned().collect();
+        Placement { account, sender, cid: message_cid(&email.id, 0), pins, references, bytes: email.raw.len() as u64 }
+    }
+
+    /// The session that has the email, or else the one that it belongs in. It writes nothing.
+    pub async fn locate(&self, host: &impl Host, author: &str) -> Result<Place, Error> {
+        let (account, sender) = (self.account, &self.sender);
+        if sender.state.earlier.is_some() || sender.state.is_erased {
+            return Ok(Place { is_pinned: true, ..sender.clone() });
+        }
+        let hashes = self.references.iter().map(|id| pin_of(account, "id", id));
+        let mut pinned = read_pins(host, account, [self.pins[0]].into_iter().chain(hashes).collect()).await?.into_iter();
+        if let Some(session) = pinned.next().flatten() {
+            return self.pinned_place(host, session).await;
+        }
+        let has_threads = Mailbox::has_threads(account);
+        for (id, pin) in self.references.iter().zip(pinned) {
+            let session = match pin.or_else(|| session_in(id)) {
+                Some(session) => session,
+                // Emails from before version 5 have no pin.
+                None if has_threads && self.is_senders_email(host, id).await? => sender.visitor.session,
+                None => continue,
+            };
+            if session == sender.visitor.session && sender.state.is_linked {
+                return Ok(sender.clone());
+            }
+            let state = host.find_message(session, &self.cid).await?;
+            let thread = state.email.as_ref().filter(|email| email.site == account.site).and_then(|email| {
+                let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
+                let is_participant = thread.participants.iter().any(|known| known == author);
+                (is_participant && thread.mailbox == mailbox_of(account)).then_some(email.visitor)
+            });
+            if let Some(id) = thread {
+                let visitor = Visitor { session, id, ..sender.visitor };
+                return Ok(Place { visitor, state, is_thread: true, is_pinned: false });
+            }
+        }
+        if !has_threads {
+            return Ok(sender.clone());
+        }
+        let visitor = thread_visitor(account, self.pins[0]);
+        let state = host.find_message(visitor.session, &self.cid).await?;
+        Ok(Place { visitor, state, is_thread: true, is_pinned: false })
+    }
+
+    /// Stores the choice, unless another node was first. Returns the session that won, and whether the sender has
+    /// written too often for bots.
+    pub async fn pin(&self, host: &impl Host, place: Place) -> Result<(Place, bool), Error> {
+        if place.is_pinned {
+            return Ok((place, false));
+        }
+        let (sender, thread) = (self.sender.visitor.session, place.visitor.session);
+        let known_parent = place.state.email.as_ref().and_then(|email| email.thread.as_ref()?.parent);
+        let with_limit = |emails_per_hour_max| {
+            let bytes_per_day_max = chat::limits::ATTACHMENT_DAY_BYTES_MAX;
+            let quota = SenderQuota { sender, bytes: self.bytes, emails_per_hour_max, bytes_per_day_max };
+            let (parent, quota) = place.is_thread.then_some((known_parent.unwrap_or(sender), quota)).unzip();
+            Pin { email: self.pins[0], message_id: Some(self.pins[1]), thread, parent, quota }
+        };
+        let is_over_limit = match put_pin(host, self.account, with_limit(EMAILS_PER_HOUR_MAX)).await {
+            Err(error) if error.status == 429 => {
+                put_pin(host, self.account, with_limit(THREAD_EMAILS_PER_HOUR_MAX)).await.map(|()| true)?
+            }
+            result => result.map(|()| false)?,
+        };
+        match read_pins(host, self.account, vec![self.pins[0]]).await?.pop().flatten() {
+            Some(winner) if winner != thread => Ok((self.pinned_place(host, winner).await?, is_over_limit)),
+            _ => Ok((place, is_over_limit)),
+        }
+    }
+
+    async fn pinned_place(&self, host: &impl Host, session: SessionId) -> Result<Place, Error> {
+        if session == self.sender.visitor.session {
+            return Ok(Place { is_pinned: true, ..self.sender.clone() });
+        }
+        let (own, mut state) = (thread_visitor(self.account, self.pins[0]), host.find_message(session, &self.cid).await?);
+        state.is_erased |= state.email.is_none() && session != own.session;
+        let id = state.email.as_ref().map_or(own.id, |email| email.visitor);
+        Ok(Place { visitor: Visitor { session, id, ..own }, state, is_thread: true, is_pinned: true })
+    }
+
+    async fn is_senders_email(&self, host: &impl Host, id: &str) -> Result<bool, Error> {
+        let Place { visitor, state, .. } = &self.sender;
+        Ok(state.is_linked && host.find_message(visitor.session, &message_cid(id, 0)).await?.earlier.is_some())
+    }
+}
+
+/// Creates a thread for an email that an agent writes first. The same `key` gives the same thread. The session of `to`
+/// must exist.
+/// # Errors
+/// The recipient is being erased, or a shard has no leader.
+pub async fn start_thread(
+    host: &impl Host,
+    account: &Account,
+    (to, subject): (&str, &str),
+    key: &str,
+) -> Result<SessionId, Error> {
+    let email = pin_of(account, "new", &format!("{to}\n{key}"));
+    let (visitor, parent) = (thread_visitor(account, email), Some(visitor_of(account, to).session));
+    put_pin(host, account, Pin { email, message_id: None, thread: visitor.session, parent, quota: None }).await?;
+    let contact = Contact { address: to.to_owned(), name: String::new() };
+    match open_thread(host, account, (visitor, parent, email), (contact, subject)).await? {
+        true => Ok(visitor.session),
+        false => Err(Error::new(409, "the recipient was erased: send the request again with a new key")),
+    }
+}
+
+/// Creates a thread if it does not exist. Returns false if it was erased.
+pub(super) async fn open_thread(
+    host: &impl Host,
+    account: &Account,
+    (Visitor { site, session, id, .. }, parent, pin): (Visitor, Option<SessionId>, u128),
+    (Contact { address, name }, subject): (Contact, &str),
+) -> Result<bool, Error> {
+    let (mailbox, contact, subject) = (mailbox_of(account), EmailAddress { address, name }, subject.to_owned());
+    let new = NewThread { visitor: id, account: account.name.clone(), mailbox, parent, pin, contact, subject };
+    match propose(host, session, Command::Thread { session, site, change: Box::new(ThreadChange::Open(new)) }).await {
+        Err(error) if error.status == 403 => Ok(false),
+        result => result.map(|_| true),
+    }
+}
+
+/// A hash that identifies something at a mailbox. It is stored, so it must never change.
+pub(super) fn pin_of(account: &Account, purpose: &str, text: &str) -> u128 {
+    let hash = Sha256::digest(format!("{purpose}\n{}\n{text}", mailbox_of(account)));
+    u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes"))
+}
+
+/// The visitor of the thread that begins with this pin. No address has a space.
+pub(super) fn thread_visitor(account: &Account, pin: u128) -> Visitor {
+    visitor_of(account, &format!("thread {pin:x}"))
+}
+
+/// # Errors
+/// All are temporary.
+pub(super) async fn put_pin(host: &impl Host, account: &Account, pin: Pin) -> Result<(), Error> {
+    let (site, change) = (account.site, Box::new(DirectoryChange::Pin(pin)));
+    let pinned = host.call(Target::Desk(site), ShardCall::Propose(Command::Directory { site, change })).await;
+    pinned.map(drop).map_err(|error| match error.status {
+        _ if error.is_temporary() => error,
+        409 => {
+            let kind = Some("urn:everdesk:problem:erasing".to_owned());
+            Error { kind, ..Error::new(503, "the customer is being erased: try again") }
+        }
+        _ => Error::new(429, "the sender has sent too many emails: try again later"),
+    })
+}
+
+pub(super) async fn read_pins(
+    host: &impl Host,
+    account: &Account,
+    hashes: Vec<u128>,
+) -> Result<Vec<Option<SessionId>>, Error> {
+    let (site, query) = (account.site, DirectoryQuery::Pins(hashes));
+    match host.call(Target::Desk(site), ShardCall::Directory { site, query }).await? {
+        ShardReply::Directory(DirectoryAnswer::Pins(found)) => Ok(found),
+        _ => Err(Error::new(500, "the shard returned an unexpected reply")),
+    }
+}
+
+/// The attributes of the customer to whom this session belongs.
+pub(super) async fn customer_attributes(host: &impl Host, sender: Visitor) -> Result<Vec<(String, String)>, Error> {
+    let (site, query) = (sender.site, DirectoryQuery::Trees(vec![sender.session]));
+    let root = match host.call(Target::Desk(site), ShardCall::Directory { site, query }).await? {
+        ShardReply::Directory(DirectoryAnswer::Trees(trees)) => trees.first().map(|tree| tree.root()),
+        _ => None,
+    };
+    host.visitor_attributes(root.unwrap_or(sender.session)).await
+}
+
+fn mailbox_of(account: &Account) -> String {
+    account.get("address").to_ascii_lowercase()
+}
+
+/// The session that one of our own Message-IDs names.
+fn session_in(message_id: &str) -> Option<SessionId> {
+    Reference::parse(message_id.split('@').next()?.rsplit_once('.')?.0)?.session
+}
