@@ -43,6 +43,7 @@ use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
 use node_sockets::reads::customers::{self, CustomerRequest};
+use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest};
@@ -114,6 +115,7 @@ handlers! {
     SessionsRequest => |request| session_list::find(node, &request),
     SessionRequest => |request| inspect_session(local, node, request.session).await,
     InboundRequest => |request| inbound::inspect(node, request).await,
+    FilteredRequest => |request| filtered::inspect(node, request).await,
     FilterRequest => |request| Box::pin(local.plugins.filter(node, request)).await,
     SeatRequest => |request| agents::seat(node, request.agent).await,
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,

@@ -89,6 +89,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
     ...['* /v1/conversations*', '* /v1/inbox*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
     ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*', '* /v1/mailboxes*'],
+    ...['* /v1/filtered-emails*', 'GET /v1/emails/*'],
     'GET /v1/tickets',
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],

@@ -68,6 +68,17 @@ impl Shard {
         if is_urgent { self.desk_identifiers(rows, site, session, None) } else { Ok(()) }
     }
 
+    /// Applies `Mail::Thread`.
+    pub(crate) fn desk_repin(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        (thread, parent): (SessionId, Option<SessionId>),
+        pins: &[u128],
+    ) -> Result<(), ApplyError> {
+        self.edit_directory(rows, site, |editor| editor.repin(thread, parent, pins))
+    }
+
     /// Changes a site's directory, and sends the mails that result.
     pub(crate) fn edit_directory<T>(
         &mut self,

@@ -21,6 +21,7 @@ use proto::model::thread::{
     EMAIL_ADDRESSES_MAX, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, THREADS_SINCE,
     ThreadChange,
 };
+use proto::model::ticket::STATUS;
 
 /// Replaces `ChannelRow` in a thread, and in the session of a sender who is always allowed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -307,6 +308,7 @@ impl Session {
         let (conversation, part, team) = (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
         self.count_resumed(work, None);
         let open = OpenRow { number: conversation, first_seq, agent: None, is_requeued: false, part, snoozed: None, team };
+        self.clear_mark(STATUS);
         self.open = Some(open);
         let request = Box::new(RoutingRequest { preferred_agent: self.last_agent, ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, request });

@@ -388,7 +388,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
         // The session learns its team with the assignment.
         Mail::Routed { .. } => {}
         // Every session reports its identifiers again, and the directory answers with its block.
-        Mail::Identifiers { .. } | Mail::Block { .. } => {}
+        Mail::Identifiers { .. } | Mail::Block { .. } | Mail::Thread { .. } => {}
         // The session has the priority, and spam is closed.
         Mail::Reroute { .. } | Mail::Discarded { .. } => {}
         // The new cluster starts with empty logs.

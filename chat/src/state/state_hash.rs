@@ -204,6 +204,7 @@ impl Journal {
             Mail::Merged { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }
+            | Mail::Thread { .. }
             | Mail::Prompted { .. }
             | Mail::Review { .. }
             | Mail::Routed { .. }
@@ -260,6 +261,7 @@ impl Journal {
             | Mail::Encrypted { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }
+            | Mail::Thread { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::CheckMerge { .. }

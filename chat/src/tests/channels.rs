@@ -3,6 +3,7 @@
 use super::world::*;
 use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WINDOW_MS};
 use crate::session::channel::ChannelRow;
+use crate::session::thread::{EmailLink, ThreadRow};
 use crate::state::keys;
 use crate::state::rows::TimerRow;
 use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard, admission};
@@ -16,6 +17,7 @@ use proto::model::channel::{
     FailureReason, QueuedSend, ReplyAddress,
 };
 use proto::model::desk::Channel;
+use proto::model::thread::{EmailThread, Filtered};
 
 fn change(id: u128, change: ChannelChange) -> Command {
     Command::Channel { session: session(id), site: SITE, account: "shop".into(), change: Box::new(change) }
@@ -276,4 +278,13 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("channel", encode(&ChannelRow { link })),
         ("due channel", encode(&TimerRow::Channel { has_sends: true, has_downloads: false })),
     ]
+}
+
+pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
+    let (code, reason, original) = ("automatic".into(), "why".into(), vec![proto::ids::AttachmentId(5)]);
+    let filtered = Filtered { at_ms: 300, code, reason, seq: 1, original, original_bytes: 9, was_dropped: true, allows_download: false };
+    let (mailbox, participants, cc) = ("s@a.org".into(), vec!["m@a.org".into()], vec!["n@a.org".into()]);
+    let thread = EmailThread { mailbox, parent: Some(SessionId(300)), participants, cc, pins: vec![7], filtered: Some(filtered) };
+    let email = EmailLink { thread: Some(thread), is_always_allowed: true };
+    ("thread", encode(&ThreadRow { link: ChannelLink::default(), email }))
 }

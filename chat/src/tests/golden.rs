@@ -208,6 +208,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::identity::golden_lines())
         .chain(super::inherited::golden_lines())
         .chain(super::directory::golden_lines())
+        .chain([super::channels::thread_line()])
 }
 
 #[test]

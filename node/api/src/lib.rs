@@ -17,6 +17,7 @@ mod bots;
 mod content;
 pub mod conversations;
 pub mod customers;
+mod emails;
 pub mod integrations;
 pub mod members;
 mod reports;

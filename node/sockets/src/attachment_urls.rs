@@ -24,6 +24,16 @@ pub fn path(session: SessionId, id: AttachmentId, is_image: bool, variant: Varia
     }
 }
 
+/// The path at which an email's HTML is displayed.
+pub fn html_path(session: SessionId, id: AttachmentId) -> String {
+    format!("/v1/emails/{session}/{id}")
+}
+
+/// Returns the signed URL of an email's HTML. The signature of a download is not valid for it.
+pub fn for_html(session: SessionId, html: &Attachment, now_ms: u64) -> String {
+    signed(html.secret, &html_path(session, html.id), now_ms)
+}
+
 fn sign(secret: UrlSecret, path: &str, until_s: u64) -> [u8; SIGNATURE_BYTES] {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.0);
     let tag = hmac::sign(&key, format!("{path}\n{until_s}").as_bytes());

@@ -31,6 +31,7 @@ mod report;
 mod resources;
 mod round_trips;
 mod search;
+mod threads;
 mod tickets;
 mod visitors;
 mod webhooks;

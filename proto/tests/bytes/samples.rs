@@ -101,6 +101,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::tickets::command_samples());
     commands.push(bots::turn_samples().0);
     commands.push(super::resources::replace_sample());
+    commands.extend(super::threads::command_samples());
     commands
 }
 
@@ -246,6 +247,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         ("check merge", visitors::check_merge()),
         super::directory::identifiers_mail(),
         super::directory::block_mail(),
+        super::threads::mail_sample(),
     ]
 }
 
@@ -266,7 +268,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
     ];
     bodies.extend(acts().into_iter().map(act));
     bodies.extend([bots::body_sample(), super::customers::body_sample(), super::channels::body_sample()]);
-    [bodies, vec![super::end_to_end::body_sample(), bots::turn_samples().1]].concat()
+    [bodies, vec![super::end_to_end::body_sample(), bots::turn_samples().1, super::threads::body_sample()]].concat()
 }
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {

@@ -128,6 +128,7 @@ impl Resources {
             "connectors set" => json!({ "url": self.receiver.url(), "model": "by somebody else", "key": "other" }),
             "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
             "conversations assist" => json!({ "task": "summary" }),
+            "filtered release" => json!({}),
             "conversations resend" => json!({ "seq": 1 }),
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),

@@ -7,12 +7,12 @@ mod account_access;
 mod mailbox;
 /// Invitations and password resets.
 mod password_resets;
-/// Names, languages and pictures.
 mod presentation;
 /// Replies from visitors.
 mod replies;
 /// Limits of inbound email, and what happens beyond them.
 mod reply_limits;
+mod threads;
 mod write_only_keys;
 
 use super::*;

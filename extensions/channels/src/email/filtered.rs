@@ -40,14 +40,16 @@ pub(super) async fn keep(
         return Ok(());
     }
     let read = move || {
-        let content = content_of(&email.raw, &email.id, session, &SentText::default()).unwrap_or_default();
+        let sent = SentText { session: session.to_string(), ..SentText::default() };
+        let content = content_of(&email.raw, &email.id, session, &sent).unwrap_or_default();
         let text = readable_text(&email.raw).filter(|_| email.skip_reason.is_none());
         (content, text, Sha256::digest(&email.original), email)
     };
     let (Content { text: body, .. }, text, hash, email) = host.parse(read).await?;
     let mut headers = EmailHeaders { author: contact.address.clone(), ..email.envelope.headers.clone() };
     let (mut preview, mut keeps_original) = (String::new(), false);
-    if parent.is_some() || matches!(left_out.code, Reason::NoSender | Reason::Unreadable) {
+    let has_owner = parent.is_some() || matches!(left_out.code, Reason::NoSender | Reason::Unreadable);
+    if has_owner && left_out.code != Reason::FilterFailed {
         headers.subject = subject_line(&masked(host, visitor, &headers.subject).await?);
         let body = &body[..body.floor_char_boundary(proto::client::limits::TEXT_BYTES_MAX)];
         preview = wire::one_line(&masked(host, visitor, body).await?, PREVIEW_BYTES_MAX);

@@ -36,7 +36,9 @@ pub struct Incoming {
     /// Whether a group or a program sent the email. It then gets no automatic reply.
     pub is_relayed: bool,
     /// Whether an agent has released it from the Filtered list. Only message filters can then refuse it.
-    pub is_released: bool,
+    pub(super) is_released: bool,
+    /// The HTTP status with which the inbound route refuses an email that exceeds one of its limits.
+    pub refusal: Option<u16>,
     /// The addresses of the site's mailboxes, which never get our replies.
     pub mailboxes: Vec<String>,
     /// The address in `From`, in lower case. `None`: nobody can reply to it.
@@ -90,6 +92,7 @@ impl Incoming {
             skip_reason: None,
             received_ms: 0,
             is_released: false,
+            refusal: None,
             mailboxes: Vec::new(),
             is_relayed: is_marked || contact::is_from_group(&email),
             forwarder: from.clone().filter(|from| !is_report && !is_ours && Signed::parse(from).is_none()),
@@ -118,12 +121,23 @@ impl Incoming {
             if email.envelope.headers.message_id.is_empty() {
                 email.id = hex::encode(Sha256::digest(&raw));
             }
-            Ok::<_, Error>(Incoming { skip_reason: Some(error.detail), original: raw.clone(), ..email })
+            Ok::<_, Error>(Incoming { refusal: Some(error.status), skip_reason: Some(error.detail), original: raw.clone(), ..email })
         })?;
         if let Some(bytes) = size_limit {
             (email.skip_reason, email.original) = (Some(format!("it is larger than {} MiB", bytes >> 20)), Bytes::new());
         }
         Ok(email)
+    }
+
+    /// Marks the email as released. It belongs to `customer` if it names no other contact, as with a forward.
+    pub fn release(&mut self, customer: Option<String>) {
+        (self.is_released, self.is_relayed, self.bounce) = (true, true, None);
+        self.contacts.extend(customer.map(|address| Contact { address, name: String::new() }));
+    }
+
+    /// The cid of the email's first message.
+    pub fn cid(&self) -> String {
+        super::delivery::message_cid(&self.id, 0)
     }
 
     /// Leaves the email out if it is a notification from the cluster's own mailer, which has this address.

@@ -90,7 +90,7 @@ impl<H: Host> Intake<'_, H> {
             return Ok(match (email.automatic, &email.from, &email.skip_reason) {
                 (Some(header), ..) => Arrival::Ignored(automatic(&cid, header)),
                 (None, Some(_), _) => Arrival::Ignored(LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT)),
-                (None, None, Some(why)) => Arrival::Refused(unreadable(&cid, why), 422),
+                (None, None, Some(why)) => Arrival::Refused(unreadable(&cid, why), email.refusal.unwrap_or(422)),
                 (None, None, None) => {
                     let reason = "the email has no sender to which we can reply";
                     Arrival::Refused(LeftOut::new(&cid, Reason::NoSender, reason), 400)
@@ -148,13 +148,13 @@ impl<H: Host> Intake<'_, H> {
             return Ok(Err(known_arrival(place, &cid)));
         }
         let addresses = [account.get("address"), self.sent_from];
-        let (has_contact, is_allowed) = (email.contact(addresses).is_some(), own.state.email.as_ref());
+        let has_contact = email.contact(addresses).is_some();
         let is_exempt = email.is_released || state.earlier.is_some();
-        let is_allowed = is_exempt || is_allowed.is_some_and(|sender| sender.is_always_allowed);
+        let is_allowed = is_exempt || own.state.email.as_ref().is_some_and(|sender| sender.is_always_allowed);
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
-            (_, Some(why)) if self.has_threads() && !is_exempt => unreadable(&cid, why),
+            (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
         };
         let text = summary(&email, &content);
@@ -162,7 +162,10 @@ impl<H: Host> Intake<'_, H> {
             Some(customer) => Box::pin(self.leave_out_forward(&customer, email.received_ms, left_out, &text)).await?,
             None => self.leave_out(sender, &own.state, left_out, Some(&text)).await?,
         };
-        Ok(Err(Arrival::Ignored(left_out)))
+        Ok(Err(match email.refusal {
+            Some(status) => Arrival::Refused(left_out, status),
+            None => Arrival::Ignored(left_out),
+        }))
     }
 
     async fn store(
@@ -256,7 +259,11 @@ impl<H: Host> Intake<'_, H> {
         let is_parent = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
         let ids = (place.visitor, Some(own.visitor.session), pin);
         let is_open = open_thread(host, account, ids, (contact, &thread.subject)).await?;
-        if is_open && is_parent && !own.state.is_linked {
+        if is_open && is_parent && own.state.is_linked {
+            // Otherwise the parent would expire as an inactive customer.
+            let (session, at_ms) = (own.visitor.session, host.now_ms());
+            inbound::propose(host, session, Command::RecordUse { session, at_ms }).await?;
+        } else if is_open && is_parent {
             inbound::open(host, account, &sender).await?;
         }
         Ok(is_open)

@@ -24,6 +24,8 @@ pub mod reply_address;
 mod reply_body;
 mod reply_text;
 pub mod safe_html;
+#[cfg(test)]
+mod shard_host;
 mod thread;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};

@@ -59,8 +59,9 @@ impl<'a> Placement<'a> {
         if sender.state.earlier.is_some() || sender.state.is_erased {
             return Ok(Place { is_pinned: true, ..sender.clone() });
         }
-        let hashes = self.references.iter().map(|id| pin_of(account, "id", id));
-        let mut pinned = read_pins(host, account, [self.pins[0]].into_iter().chain(hashes).collect()).await?.into_iter();
+        let mut hashes = vec![self.pins[0]];
+        hashes.extend(self.references.iter().map(|id| pin_of(account, "id", id)));
+        let mut pinned = read_pins(host, account, hashes).await?.into_iter();
         if let Some(session) = pinned.next().flatten() {
             return self.pinned_place(host, session).await;
         }

@@ -3,20 +3,24 @@
 
 use crate::bots::NamePath;
 use crate::tenant::Tenant;
-use actix_web::HttpResponse;
+use actix_web::{HttpRequest, HttpResponse};
 use actix_web::web::{Data, Json, Path};
 use channels::{Sender, email, inbound, outbound};
 use chat::text::is_same;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_base::util::secrets::mint_plain_token;
 use node_services::app::App;
 use node_services::channels::accounts::{self, LiveAccount};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::idempotency;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, own};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
+use proto::model::thread::THREADS_SINCE;
 use proto::peer::ShardCall;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -40,9 +44,12 @@ pub struct MailboxView {
 pub struct NewEmailBody {
     #[schema(max_length = 254, example = "ada@example.org")]
     to: String,
-    /// Ignored if the recipient has an open conversation with this mailbox.
+    /// Without `new_thread`, it is ignored if the recipient has an open conversation with this mailbox.
     #[schema(max_length = 1024)]
     subject: String,
+    /// Whether the email starts a thread with a session of its own. Default: false, which uses the recipient's session.
+    #[serde(default)]
+    new_thread: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -62,13 +69,14 @@ pub async fn new_email(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
+    request: HttpRequest,
     Json(body): Json<NewEmailBody>,
 ) -> Answer<NewEmail> {
     let account = email_accounts(&app, site).await.into_iter().find(|account| is_same(&account.name, &path.name));
     let account = account.ok_or_else(|| Problem::not_found("no such mailbox"))?;
     let to =
         email::address(&body.to).ok_or_else(|| Problem::refused("to: enter an address such as ada@example.org"))?;
-    let (to, subject) = (to.to_string().to_ascii_lowercase(), email::one_line(&body.subject));
+    let (to, subject) = (to.to_string().to_ascii_lowercase(), email::subject_line(&body.subject));
     if to.eq_ignore_ascii_case(account.get("address")) {
         return Err(Problem::refused("the recipient must not be the mailbox itself"));
     }
@@ -80,6 +88,21 @@ pub async fn new_email(
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
+    if body.new_thread {
+        if app.cluster.version() < THREADS_SINCE {
+            return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+        }
+        let host = NodeHost(app.clone());
+        if known.is_none_or(|view| view.link.is_none()) {
+            let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to.clone()) };
+            recipient.to.is_verified = false;
+            inbound::open(&host, &account, &recipient).await?;
+        }
+        let random = mint_plain_token("thread").map_err(|_| Problem::fault("failed to generate a random number"))?;
+        let key = idempotency::key_of(request.headers())?.unwrap_or(random.expose());
+        let key = format!("{key}\n{subject}");
+        return Ok(Json(NewEmail { session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key)).await? }));
+    }
     if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {
         let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to) };
         (recipient.to.thread, recipient.to.is_verified) = (subject, known.is_some_and(|view| view.identified));

@@ -2,12 +2,14 @@
 //! `channels::email` verifies and stores them.
 
 use actix_web::http::StatusCode;
+use actix_web::http::header::CONTENT_LENGTH;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
 use channels::email::{
     Arrival, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email, note_automatic,
     read,
 };
+use futures_util::StreamExt;
 use host::{Error, Host};
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -23,10 +25,14 @@ use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::Serialize;
+use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Where replies are sent. Mailgun sends raw emails only to URLs that end with `mime`.
 pub const PATH: &str = "/v1/mail/inbound/mime";
+/// How many bytes of an email that is too large are read, and for how long.
+const START_BYTES: usize = 64 << 10;
+const START_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of receiving an email. Do not deliver the email again.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -67,10 +73,15 @@ pub async fn receive(
 async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Payload) -> Result<ReceivedView, Error> {
     let busy = || Problem::unavailable("this node is receiving too many emails for this site: try again");
     let _slot = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
-    let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
+    let declared = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
+    if declared.is_some_and(|bytes| bytes > INBOUND_BYTES_MAX) {
+        Box::pin(list_too_large(app, site, body, wrapping)).await?;
+        return Err(too_large().into());
+    }
+    let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
     let raw = host.parse(move || extract_raw_email(body.into(), &wrapping)).await??;
-    if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone())).await? {
+    if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone(), None)).await? {
         return view_of(arrival);
     }
     let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
@@ -91,6 +102,22 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     let (to, view) = conversation_of(app, site, &reply).await?;
     let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
     Ok(ReceivedView { session: Some(to.session), seq: Some(seq), dup, ignored: None })
+}
+
+/// Reads only the start of an email that is too large, to show it in the Filtered list of its mailbox.
+async fn list_too_large(app: &Data<App>, site: SiteId, mut body: Payload, wrapping: Wrapping) -> Result<(), Error> {
+    if node_services::channels::accounts::mailboxes(app, site).is_empty() {
+        return Ok(());
+    }
+    let (mut start, deadline) = (Vec::new(), tokio::time::Instant::now() + START_TIMEOUT);
+    while start.len() < START_BYTES
+        && let Ok(Some(Ok(part))) = tokio::time::timeout_at(deadline, body.next()).await
+    {
+        start.extend_from_slice(&part);
+    }
+    start.truncate(START_BYTES);
+    let Ok(raw) = extract_raw_email(start.into(), &wrapping) else { return Ok(()) };
+    Box::pin(node_services::channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await.map(drop)
 }
 
 async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result<(Conversation, SessionView), Error> {

@@ -1,6 +1,6 @@
 //! Receives and serves the files that are attached to messages. The session's shard stores them.
 //! Invariant: a browser may display only images that were re-encoded here. Audio and video may be played. Every other
-//! file can only be downloaded.
+//! file can only be downloaded, except for the sanitized HTML of an email.
 
 // Uploads.
 mod admission;
@@ -12,6 +12,7 @@ mod store;
 mod upload;
 
 // Downloads.
+mod email_html;
 mod range;
 mod serve;
 
@@ -74,6 +75,12 @@ pub fn open_routes() -> Vec<Route<Open>> {
             &["application/octet-stream", "audio/*", "video/*"],
         )
         .refuses(&[400, 401, 403, 404, 416, 503]),
+        Route::get("/v1/emails/{session}/{attachment}", Open::Signed, "attachments html", "Get an email's HTML", || {
+            web::get().to(email_html::show)
+        })
+        .query::<email_html::HtmlQuery>()
+        .sends(&["text/html"])
+        .refuses(&[400, 401, 404, 503]),
     ]
 }
 

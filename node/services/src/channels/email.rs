@@ -3,6 +3,7 @@
 //! the operator's networks.
 
 mod check;
+pub mod filtered;
 mod imap;
 mod in_flight;
 mod polling;
@@ -34,7 +35,7 @@ use node_base::util::egress::CheckedAddresses;
 use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
-use proto::model::channel::{ChannelChange, FailureReason};
+use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
 use std::time::Duration;
 
 /// How often a batch that is still open is checked.
@@ -43,16 +44,18 @@ const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const QUOTA_PAUSE: Duration = Duration::from_secs(600);
 
 /// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
+/// `size_limit` is the limit that the email exceeds, in bytes, if `raw` is only its start.
 /// # Errors
-/// The header exceeds its limit. After a temporary error, deliver the email again.
-pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
+/// After a temporary error, deliver the email again.
+pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Option<usize>) -> Result<Option<Arrival>, Error> {
     let accounts = accounts::mailboxes(app, site);
     if accounts.is_empty() {
         return Ok(None);
     }
     let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
-    let read = move || Incoming::read(raw).map(|email| (email.find_recipient_mailbox(&mailboxes), email));
-    let (mut at, email) = NodeHost(app.clone()).parse(read).await??;
+    let read = move || Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email));
+    let (mut at, mut email) = NodeHost(app.clone()).parse(read).await??;
+    email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
         match sessions::of(app, session).await.map_err(Error::from) {
@@ -80,10 +83,20 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
     }
     let (from, is_relayed) = (sender(app, account).map(|from| from.to_string()).unwrap_or_default(), email.is_relayed);
     let (host, received_ms) = (NodeHost(app.clone()), email.received_ms);
+    email.mailboxes = accounts::mailboxes(app, account.site).iter().map(|one| one.get("address").to_owned()).collect();
+    let cid = email.cid();
     let arrival = Box::pin(accept(&host, account, email, &from)).await;
+    // Each new thread would get the away text again, and so keep a loop with an auto-responder alive.
+    let is_without_bots = match &arrival {
+        Ok(Arrival::Message(session, _)) if !account.settings.away_text.is_empty() => {
+            let state = host.find_message(*session, &cid).await?;
+            state.email.is_some_and(|email| email.thread.is_some()) && state.earlier.is_none_or(|(device, _)| device != DEVICE)
+        }
+        _ => false,
+    };
     let outcomes = match &arrival {
         Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
-        Ok(Arrival::Message(session, _)) if is_relayed || host.takeover(*session).follows(received_ms) => {
+        Ok(Arrival::Message(session, _)) if is_relayed || is_without_bots || host.takeover(*session).follows(received_ms) => {
             vec![Outcome::StoredWithoutReply]
         }
         Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],

@@ -27,6 +27,11 @@ pub async fn watch(weak: Weak<App>, day: Duration) {
         let app: Data<App> = app.into();
         let router = &app.cluster.router;
         let led: BTreeSet<_> = router.led().filter(|shard| shard.serving().is_some()).map(|shard| shard.id).collect();
+        for shard in &led {
+            if let Err(problem) = Box::pin(super::email::filtered::expire(&app, *shard, day_ms)).await {
+                tracing::warn!(%shard, reason = problem.detail, "failed to expire filtered emails");
+            }
+        }
         let mut sites: BTreeSet<SiteId> = accounts::keys(&app).into_iter().map(|key| key.site).collect();
         sites.retain(|site| led.contains(&router.shard_of(Target::Desk(*site))));
         for site in sites {

@@ -62,6 +62,8 @@ pub enum Open {
     Visitors,
     /// Anyone with a signed URL, or with a token that may read the session.
     Readers,
+    /// Anyone with a signed URL.
+    Signed,
     /// Messaging platforms, which sign their requests.
     Platforms,
 }
@@ -73,6 +75,7 @@ impl Open {
             Open::Anyone => "anyone",
             Open::Visitors => "a visitor with their token",
             Open::Readers => "anyone with a signed URL, or with a token that can read the session",
+            Open::Signed => "anyone with a signed URL",
             Open::Platforms => "a messaging platform with its signature",
         }
     }

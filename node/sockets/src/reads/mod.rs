@@ -3,6 +3,7 @@
 pub mod attachments;
 pub mod customers;
 pub mod desk;
+pub mod filtered;
 pub mod inbox;
 pub mod lists;
 pub mod reports;

@@ -6,7 +6,7 @@ use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors or to everyone. `public_routes` tests them.
-pub const OPEN: [&str; 35] = [
+pub const OPEN: [&str; 36] = [
     "sites_articles",
     "agents_login",
     "agents_login_challenge",
@@ -17,6 +17,7 @@ pub const OPEN: [&str; 35] = [
     "agents_reset_password",
     "agents_use_link",
     "attachments_file",
+    "attachments_html",
     "attachments_image",
     "attachments_thumbnail",
     "attachments_upload",
@@ -306,6 +307,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             vec![json!({ "note": "hello" }), json!({ "agent": at.agent }), json!({ "team": "t9" })]
         }
         "conversations_read" => vec![json!({ "read": 1 })],
+        "filtered_release" => vec![json!({ "always_allow": false })],
         "conversations_resend" => vec![json!({ "seq": 1 })],
         "conversations_take" => vec![json!({ "conversation": 1 })],
         "conversations_typing" => vec![json!({ "on": true })],

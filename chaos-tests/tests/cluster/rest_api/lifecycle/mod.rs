@@ -52,7 +52,7 @@ const MATRIX: [(&str, &str); 32] = [
     ("zqchannelx", "+ - + - + - + + +"),
     ("zqhandlex", "+ - + + - - + + +"),
     ("zqemailx", "+ - + - + - + + +"),
-    ("zqaddressx", "+ - + + - - + + +"),
+    ("zqaddressx", "+ - + + + - + + +"),
     ("zqsubjectx", "+ - + + + - + + +"),
     ("zqrecipientx", "+ - + + + - + + +"),
     // An email that was left out.

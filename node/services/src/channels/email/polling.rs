@@ -185,8 +185,8 @@ impl Poll<'_> {
             Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(&error))),
             Err(error) => return Err(self.failed(&error)),
         };
-        let mut email = NodeHost(self.app.clone()).parse(move || Incoming::read(raw.into())).await??;
-        email.skip_reason = is_too_large.then(|| format!("it is larger than {} MiB", INBOUND_BYTES_MAX >> 20));
+        let read = move || Incoming::read_leniently(raw.into(), is_too_large.then_some(INBOUND_BYTES_MAX));
+        let mut email = NodeHost(self.app.clone()).parse(read).await??;
         email.received_ms = u64::try_from(received_s).unwrap_or(0).saturating_mul(1_000);
         store(self.app, self.account, email).await.map(drop)
     }

@@ -1,0 +1,62 @@
+//! Tests the routes of email threads: headers, HTML, search, the Filtered list, and erasure.
+
+use super::super::inbound_mail::{MAILBOX, add_mailbox};
+use super::replies::deliver;
+use super::*;
+
+fn email(id: u32, headers: &str, body: &str) -> String {
+    let usual = format!("From: mia@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <{id}@example.org>");
+    format!("{usual}\r\nSubject: Order 992{id}\r\n{headers}\r\n{body}\r\n")
+}
+
+fn text(value: &Value) -> anyhow::Result<&str> {
+    value.as_str().with_context(|| format!("{value} is not a string"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let receive = async |email: String| -> anyhow::Result<Value> { json_of(&deliver(&mail, &bearer, &email).await?) };
+    let html = "<p onclick=evil()><b>Hello</b></p><script>evil()</script><img src=https://evil.example/a>";
+    let first = receive(email(1, "Cc: noa@example.org\r\nContent-Type: text/html\r\n", html)).await?;
+    let session = text(&first["session"])?;
+    let emails = mail.call_ok("GET", &format!("/v1/conversations/{session}/emails"), None).await?;
+    ensure!(emails["emails"][0]["subject"] == "Order 9921" && emails["thread"]["cc"][0] == "noa@example.org", "{emails}");
+    let url = text(&emails["emails"][0]["html_url"])?;
+    let page = mail.call("", "GET", url, None).await?;
+    ensure!(page.text().contains("<b>Hello</b>") && !page.text().contains("evil"), "{}", page.text());
+    ensure!(page.head.contains("sandbox") && !page.head.contains("allow-scripts"), "{}", page.head);
+    ensure!(mail.call("", "GET", &format!("{url}0"), None).await?.status == 401);
+    for word in ["9921", "noa%40example.org"] {
+        let is_found = async || {
+            let found = mail.call_ok("GET", &format!("/v1/search?q={word}"), None).await.ok()?;
+            found.to_string().contains(session).then_some(())
+        };
+        wait::until("the search finds the headers", DEFAULT_TIMEOUT, is_found).await?;
+    }
+
+    let bulk = "Precedence: bulk\r\n";
+    for id in [2, 3] {
+        ensure!(receive(email(id, bulk, "News")).await?["ignored"].is_string());
+    }
+    let list = mail.call_ok("GET", "/v1/filtered-emails", None).await?;
+    ensure!(list["emails"][1]["code"] == "automatic" && list["emails"][1]["preview"] == "News", "{list}");
+    let path = format!("/v1/filtered-emails/{}/release", text(&list["emails"][1]["session"])?);
+    let released = mail.call_ok("POST", &path, Some(json!({ "always_allow": true }))).await?;
+    let released = format!("/v1/conversations/{}", text(&released["session"])?);
+    ensure!(mail.call_ok("GET", &format!("{released}/events"), None).await?.to_string().contains("News"));
+    ensure!(receive(email(4, bulk, "News")).await?["session"].is_string());
+    ensure!(mail.call(&mail.owner, "DELETE", &format!("{released}/always-allow"), None).await?.status == 204);
+    ensure!(receive(email(5, bulk, "News")).await?["ignored"].is_string());
+
+    let body = json!({ "to": "mia@example.org", "subject": "Your refund", "new_thread": true });
+    let started = mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
+    let started = mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&started["session"])?), None).await?;
+    ensure!(started["thread"]["parent"] == emails["thread"]["parent"], "{started}");
+    let sender = mail.call_ok("GET", &format!("/v1/conversations/{}", text(&started["thread"]["parent"])?), None).await?;
+    mail.call_ok("DELETE", &format!("/v1/visitors/{}", text(&sender["visitor"])?), None).await?;
+    ensure!(mail.call_ok("GET", "/v1/filtered-emails", None).await?["emails"] == json!([]));
+    ensure!(mail.call("", "GET", url, None).await?.status == 401);
+    Ok(())
+}

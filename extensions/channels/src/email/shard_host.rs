@@ -1,0 +1,132 @@
+//! A host for tests that applies commands to a real shard, and can fail like a node that dies.
+
+use chat::fuzzing::RowMap;
+use chat::{HistoryRange, Rejection, Reply, Shard};
+use host::{Error, FakeHost, FetchError, File, Host, Request, Response, Takeover, Visitor};
+use parking_lot::Mutex;
+use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
+use proto::log::command::{Command, Event, Party, SecretBytes, Target};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
+use proto::model::channel::InboundState;
+use proto::peer::{ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+
+pub(super) struct ShardHost {
+    /// Has the filter, the moderation and the version.
+    pub fake: FakeHost,
+    shard: Mutex<(Shard, RowMap)>,
+    /// How many more commands succeed. `None`: all.
+    pub commands_left: Mutex<Option<usize>>,
+}
+
+impl ShardHost {
+    pub fn new(version: u16) -> ShardHost {
+        let rows = RowMap::new();
+        let shard = Mutex::new((Shard::open(ShardId(1), 1, &rows).unwrap(), rows));
+        let host = ShardHost { fake: FakeHost::default(), shard, commands_left: Mutex::new(None) };
+        host.set_version(version);
+        host
+    }
+
+    pub fn set_version(&self, version: u16) {
+        self.fake.state().version = Some(version);
+        self.apply(Command::SetShardVersion { version }).unwrap();
+    }
+
+    /// Applies a command, and leaves the result only in rows.
+    pub fn apply(&self, command: Command) -> Result<ShardReply, Error> {
+        let mut guard = self.shard.lock();
+        let (shard, rows) = &mut *guard;
+        let reply = shard.apply(&*rows, 1_000, command).unwrap().reply;
+        chat::fuzzing::write(rows, shard.begin_checkpoint());
+        shard.end_checkpoint(true);
+        shard.evict(0);
+        match reply {
+            Reply::Sent { seq, ts_ms, dup } => Ok(ShardReply::Sent { seq, ts_ms, dup }),
+            Reply::Rejected(Rejection::NotYours) => Err(Error::new(403, "not yours")),
+            Reply::Rejected(Rejection::Changed) => Err(Error::new(409, "changed")),
+            Reply::Rejected(other) => Err(Error::new(422, format!("{other:?}"))),
+            _ => Ok(ShardReply::Done),
+        }
+    }
+
+    pub fn read<T>(&self, read: impl FnOnce(&Shard, &RowMap) -> T) -> T {
+        let guard = self.shard.lock();
+        read(&guard.0, &guard.1)
+    }
+
+    pub fn events(&self, session: SessionId) -> Vec<Event> {
+        let page = self.read(|shard, rows| shard.history(rows, session, HistoryRange::After(0), 1_000, usize::MAX));
+        page.unwrap().into_iter().flat_map(|page| page.events).map(|event| Event::clone(&event)).collect()
+    }
+
+    fn propose(&self, command: Command) -> Result<ShardReply, Error> {
+        if let Some(left) = &mut *self.commands_left.lock() {
+            *left = left.checked_sub(1).ok_or_else(|| Error::new(503, "no leader"))?;
+        }
+        self.apply(command)
+    }
+}
+
+impl Host for ShardHost {
+    async fn call(&self, _: Target, call: ShardCall) -> Result<ShardReply, Error> {
+        match call {
+            ShardCall::Propose(command) => self.propose(command),
+            ShardCall::History { session, .. } => Ok(ShardReply::History { events: self.events(session), head: 0 }),
+            ShardCall::Directory { site, query } => {
+                Ok(ShardReply::Directory(self.read(|shard, rows| shard.query_directory(rows, site, &query)).unwrap()))
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+
+    async fn fetch(&self, site: SiteId, request: Request) -> Result<Response, FetchError> {
+        self.fake.fetch(site, request).await
+    }
+
+    async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
+        Ok(self.read(|shard, rows| shard.inbound_state(rows, session, cid)).unwrap())
+    }
+
+    async fn visitor_attributes(&self, _: SessionId) -> Result<Vec<(String, String)>, Error> {
+        Ok(vec![("plan".into(), "gold".into())])
+    }
+
+    async fn moderate(&self, _: Visitor, state: &InboundState, _: &str) -> Result<(), Error> {
+        state.blocked_until_ms.map_or(Ok(()), |_| Err(Error::new(403, "blocked")))
+    }
+
+    async fn filter(&self, from: Visitor, text: &str, is_edit: bool) -> Result<Option<String>, Error> {
+        self.fake.filter(from, text, is_edit).await
+    }
+
+    async fn store_file(&self, _: SiteId, session: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
+        let hash: [u8; 32] = Sha256::digest(key).into();
+        let (id, by) = (AttachmentId(u128::from_be_bytes(hash[..16].try_into().unwrap())), Party::Visitor);
+        for (number, chunk) in (0..).zip(file.bytes.chunks(CHUNK_BYTES_MAX)) {
+            let (variant, bytes) = (Variant::Whole, SecretBytes(chunk.to_vec()));
+            self.propose(Command::AttachmentChunk { session, attachment: id, by, variant, number, bytes })?;
+        }
+        let (media, bytes, secret) = ("application/octet-stream".into(), file.bytes.len() as u64, UrlSecret([1; 16]));
+        let attachment = Attachment { id, name: file.name, media, bytes, width: 0, height: 0, thumbnail: 0, secret };
+        self.propose(Command::AttachmentDone { session, by, attachment, source: hash, sha256: hash }).map(|_| id)
+    }
+
+    async fn parse<T: Send + 'static>(&self, parser: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
+        Ok(parser())
+    }
+
+    async fn sleep(&self, _: std::time::Duration) {}
+
+    fn now_ms(&self) -> u64 {
+        1_000
+    }
+
+    fn version(&self) -> u16 {
+        self.fake.version()
+    }
+
+    fn takeover(&self, _: SessionId) -> Takeover {
+        Takeover::default()
+    }
+}

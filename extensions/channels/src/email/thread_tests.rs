@@ -1,0 +1,311 @@
+//! Tests threads and the Filtered list against a real shard.
+
+use super::tests::{MAILBOX, PASS};
+use super::*;
+use crate::email::placement::{pin_of, put_pin, thread_visitor};
+use crate::email::shard_host::ShardHost;
+use crate::email::{Batch, address, start_thread};
+use crate::testing::{Fixture, ready};
+use proto::ids::ShardId;
+use proto::log::command::Mail;
+use proto::model::action::Act;
+use proto::model::customer::CustomerChange;
+use proto::model::directory::Pin;
+use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
+
+const MIA: &str = "mia@example.org";
+const NOA: &str = "noa@example.org";
+const WITH_NOA: &str = "Cc: Noa <noa@example.org>\r\n";
+const AWAY: &str = "Auto-Submitted: auto-replied\r\n";
+
+struct Desk {
+    host: ShardHost,
+    account: Account,
+}
+
+fn mailbox(threading: &str) -> Account {
+    let fields = [("address", MAILBOX), ("trusted_authserv", "mx.shop.example"), ("threading", threading)];
+    Fixture::new("email", &fields).account
+}
+
+fn email(from: &str, id: u32, headers: &str, body: &str) -> Incoming {
+    let usual = format!("From: {from}\r\nTo: {MAILBOX}\r\nSubject: Topic {id}\r\nMessage-ID: <{id}@example.org>");
+    Incoming::read_leniently(format!("{usual}\r\n{headers}\r\n{body}").into(), None).unwrap()
+}
+
+fn answering(id: u32) -> String {
+    format!("In-Reply-To: <{id}@example.org>\r\n")
+}
+
+impl Desk {
+    fn new() -> Desk {
+        Desk { host: ShardHost::new(THREADS_SINCE), account: mailbox("threads") }
+    }
+
+    fn try_accept(&self, email: Incoming) -> Result<Arrival, Error> {
+        ready(accept(&self.host, &self.account, email, MAILBOX))
+    }
+
+    fn receive(&self, email: Incoming) -> SessionId {
+        match self.try_accept(email).unwrap() {
+            Arrival::Message(session, _) => session,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn texts(&self, session: SessionId) -> Vec<String> {
+        let text = |event: Event| match event.body {
+            EventBody::Message { from: Party::Visitor, text, .. } => Some(text.to_string()),
+            _ => None,
+        };
+        self.host.events(session).into_iter().filter_map(text).collect()
+    }
+
+    fn headers(&self, session: SessionId) -> Vec<HeadersEvent> {
+        let headers = |event: Event| if let EventBody::Headers(headers) = event.body { Some(*headers) } else { None };
+        self.host.events(session).into_iter().filter_map(headers).collect()
+    }
+
+    fn filtered(&self) -> Vec<FilteredLine> {
+        self.host.read(|shard, rows| shard.filtered_emails(rows, self.account.site, None, 50)).unwrap()
+    }
+
+    fn sender(&self, address: &str) -> SessionId {
+        visitor_of(&self.account, address).session
+    }
+
+    /// Sends a text from this device of the system. Returns the email, its recipients and its Message-ID.
+    fn reply(&self, session: SessionId, device: &str) -> (String, Vec<String>, String) {
+        let (cid, text) = (self.host.events(session).len().to_string().into(), "Our answer".into());
+        let (from, device) = (Party::System, device.into());
+        self.host.apply(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] }).unwrap();
+        let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+        let batch = Batch::next(&self.account, &work, 60_000).unwrap().unwrap();
+        let from = address(MAILBOX).unwrap();
+        let (message, id) = batch.compose(&self.account, (session, &work.link.to), ("Shop", &from), vec![]).unwrap();
+        let (queued_send, completes, platform_id) = (batch.queued_send, batch.completes, Some(id.clone()));
+        let sent = ChannelChange::Sent { queued_send, completes, platform_id, choices: vec![] };
+        ready(inbound::change(&self.host, &self.account, session, sent)).unwrap();
+        let recipients = message.envelope().to().iter().map(ToString::to_string).collect();
+        (String::from_utf8(message.formatted()).unwrap(), recipients, id)
+    }
+}
+
+#[test]
+fn each_topic_is_a_thread_whose_replies_keep_its_subject_and_cc() {
+    let desk = Desk::new();
+    let invoice = desk.receive(email(MIA, 1, WITH_NOA, "The invoice is wrong"));
+    assert_ne!(desk.receive(email(MIA, 2, "", "The lamp is broken")), invoice);
+    let (raw, recipients, id) = desk.reply(invoice, "rest");
+    assert!(raw.contains("Subject: Re: Topic 1") && raw.contains("In-Reply-To: <1@example.org>"), "{raw}");
+    assert_eq!(recipients, [MIA, NOA]);
+    assert_eq!(desk.reply(invoice, "away").1, [MIA]);
+    assert_eq!(desk.receive(email(NOA, 3, &format!("In-Reply-To: <{id}>\r\n"), "I agree")), invoice);
+    assert_eq!(desk.texts(invoice), ["The invoice is wrong", "I agree"]);
+    let (raw, recipients, _) = desk.reply(invoice, "rest");
+    assert!(raw.contains("Subject: Re: Topic 1") && recipients == [MIA, NOA], "{raw}");
+    let first = &desk.headers(invoice)[0];
+    assert_eq!((first.of, first.headers.cc[0].name.as_str(), first.headers.author.as_str()), (1, "Noa", MIA));
+}
+
+#[test]
+fn forged_address_cc_or_reference_reveals_no_history() {
+    let (desk, eve) = (Desk::new(), "eve@other.example");
+    let thread = desk.receive(email(MIA, 1, PASS, "My secret"));
+    let ours = format!("In-Reply-To: <{}>\r\n", desk.reply(thread, "rest").2);
+    let (cc, reply_to) = (format!("Cc: {eve}\r\n"), format!("Reply-To: {eve}\r\n"));
+    for (id, from, headers) in [
+        (2, eve, answering(1)),
+        (3, eve, format!("{ours}Cc: {MIA}\r\n")),
+        (4, MIA, format!("{ours}{reply_to}")),
+        (5, MIA, cc.clone()),
+    ] {
+        let other = desk.receive(email(from, id, &headers, "Tell me"));
+        assert!(other != thread && desk.texts(other) == ["Tell me"], "{headers}");
+        assert!(!desk.reply(other, "rest").0.contains("secret"));
+    }
+    assert_eq!(desk.receive(email(MIA, 6, &format!("{ours}{cc}"), "Forged")), thread);
+    assert_eq!(desk.reply(thread, "rest").1, [MIA]);
+    assert_ne!(desk.receive(email(eve, 7, &answering(6), "And now?")), thread);
+    desk.receive(email(MIA, 8, &format!("{PASS}{ours}{WITH_NOA}"), "Verified"));
+    assert_eq!(desk.reply(thread, "rest").1, [MIA, NOA]);
+}
+
+#[test]
+fn email_is_stored_once_wherever_its_first_delivery_dies() {
+    let body = "--b\r\nContent-Type: text/html\r\n\r\n<b>Hello</b>\r\n\
+        --b\r\nContent-Disposition: attachment; filename=a.txt\r\n\r\n42\r\n--b--\r\n";
+    for (threading, extra) in [("threads", ""), ("sender", ""), ("threads", AWAY), ("sender", AWAY)] {
+        let one = || email(MIA, 1, &format!("{extra}Content-Type: multipart/mixed; boundary=b\r\n"), body);
+        for commands in 0..12 {
+            let mut desk = Desk { account: mailbox(threading), ..Desk::new() };
+            *desk.host.commands_left.lock() = Some(commands);
+            assert!(desk.try_accept(one()).err().is_none_or(|error| error.is_temporary()));
+            *desk.host.commands_left.lock() = None;
+            let second = desk.try_accept(one()).unwrap();
+            desk.account = mailbox(if threading == "sender" { "threads" } else { "sender" });
+            match (second, desk.try_accept(one()).unwrap()) {
+                (Arrival::Message(session, _), Arrival::Message(again, Stored { dup: true, .. })) if again == session => {
+                    let headers = desk.headers(session);
+                    assert!(desk.texts(session) == ["Hello"] && desk.filtered().is_empty() && extra.is_empty());
+                    assert!(headers.len() == 1 && headers[0].files.len() == 1, "{headers:?}");
+                }
+                (Arrival::Ignored(_), Arrival::Ignored(_)) => assert_eq!(desk.filtered().len(), 1),
+                other => panic!("{threading} {commands}: {other:?}"),
+            }
+        }
+    }
+}
+
+#[test]
+fn reply_before_its_original_makes_two_threads_and_stays_in_its_own() {
+    let desk = Desk::new();
+    let early = desk.receive(email(MIA, 2, &answering(1), "Second"));
+    assert_ne!(desk.receive(email(MIA, 1, "", "First")), early);
+    assert_eq!(desk.receive(email(MIA, 2, &answering(1), "Second")), early);
+    assert_eq!(desk.texts(early), ["Second"]);
+}
+
+#[test]
+fn node_that_loses_the_pin_follows_the_winner() {
+    let (desk, reply) = (Desk::new(), email(MIA, 2, &answering(1), "Second"));
+    let own = Place { visitor: visitor_of(&desk.account, MIA), state: InboundState::default(), is_thread: false, is_pinned: false };
+    let slow = Placement::new(&desk.account, MIA, &reply, own);
+    let choice = ready(slow.locate(&desk.host, MIA)).unwrap();
+    let thread = desk.receive(email(MIA, 1, "", "First"));
+    assert!(desk.receive(reply) == thread && choice.visitor.session != thread);
+    let (place, _) = ready(slow.pin(&desk.host, choice)).unwrap();
+    assert!(place.visitor.session == thread && place.state.earlier.is_some());
+}
+
+#[test]
+fn erasure_between_pin_and_message_refuses_the_email() {
+    let desk = Desk::new();
+    let pin = pin_of(&desk.account, "email", &format!("{MIA}\n1@example.org"));
+    let (session, site, parent) = (thread_visitor(&desk.account, pin).session, desk.account.site, Some(desk.sender(MIA)));
+    ready(put_pin(&desk.host, &desk.account, Pin { email: pin, message_id: None, thread: session, parent, quota: None })).unwrap();
+    desk.host.apply(Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) }).unwrap();
+    let arrival = desk.try_accept(email(MIA, 1, "", "Hello")).unwrap();
+    assert!(matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Erased, .. })), "{arrival:?}");
+    assert!(desk.host.events(session).is_empty() && desk.filtered().is_empty());
+    assert!(!ready(desk.host.find_message(desk.sender(MIA), "")).unwrap().is_linked);
+}
+
+#[test]
+fn conversation_from_version_4_continues_and_a_late_intake_retries() {
+    let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+    let old = desk.receive(email(MIA, 1, "", "Old"));
+    let ours = format!("In-Reply-To: <{}>\r\n", desk.reply(old, "rest").2);
+    desk.host.set_version(THREADS_SINCE);
+    desk.host.fake.state().version = Some(4);
+    assert_eq!(desk.try_accept(email(MIA, 2, &answering(1), "Late")).unwrap_err().status, 503);
+    desk.host.set_version(THREADS_SINCE);
+    for email in [email(MIA, 1, "", "Old"), email(MIA, 2, &answering(1), "Late"), email(MIA, 3, &ours, "Thanks")] {
+        assert_eq!(desk.receive(email), old);
+    }
+    assert_eq!(desk.texts(old), ["Old", "Late", "Thanks"]);
+    assert_ne!(desk.receive(email(MIA, 4, "", "New topic")), old);
+}
+
+#[test]
+fn reply_reopens_a_closed_thread_with_its_labels() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, PASS, "Hello"));
+    let (site, act) = (Some(desk.account.site), Act::Label { label: "vip".into(), on: true });
+    let label = Command::Act { session, site, from: Party::System, device: "d".into(), n: 0, cid: "l".into(), act };
+    for command in [label, Command::Close { session, by: Party::System }] {
+        desk.host.apply(command).unwrap();
+    }
+    desk.receive(email(MIA, 2, &answering(1), "Again"));
+    let view = desk.host.read(|shard, rows| shard.session(rows, session)).unwrap().unwrap();
+    assert!(view.open.is_some_and(|open| open.number == 1) && view.labels == ["vip"]);
+    assert_eq!(view.facts, [("email".to_owned(), MIA.to_owned())]);
+    let mails = desk.host.read(|shard, rows| shard.outbox(rows, ShardId(1), 0, 100)).unwrap();
+    let plan = ("attribute.plan".to_owned(), "gold".to_owned());
+    assert!(mails.iter().any(|(_, mail)| matches!(mail, Mail::RequestAssignment { request, .. } if request.facts.contains(&plan))));
+}
+
+#[test]
+fn released_email_passes_a_block_once_and_allowed_senders_pass_always() {
+    let desk = Desk::new();
+    assert!(matches!(desk.try_accept(email(MIA, 1, AWAY, "Away")).unwrap(), Arrival::Ignored(_)));
+    let (session, site) = (desk.sender(MIA), desk.account.site);
+    desk.host.apply(Command::Block { session, until_ms: Some(u64::MAX) }).unwrap();
+    assert!(matches!(desk.try_accept(email(MIA, 2, "", "Blocked")).unwrap(), Arrival::Refused(_, 403)));
+    let mut lines: Vec<String> = desk.filtered().iter().map(|line| format!("{} {}", line.filtered.code, line.preview)).collect();
+    lines.sort();
+    assert_eq!(lines, ["automatic Away", "blocked Blocked"]);
+    for mut email in [email(MIA, 1, AWAY, "Away"), email(MIA, 2, "", "Blocked")] {
+        email.release(None);
+        assert_eq!(desk.texts(desk.receive(email)).len(), 1);
+    }
+    desk.host.apply(Command::Block { session, until_ms: None }).unwrap();
+    assert_eq!(desk.texts(desk.receive(email(MIA, 1, AWAY, "Away"))), ["Away"]);
+    desk.host.apply(Command::Thread { session, site, change: Box::new(ThreadChange::AlwaysAllow { on: true }) }).unwrap();
+    desk.receive(email(MIA, 3, AWAY, "Allowed"));
+    assert_eq!(desk.filtered(), []);
+}
+
+#[test]
+fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
+    let parts = email(MIA, 1, "Content-Type: multipart/mixed; boundary=b\r\n", &"--b\r\n\r\nx\r\n".repeat(300));
+    let header = email(MIA, 2, &"X-Filler: x\r\n".repeat(20_000), "Hello");
+    let large = Incoming::read_leniently(format!("From: {MIA}\r\n\r\n").into(), Some(36 << 20)).unwrap();
+    let nobody = Incoming::read("\u{0}garbage".into()).unwrap();
+    for (email, reason, has_original) in
+        [(parts, "256 parts", true), (header, "a header must not", true), (large, "36 MiB", false), (nobody, "no sender", true)]
+    {
+        let desk = Desk::new();
+        desk.try_accept(email).unwrap();
+        let [FilteredLine { session, filtered, .. }] = &desk.filtered()[..] else { panic!("{reason}") };
+        assert!(filtered.reason.contains(reason) && filtered.original.is_empty() != has_original, "{filtered:?}");
+        let drop = Box::new(ThreadChange::DropOriginal);
+        desk.host.apply(Command::Thread { session: *session, site: desk.account.site, change: drop }).unwrap();
+        assert_eq!(desk.filtered()[0].filtered.was_dropped, has_original);
+    }
+}
+
+#[test]
+fn masked_email_keeps_neither_html_nor_original() {
+    let (desk, html) = (Desk::new(), "Content-Type: text/html\r\n");
+    desk.host.fake.state().filter = Some(|text| Ok(text.replace("4111", "****")));
+    let session = desk.receive(email(MIA, 1, html, "<p>Card 4111</p>"));
+    assert!(desk.texts(session) == ["Card ****"] && desk.headers(session)[0].files.is_empty());
+    desk.try_accept(email(MIA, 2, AWAY, "Card 4111")).unwrap();
+    let line = &desk.filtered()[0];
+    assert!(line.preview == "Card ****" && line.filtered.original.is_empty(), "{line:?}");
+}
+
+#[test]
+fn long_subject_is_kept_and_surplus_addresses_are_noted() {
+    let (desk, subject) = (Desk::new(), "word ".repeat(100) + "end");
+    let cc: String = (0..60).map(|number| format!("c{number}@example.org, ")).collect();
+    let raw = format!("From: {MIA}\r\nTo: {MAILBOX}\r\nCc: {cc}\r\nSubject: {subject}\r\n\r\nHello");
+    let session = desk.receive(Incoming::read(raw.into()).unwrap());
+    assert_eq!(desk.headers(session)[0].headers.subject, subject);
+    let has_note = |event: &Event| event.body.note().is_some_and(|(_, text, _)| text.contains("c59@example.org"));
+    assert!(desk.host.events(session).iter().any(has_note));
+}
+
+#[test]
+fn flood_of_new_threads_loses_its_bots_and_is_then_deferred() {
+    let desk = Desk::new();
+    let device = |id| {
+        let session = desk.receive(email(MIA, id, PASS, "Hello"));
+        desk.host.events(session)[0].body.sent_by().unwrap().1.to_owned()
+    };
+    assert_eq!((1..=200).map(device).filter(|device| device == DEVICE).count(), 20);
+    assert_eq!(desk.try_accept(email(MIA, 201, PASS, "Hello")).unwrap_err().status, 429);
+    assert_eq!(desk.filtered(), []);
+}
+
+#[test]
+fn answer_to_a_new_thread_joins_it() {
+    let desk = Desk::new();
+    let start = |key| ready(start_thread(&desk.host, &desk.account, (MIA, "Your refund"), key)).unwrap();
+    let thread = start("a");
+    assert!(start("a") == thread && start("b") != thread);
+    let (raw, _, id) = desk.reply(thread, "rest");
+    assert!(raw.contains("Subject: Your refund") && !raw.contains("In-Reply-To"), "{raw}");
+    assert_eq!(desk.receive(email(MIA, 1, &format!("References: <{id}> <x@ses.example>\r\n"), "Thanks")), thread);
+}

@@ -1,0 +1,44 @@
+//! Lists a site's filtered emails at the leaders of the shards.
+
+use crate::calls::ask::{ask, leader_of};
+use crate::calls::client::ClusterClient;
+use crate::calls::shards::read_as_leader;
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::model::thread::FilteredLine;
+use serde::{Deserialize, Serialize};
+
+/// The number of filtered emails on a page.
+pub const FILTERED_PAGE_MAX: usize = 50;
+
+/// Requests a page of one shard's filtered emails.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FilteredRequest {
+    pub shard: ShardId,
+    pub site: SiteId,
+    /// The time and the session of the last email on the previous page.
+    pub after: Option<(u64, SessionId)>,
+}
+
+impl PeerRequest for FilteredRequest {
+    const NAME: &str = "filtered_emails";
+    type Response = Vec<FilteredLine>;
+}
+
+/// # Errors
+/// The shard has no leader.
+pub async fn of_shard(client: &ClusterClient, request: FilteredRequest) -> Result<Vec<FilteredLine>, Problem> {
+    ask(client, leader_of(client, request.shard)?, &request).await
+}
+
+/// Answers the request.
+/// # Errors
+/// This node does not lead the shard.
+pub async fn inspect(node: &ClusterNode, request: FilteredRequest) -> Result<Vec<FilteredLine>, Problem> {
+    let FilteredRequest { shard, site, after } = request;
+    let gone = || Problem::unavailable("that node no longer leads the shard: try again");
+    let shard = node.router.local(shard).ok_or_else(gone)?;
+    read_as_leader(&shard, "list", |state, rows| state.filtered_emails(rows, site, after, FILTERED_PAGE_MAX)).await
+}

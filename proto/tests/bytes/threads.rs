@@ -1,0 +1,63 @@
+//! Samples for email threads, which came with version 5.
+//! Invariant: every variant and every field occurs.
+
+use super::samples::{SESSION, SITE};
+use proto::ids::{AttachmentId, VisitorId};
+use proto::log::command::{Command, EventBody, Mail, Party};
+use proto::model::thread::*;
+
+fn address() -> EmailAddress {
+    EmailAddress { address: "m@a.org".into(), name: "Mia".into() }
+}
+
+fn headers() -> EmailHeaders {
+    EmailHeaders {
+        from: Some(address()),
+        reply_to: Vec::new(),
+        to: vec![address()],
+        cc: vec![address(), address()],
+        bcc: Vec::new(),
+        author: "n@a.org".into(),
+        subject: "Hi".into(),
+        message_id: "2@a.org".into(),
+        references: vec!["1@a.org".into()],
+        is_verified: true,
+    }
+}
+
+pub fn command_samples() -> Vec<(&'static str, Command)> {
+    let email = Box::new(EmailSend {
+        from: Party::Visitor,
+        device: "channel".into(),
+        parts: vec![EmailPart { cid: "c".into(), text: "hi".into(), attachments: vec![AttachmentId(5)] }],
+        headers: headers(),
+        html: Some(AttachmentId(6)),
+        recipients: vec!["o@a.org".into()],
+        pins: vec![7],
+        customer_attributes: vec![("plan".into(), "pro".into())],
+        is_released: true,
+        opening: Default::default(),
+    });
+    let (visitor, account, mailbox, subject) = (VisitorId(9), "shop".into(), "s@a.org".into(), "Hi".into());
+    let new = NewThread { visitor, account, mailbox, parent: Some(SESSION), pin: 7, contact: address(), subject };
+    let (code, reason, preview, original) = ("automatic".into(), "why".into(), "hi".into(), vec![AttachmentId(5)]);
+    let filtered = FilteredEmail { code, reason, headers: headers(), preview, original, allows_download: true };
+    let change = |change| Command::Thread { session: SESSION, site: SITE, change: Box::new(change) };
+    vec![
+        ("send email", Command::SendEmail { session: SESSION, site: SITE, email }),
+        ("open thread", change(ThreadChange::Open(new))),
+        ("filter email", change(ThreadChange::Filter(Box::new(filtered)))),
+        ("drop original", change(ThreadChange::DropOriginal)),
+        ("discard filtered", change(ThreadChange::Discard)),
+        ("always allow", change(ThreadChange::AlwaysAllow { on: true })),
+    ]
+}
+
+pub fn body_sample() -> (&'static str, EventBody) {
+    let event = HeadersEvent { of: 5, last: 6, headers: headers(), files: Vec::new(), preview: "hi".into() };
+    ("headers", EventBody::Headers(Box::new(event)))
+}
+
+pub fn mail_sample() -> (&'static str, Mail) {
+    ("thread", Mail::Thread { site: SITE, session: SESSION, parent: Some(SESSION), pins: vec![7] })
+}
