@@ -243,8 +243,7 @@ impl Shard {
             Command::Channel { session, site, account, change } => {
                 self.change_channel(rows, (session, site), account, *change)?
             }
-            Command::SendEmail { session, site, email } => self.send_email(rows, (session, site), *email)?,
-            Command::Thread { session, site, change } => self.change_thread(rows, (session, site), *change)?,
+            Command::SendEmail { .. } | Command::Thread { .. } => self.dispatch_email(rows, command)?,
             Command::Send { .. }
             | Command::SendOpening { .. }
             | Command::Act { .. }

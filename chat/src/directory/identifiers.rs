@@ -154,7 +154,12 @@ impl Shard {
             self.report_unless(rows, *id, &[], &Identifiers::default())?;
             let mail = |session: &Session| {
                 let thread = session.link.thread()?;
-                Some(Mail::Thread { site: session.site, session: *id, parent: thread.parent, pins: thread.pins.clone() })
+                Some(Mail::Thread {
+                    site: session.site,
+                    session: *id,
+                    parent: thread.parent,
+                    pins: thread.pins.clone(),
+                })
             };
             if let Some(mail) = self.with_session(rows, *id, mail)?.flatten() {
                 self.work.mail(mail);

@@ -47,8 +47,14 @@ impl Editor<'_> {
     }
 
     /// Restores the link and the pins of a thread.
-    pub(crate) fn repin(&mut self, thread: SessionId, parent: Option<SessionId>, pins: &[u128]) -> Result<(), ApplyError> {
-        pins.iter().try_for_each(|&email| self.pin(&Pin { email, message_id: None, thread, parent, quota: None }).map(drop))
+    pub(crate) fn repin(
+        &mut self,
+        thread: SessionId,
+        parent: Option<SessionId>,
+        pins: &[u128],
+    ) -> Result<(), ApplyError> {
+        pins.iter()
+            .try_for_each(|&email| self.pin(&Pin { email, message_id: None, thread, parent, quota: None }).map(drop))
     }
 
     fn count(&mut self, quota: SenderQuota) -> Refusal {

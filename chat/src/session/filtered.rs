@@ -7,7 +7,7 @@ use crate::session::{self, Session};
 use crate::state::keys::{self, Dated};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{EventBody, Mail, Party};
 use proto::model::thread::{Filtered, FilteredEmail, FilteredLine, HeadersEvent};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -35,8 +35,16 @@ impl Shard {
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
             && let Some(thread) = &mut session.change().link.change_email().thread
         {
-            thread.filtered =
-                Some(Filtered { at_ms, code, reason, seq, original, original_bytes, was_dropped: false, allows_download });
+            thread.filtered = Some(Filtered {
+                at_ms,
+                code,
+                reason,
+                seq,
+                original,
+                original_bytes,
+                was_dropped: false,
+                allows_download,
+            });
         }
         Ok(Reply::Done)
     }
@@ -57,11 +65,19 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    pub(super) fn discard_filtered(&mut self, rows: &dyn Rows, id: SessionId) -> Result<Reply, ApplyError> {
+    pub(super) fn discard_filtered(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+    ) -> Result<Reply, ApplyError> {
         if self.with_session(rows, id, |session| session.link.filtered().is_some())? != Some(true) {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         }
-        self.erase_content(rows, id, u64::MAX, true)
+        let reply = self.erase_content(rows, id, u64::MAX, true)?;
+        if matches!(reply, Reply::Sent { .. }) {
+            self.work.mail(Mail::Identifiers { site, session: id, identifiers: None });
+        }
+        Ok(reply)
     }
 
     /// At most `limit` of a site's filtered emails, newest first. `after` is the time and the session of the last one
@@ -88,7 +104,8 @@ impl Shard {
             stored.len() <= limit
         })?;
         for id in stored {
-            lines.extend(self.with_session(rows, id, |session| session.filtered_line(rows, id))?.transpose()?.flatten());
+            lines
+                .extend(self.with_session(rows, id, |session| session.filtered_line(rows, id))?.transpose()?.flatten());
         }
         let position = |line: &FilteredLine| (Reverse(line.filtered.at_ms), line.session);
         lines.retain(|line| after.is_none_or(|(at_ms, session)| position(line) > (Reverse(at_ms), session)));

@@ -25,8 +25,8 @@ pub(crate) mod proactive;
 mod restored;
 pub(crate) mod snooze;
 mod stored;
-pub(crate) mod ticket;
 pub(crate) mod thread;
+pub(crate) mod ticket;
 pub(crate) mod visitor_facts;
 
 pub(crate) use stored::{hold, hold_or_create};

@@ -184,6 +184,7 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         | EventBody::Erased { .. }
         | EventBody::Delivery(_)
         | EventBody::BotRecord { .. }
-        | EventBody::BotTurn(_) | EventBody::Headers(_) => None,
+        | EventBody::BotTurn(_)
+        | EventBody::Headers(_) => None,
     }
 }

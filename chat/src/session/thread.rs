@@ -13,7 +13,7 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::codec::encode_bare;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{EventBody, Mail, Party};
+use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddress};
 use proto::model::desk::{About, Channel, RoutingRequest};
 use proto::model::experiment::Opening;
@@ -60,7 +60,15 @@ pub(crate) fn headers_bytes(event: &HeadersEvent) -> usize {
 }
 
 impl Shard {
-    pub(crate) fn change_thread(
+    pub(crate) fn dispatch_email(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::SendEmail { session, site, email } => self.send_email(rows, (session, site), *email),
+            Command::Thread { session, site, change } => self.change_thread(rows, (session, site), *change),
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
+    }
+
+    fn change_thread(
         &mut self,
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),
@@ -77,7 +85,7 @@ impl Shard {
             _ if is_linked != Some(true) => Ok(Reply::Rejected(Rejection::UnknownSession)),
             ThreadChange::Filter(email) => self.filter_email(rows, id, *email),
             ThreadChange::DropOriginal => self.drop_original(rows, id),
-            ThreadChange::Discard => self.discard_filtered(rows, id),
+            ThreadChange::Discard => self.discard_filtered(rows, (id, site)),
             ThreadChange::AlwaysAllow { on } => {
                 if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
                     session.change().link.change_email().is_always_allowed = on;
@@ -124,7 +132,7 @@ impl Shard {
 
     /// Appends all messages of an email and its headers, or nothing. A refusal is not stored, because an agent may
     /// release the email later.
-    pub(crate) fn send_email(
+    fn send_email(
         &mut self,
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),
@@ -133,9 +141,8 @@ impl Shard {
         let Some(cid) = email.parts.first().map(|part| part.cid.clone()) else {
             return Ok(Reply::Rejected(Rejection::TextEmpty));
         };
-        let is_open_to_email = |session: &Session| {
-            session.site == site && session.has_mailbox() && session.link.filtered().is_none()
-        };
+        let is_open_to_email =
+            |session: &Session| session.site == site && session.has_mailbox() && session.link.filtered().is_none();
         if email.from != Party::Visitor || self.with_session(rows, id, is_open_to_email)? != Some(true) {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         }
@@ -155,7 +162,8 @@ impl Shard {
             let (device, cid) = (email.device.as_str().into(), part.cid.into());
             let (text, opening) = (part.text.into(), std::mem::take(&mut email.opening));
             let content = SendContent::Message { text, reply_to: None, attachments: part.attachments, opening };
-            let reply = self.append_send(rows, id, Sender { from: email.from, site: None, device, n: 0, cid }, content)?;
+            let reply =
+                self.append_send(rows, id, Sender { from: email.from, site: None, device, n: 0, cid }, content)?;
             let stored = if let Reply::Sent { seq, .. } = reply { Some(seq) } else { None };
             first.get_or_insert(reply);
             let Some(seq) = stored else { break };
@@ -183,7 +191,9 @@ impl Shard {
             if self.attachments.resolve(rows, id, email.from, &part.attachments)?.is_none() {
                 return Ok(Some(Rejection::AttachmentInvalid));
             }
-            if let Some(refusal) = check_text(&part.text).filter(|_| !part.text.is_empty() || part.attachments.is_empty()) {
+            if let Some(refusal) =
+                check_text(&part.text).filter(|_| !part.text.is_empty() || part.attachments.is_empty())
+            {
                 return Ok(Some(refusal));
             }
         }
@@ -243,7 +253,12 @@ impl Shard {
     }
 
     /// Whether an intake that began before version 5 sends this message. It must start again, and look for a thread.
-    pub(super) fn is_outdated_email(&self, rows: &dyn Rows, id: SessionId, sender: &Sender) -> Result<bool, ApplyError> {
+    pub(super) fn is_outdated_email(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        sender: &Sender,
+    ) -> Result<bool, ApplyError> {
         Ok((sender.device == DEVICE || sender.device == DEVICE_WITHOUT_BOTS)
             && sender.from == Party::Visitor
             && self.work.version >= THREADS_SINCE
@@ -305,9 +320,11 @@ impl Session {
         if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
             return false;
         }
-        let (conversation, part, team) = (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
+        let (conversation, part, team) =
+            (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
         self.count_resumed(work, None);
-        let open = OpenRow { number: conversation, first_seq, agent: None, is_requeued: false, part, snoozed: None, team };
+        let open =
+            OpenRow { number: conversation, first_seq, agent: None, is_requeued: false, part, snoozed: None, team };
         self.clear_mark(STATUS);
         self.open = Some(open);
         let request = Box::new(RoutingRequest { preferred_agent: self.last_agent, ..self.routing_request(&open) });

@@ -142,7 +142,8 @@ impl Journal {
             | EventBody::BotTurn(_)
             | EventBody::Private(_)
             | EventBody::Delivery(_)
-            | EventBody::Encrypted(_) | EventBody::Headers(_) => {
+            | EventBody::Encrypted(_)
+            | EventBody::Headers(_) => {
                 self.bytes.push(7);
                 self.text(&proto::codec::encode_bare(&event.body));
             }

@@ -282,9 +282,25 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
 
 pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
     let (code, reason, original) = ("automatic".into(), "why".into(), vec![proto::ids::AttachmentId(5)]);
-    let filtered = Filtered { at_ms: 300, code, reason, seq: 1, original, original_bytes: 9, was_dropped: true, allows_download: false };
+    let filtered = Filtered {
+        at_ms: 300,
+        code,
+        reason,
+        seq: 1,
+        original,
+        original_bytes: 9,
+        was_dropped: true,
+        allows_download: false,
+    };
     let (mailbox, participants, cc) = ("s@a.org".into(), vec!["m@a.org".into()], vec!["n@a.org".into()]);
-    let thread = EmailThread { mailbox, parent: Some(SessionId(300)), participants, cc, pins: vec![7], filtered: Some(filtered) };
+    let thread = EmailThread {
+        mailbox,
+        parent: Some(SessionId(300)),
+        participants,
+        cc,
+        pins: vec![7],
+        filtered: Some(filtered),
+    };
     let email = EmailLink { thread: Some(thread), is_always_allowed: true };
     ("thread", encode(&ThreadRow { link: ChannelLink::default(), email }))
 }

@@ -290,7 +290,10 @@ impl Cluster {
                         moved += usize::from(owner.replace(*agent).is_some());
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
-                    EventBody::BotRecord { .. } | EventBody::BotTurn(_) | EventBody::Delivery(_) | EventBody::Headers(_) => {
+                    EventBody::BotRecord { .. }
+                    | EventBody::BotTurn(_)
+                    | EventBody::Delivery(_)
+                    | EventBody::Headers(_) => {
                         panic!("there are no bots or channels")
                     }
                     EventBody::Private(_) => panic!("there are no notes"),

@@ -68,7 +68,9 @@ pub(crate) async fn leave_out(
     content: Option<&str>,
 ) -> Result<LeftOut, Error> {
     let left_out = remember_left_out(host, (account, from), state, left_out).await?;
-    let (Some(session), LeftOut { cid, reason, .. }) = (left_out.session, &left_out) else { return Ok(left_out.clone()) };
+    let (Some(session), LeftOut { cid, reason, .. }) = (left_out.session, &left_out) else {
+        return Ok(left_out.clone());
+    };
     let (key, mut text) = match content {
         Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
         None => (format!("left out {} {reason}", host.now_ms() / DAY_MS), format!("A message was refused: {reason}.")),

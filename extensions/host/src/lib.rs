@@ -76,7 +76,10 @@ pub trait Host: Send + Sync {
     /// The attributes of a session's visitor. Empty if the session does not exist.
     /// # Errors
     /// The shard has no leader.
-    fn visitor_attributes(&self, session: SessionId) -> impl Future<Output = Result<Vec<(String, String)>, Error>> + Send;
+    fn visitor_attributes(
+        &self,
+        session: SessionId,
+    ) -> impl Future<Output = Result<Vec<(String, String)>, Error>> + Send;
 
     /// Applies the rate limits and the site's moderation to a visitor's text, as for a message from the widget. A
     /// message that is already stored is not counted.

@@ -17,7 +17,6 @@ mod bots;
 mod content;
 pub mod conversations;
 pub mod customers;
-mod emails;
 pub mod integrations;
 pub mod members;
 mod reports;

@@ -22,6 +22,6 @@ pub mod resources;
 pub mod restore_record;
 pub mod sign_in;
 pub mod sla;
-pub mod ticket;
 pub mod thread;
+pub mod ticket;
 pub mod webhook;

@@ -47,7 +47,12 @@ fn a_verified_generated_email_opens_a_conversation_without_bots() {
 #[test]
 fn automatic_replies_and_bulk_mail_become_notes() {
     let fixture = fixture();
-    for (id, header) in (1..).zip(["Auto-Submitted: auto-replied", "X-QQ-Auto-Reply: true", "Precedence: bulk", "X-Apple-Action: VACATION"]) {
+    for (id, header) in (1..).zip([
+        "Auto-Submitted: auto-replied",
+        "X-QQ-Auto-Reply: true",
+        "Precedence: bulk",
+        "X-Apple-Action: VACATION",
+    ]) {
         let arrival = accept_after(&fixture, &[], email(&format!("{header}\r\n"), id, "Away"));
         let Arrival::Ignored(LeftOut { session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
         assert_eq!(seq, Some(u64::from(id)));

@@ -90,8 +90,12 @@ pub(super) fn read_body(email: &Incoming, session: SessionId, sent: SentText) ->
         Err(why) => {
             let mut content = Content { text: format!("[This email could not be read: {why}]"), ..Content::default() };
             // Releasing deletes the filtered original.
-            let parts = email.original.chunks(ATTACHMENT_BYTES_MAX).filter(|_| email.is_released && !email.has_reply_address);
-            let file = |(number, bytes): (usize, &[u8])| File { name: format!("email-{}.eml", number + 1), bytes: bytes.to_vec() };
+            let parts =
+                email.original.chunks(ATTACHMENT_BYTES_MAX).filter(|_| email.is_released && !email.has_reply_address);
+            let file = |(number, bytes): (usize, &[u8])| File {
+                name: format!("email-{}.eml", number + 1),
+                bytes: bytes.to_vec(),
+            };
             content.files = parts.enumerate().map(file).collect();
             (content, Some(why))
         }

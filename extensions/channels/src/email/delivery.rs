@@ -203,7 +203,8 @@ pub(super) async fn store(
         return Err(Error::new(422, "the email has no text, and its files exceed a storage limit"));
     }
     let mut groups = attachments.chunks(ATTACHMENTS_PER_MESSAGE_MAX);
-    let part = |cid, text: &str, files: &[AttachmentId]| EmailPart { cid, text: text.to_owned(), attachments: files.to_vec() };
+    let part =
+        |cid, text: &str, files: &[AttachmentId]| EmailPart { cid, text: text.to_owned(), attachments: files.to_vec() };
     let mut all = vec![part(message_cid(id, 0), &content.text, groups.next().unwrap_or_default())];
     all.extend((1..).zip(groups).map(|(number, files)| part(message_cid(id, number), "", files)));
     if !has_original && !content.overflow.is_empty() {
@@ -279,7 +280,11 @@ async fn store_html(
 }
 
 /// Sends each part as a plain message. The email is a duplicate if all of them are.
-async fn send_each(host: &impl Host, (session, device): (SessionId, &str), all: Vec<EmailPart>) -> Result<Stored, Error> {
+async fn send_each(
+    host: &impl Host,
+    (session, device): (SessionId, &str),
+    all: Vec<EmailPart>,
+) -> Result<Stored, Error> {
     let (mut seq, mut dup) = (None, true);
     for EmailPart { cid, text, attachments } in all {
         let (from, device, cid, text) = (Party::Visitor, device.into(), cid.into(), text.into());

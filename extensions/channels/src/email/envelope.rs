@@ -26,8 +26,8 @@ pub(super) struct Envelope {
 impl Envelope {
     pub fn read(email: &Part<'_>, thread: &Thread) -> Envelope {
         let (parsed, mut room, mut surplus) = (&email.headers, EMAIL_ADDRESSES_MAX, Vec::new());
-        let [from, reply_to, to, cc, bcc] =
-            [parsed.from(), parsed.reply_to(), parsed.to(), parsed.cc(), parsed.bcc()].map(|header| {
+        let [from, reply_to, to, cc, bcc] = [parsed.from(), parsed.reply_to(), parsed.to(), parsed.cc(), parsed.bcc()]
+            .map(|header| {
                 let mut all = addresses(header);
                 surplus.extend(all.split_off(all.len().min(room)).into_iter().map(|one| one.address));
                 room -= all.len();

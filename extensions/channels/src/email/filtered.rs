@@ -6,7 +6,7 @@ use super::contact::Contact;
 use super::delivery::passes_filters;
 use super::headers::subject_line;
 use super::incoming::Incoming;
-use super::placement::{open_thread, pin_of, put_pin, read_pins, thread_visitor};
+use super::placement::{open_thread, pin_of, put_pin, read_pins, relink, thread_visitor};
 use super::reply_body::{Content, content_of, readable_text};
 use super::reply_text::SentText;
 use crate::admission::unless_final;
@@ -57,9 +57,13 @@ pub(super) async fn keep(
     } else {
         headers = EmailHeaders { from: headers.from, author: headers.author, ..EmailHeaders::default() };
     }
+    let was_pinned = read_pins(host, account, vec![pin]).await?.pop().flatten().is_some();
     put_pin(host, account, Pin { email: pin, message_id: None, thread: session, parent, quota: None }).await?;
     if !open_thread(host, account, (visitor, parent, pin), (contact, &headers.subject)).await? {
         return Ok(());
+    }
+    if was_pinned {
+        relink(host, account, session, parent).await?;
     }
     // The hash makes the IDs of the files unguessable, and keeps two different deliveries apart.
     let raw = if keeps_original { &email.original[..] } else { &[] };
@@ -76,7 +80,12 @@ pub(super) async fn keep(
 }
 
 /// Removes the entry of an email that is now in a conversation.
-pub(super) async fn remove(host: &impl Host, account: &Account, email: &Incoming, contact: &Contact) -> Result<(), Error> {
+pub(super) async fn remove(
+    host: &impl Host,
+    account: &Account,
+    email: &Incoming,
+    contact: &Contact,
+) -> Result<(), Error> {
     match read_pins(host, account, vec![filtered_pin(account, contact, email)]).await?.pop().flatten() {
         Some(session) => discard(host, account, session).await,
         None => Ok(()),

@@ -121,10 +121,16 @@ impl Incoming {
             if email.envelope.headers.message_id.is_empty() {
                 email.id = hex::encode(Sha256::digest(&raw));
             }
-            Ok::<_, Error>(Incoming { refusal: Some(error.status), skip_reason: Some(error.detail), original: raw.clone(), ..email })
+            Ok::<_, Error>(Incoming {
+                refusal: Some(error.status),
+                skip_reason: Some(error.detail),
+                original: raw.clone(),
+                ..email
+            })
         })?;
         if let Some(bytes) = size_limit {
-            (email.skip_reason, email.original) = (Some(format!("it is larger than {} MiB", bytes >> 20)), Bytes::new());
+            (email.skip_reason, email.original) =
+                (Some(format!("it is larger than {} MiB", bytes >> 20)), Bytes::new());
         }
         Ok(email)
     }

@@ -3,13 +3,15 @@
 //! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
 use super::contact::{Contact, forwarded_sender};
-use super::context::{HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text};
+use super::context::{
+    HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
+};
 use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
 use super::filtered;
 use super::headers::subject_line;
 use super::incoming::{Bounce, Incoming};
 use super::mailbox::Mailbox;
-use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread};
+use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, relink};
 use super::reply_body::Content;
 use super::thread::Thread;
 use crate::admission::{leave_out, remember_left_out, visitor_of};
@@ -177,7 +179,9 @@ impl<H: Host> Intake<'_, H> {
     ) -> Result<Arrival, Error> {
         let (host, account, cid) = (self.host, self.account, message_cid(&admitted.email.id, 0));
         let (subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
-            Err(error) if !error.is_temporary() && place.state.earlier.is_some() => return Ok(known_arrival(&place, &cid)),
+            Err(error) if !error.is_temporary() && place.state.earlier.is_some() => {
+                return Ok(known_arrival(&place, &cid));
+            }
             masked => masked?,
         };
         let Admitted { email, content, events, has_text, is_exempt } = *admitted;
@@ -222,7 +226,8 @@ impl<H: Host> Intake<'_, H> {
             add_note(host, account.site, session, &key, text).await?;
         }
         if is_over_limit {
-            let text = format!("This sender wrote more than {EMAILS_PER_HOUR_MAX} emails in an hour, so no bot answers.");
+            let text =
+                format!("This sender wrote more than {EMAILS_PER_HOUR_MAX} emails in an hour, so no bot answers.");
             add_note(host, account.site, session, &format!("limit {}", host.now_ms() / HOUR_MS), text).await?;
         }
         Ok(Arrival::Message(session, stored))
@@ -230,7 +235,8 @@ impl<H: Host> Intake<'_, H> {
 
     /// Applies the filters. Returns the subject without `Re:`, and the headers.
     async fn mask(&self, admitted: &mut Admitted, from: Visitor) -> Result<(String, EmailHeaders), Error> {
-        let (mut subject, mut headers) = (admitted.email.thread.subject.clone(), admitted.email.envelope.headers.clone());
+        let (mut subject, mut headers) =
+            (admitted.email.thread.subject.clone(), admitted.email.envelope.headers.clone());
         if !subject.is_empty()
             && let Some(new) = self.host.filter(from, &subject, false).await?.filter(|new| *new != subject)
         {
@@ -259,6 +265,9 @@ impl<H: Host> Intake<'_, H> {
         let is_parent = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
         let ids = (place.visitor, Some(own.visitor.session), pin);
         let is_open = open_thread(host, account, ids, (contact, &thread.subject)).await?;
+        if is_open && place.is_pinned {
+            relink(host, account, place.visitor.session, Some(own.visitor.session)).await?;
+        }
         if is_open && is_parent && own.state.is_linked {
             // Otherwise the parent would expire as an inactive customer.
             let (session, at_ms) = (own.visitor.session, host.now_ms());
@@ -269,7 +278,13 @@ impl<H: Host> Intake<'_, H> {
         Ok(is_open)
     }
 
-    fn command(&self, email: &Incoming, headers: EmailHeaders, device: &str, placement: &Placement<'_>) -> Box<EmailSend> {
+    fn command(
+        &self,
+        email: &Incoming,
+        headers: EmailHeaders,
+        device: &str,
+        placement: &Placement<'_>,
+    ) -> Box<EmailSend> {
         let mailboxes = email.mailboxes.iter().map(String::as_str);
         let own: Vec<&str> = mailboxes.chain([self.account.get("address"), self.sent_from]).collect();
         Box::new(EmailSend {

@@ -7,8 +7,8 @@ use crate::{OutboundFile, Reference};
 use chat::ChannelWork;
 use mail_parser::{MessageParser, MimeHeaders};
 use proto::ids::AgentId;
-use proto::model::channel::{ChannelLink, QueuedSend};
 use proto::model::action::Act;
+use proto::model::channel::{ChannelLink, QueuedSend};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 

@@ -65,9 +65,7 @@ impl Mailbox {
     pub fn user(account: &Account) -> &str {
         Some(account.get("username")).filter(|user| !user.is_empty()).unwrap_or(account.get("address"))
     }
-}
 
-impl Mailbox {
     /// Whether each thread gets its own conversation. Otherwise each sender has one.
     pub fn has_threads(account: &Account) -> bool {
         account.get("threading") == "threads"

@@ -57,7 +57,9 @@ impl Batch {
         let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + BATCH_MS);
         for event in due.map_while(|(_, event)| event.as_deref()) {
             let content @ (_, choices, files) = &content_of(account, event);
-            if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX || has_cc && is_reply(event) != is_for_all {
+            if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX
+                || has_cc && is_reply(event) != is_for_all
+            {
                 break;
             }
             batch.texts.extend(Some(text_with_choices(content.clone())).filter(|text| !text.is_empty()));

@@ -125,7 +125,8 @@ impl<'a> Placement<'a> {
         if session == self.sender.visitor.session {
             return Ok(Place { is_pinned: true, ..self.sender.clone() });
         }
-        let (own, mut state) = (thread_visitor(self.account, self.pins[0]), host.find_message(session, &self.cid).await?);
+        let (own, mut state) =
+            (thread_visitor(self.account, self.pins[0]), host.find_message(session, &self.cid).await?);
         state.is_erased |= state.email.is_none() && session != own.session;
         let id = state.email.as_ref().map_or(own.id, |email| email.visitor);
         Ok(Place { visitor: Visitor { session, id, ..own }, state, is_thread: true, is_pinned: true })
@@ -170,6 +171,17 @@ pub(super) async fn open_thread(
         Err(error) if error.status == 403 => Ok(false),
         result => result.map(|_| true),
     }
+}
+
+/// Links a thread whose pin is older than its session. A restore removes the link of a missing thread, but not its pin.
+pub(super) async fn relink(
+    host: &impl Host,
+    account: &Account,
+    thread: SessionId,
+    parent: Option<SessionId>,
+) -> Result<(), Error> {
+    let email = pin_of(account, "link", &format!("{thread} {}", host.now_ms()));
+    put_pin(host, account, Pin { email, message_id: None, thread, parent, quota: None }).await
 }
 
 /// A hash that identifies something at a mailbox. It is stored, so it must never change.

@@ -41,7 +41,9 @@ pub fn sanitize(html: &str, inline: &BTreeMap<AttachmentId, String>, allows_remo
                 for (name, value) in &tag.attributes {
                     let (name, value) = (String::from_utf8_lossy(name), String::from_utf8_lossy(value));
                     let kept = match (&*element, &*name) {
-                        ("a", "href") => has_scheme(&value, &["https://", "http://", "mailto:"]).then(|| value.to_string()),
+                        ("a", "href") => {
+                            has_scheme(&value, &["https://", "http://", "mailto:"]).then(|| value.to_string())
+                        }
                         ("img", "src") if out.len() < INLINE_BYTES_MAX => image(&value, inline, allows_remote_images),
                         (_, "style") => Some(style(&value)),
                         _ => is_listed(ATTRIBUTES, &name).then(|| value.to_string()),
@@ -67,7 +69,9 @@ pub fn sanitize(html: &str, inline: &BTreeMap<AttachmentId, String>, allows_remo
 fn image(url: &str, inline: &BTreeMap<AttachmentId, String>, allows_remote: bool) -> Option<String> {
     match url.strip_prefix("cid:") {
         Some(id) => inline.get(&id.parse::<AttachmentId>().ok()?).cloned(),
-        None => (has_scheme(url, &DATA_IMAGES) || allows_remote && has_scheme(url, &["https://"])).then(|| url.to_owned()),
+        None => {
+            (has_scheme(url, &DATA_IMAGES) || allows_remote && has_scheme(url, &["https://"])).then(|| url.to_owned())
+        }
     }
 }
 

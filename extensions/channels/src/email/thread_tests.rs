@@ -78,7 +78,9 @@ impl Desk {
     fn reply(&self, session: SessionId, device: &str) -> (String, Vec<String>, String) {
         let (cid, text) = (self.host.events(session).len().to_string().into(), "Our answer".into());
         let (from, device) = (Party::System, device.into());
-        self.host.apply(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] }).unwrap();
+        self.host
+            .apply(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] })
+            .unwrap();
         let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
         let batch = Batch::next(&self.account, &work, 60_000).unwrap().unwrap();
         let from = address(MAILBOX).unwrap();
@@ -145,7 +147,9 @@ fn email_is_stored_once_wherever_its_first_delivery_dies() {
             let second = desk.try_accept(one()).unwrap();
             desk.account = mailbox(if threading == "sender" { "threads" } else { "sender" });
             match (second, desk.try_accept(one()).unwrap()) {
-                (Arrival::Message(session, _), Arrival::Message(again, Stored { dup: true, .. })) if again == session => {
+                (Arrival::Message(session, _), Arrival::Message(again, Stored { dup: true, .. }))
+                    if again == session =>
+                {
                     let headers = desk.headers(session);
                     assert!(desk.texts(session) == ["Hello"] && desk.filtered().is_empty() && extra.is_empty());
                     assert!(headers.len() == 1 && headers[0].files.len() == 1, "{headers:?}");
@@ -169,7 +173,12 @@ fn reply_before_its_original_makes_two_threads_and_stays_in_its_own() {
 #[test]
 fn node_that_loses_the_pin_follows_the_winner() {
     let (desk, reply) = (Desk::new(), email(MIA, 2, &answering(1), "Second"));
-    let own = Place { visitor: visitor_of(&desk.account, MIA), state: InboundState::default(), is_thread: false, is_pinned: false };
+    let own = Place {
+        visitor: visitor_of(&desk.account, MIA),
+        state: InboundState::default(),
+        is_thread: false,
+        is_pinned: false,
+    };
     let slow = Placement::new(&desk.account, MIA, &reply, own);
     let choice = ready(slow.locate(&desk.host, MIA)).unwrap();
     let thread = desk.receive(email(MIA, 1, "", "First"));
@@ -182,8 +191,14 @@ fn node_that_loses_the_pin_follows_the_winner() {
 fn erasure_between_pin_and_message_refuses_the_email() {
     let desk = Desk::new();
     let pin = pin_of(&desk.account, "email", &format!("{MIA}\n1@example.org"));
-    let (session, site, parent) = (thread_visitor(&desk.account, pin).session, desk.account.site, Some(desk.sender(MIA)));
-    ready(put_pin(&desk.host, &desk.account, Pin { email: pin, message_id: None, thread: session, parent, quota: None })).unwrap();
+    let (session, site, parent) =
+        (thread_visitor(&desk.account, pin).session, desk.account.site, Some(desk.sender(MIA)));
+    ready(put_pin(
+        &desk.host,
+        &desk.account,
+        Pin { email: pin, message_id: None, thread: session, parent, quota: None },
+    ))
+    .unwrap();
     desk.host.apply(Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) }).unwrap();
     let arrival = desk.try_accept(email(MIA, 1, "", "Hello")).unwrap();
     assert!(matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Erased, .. })), "{arrival:?}");
@@ -222,7 +237,11 @@ fn reply_reopens_a_closed_thread_with_its_labels() {
     assert_eq!(view.facts, [("email".to_owned(), MIA.to_owned())]);
     let mails = desk.host.read(|shard, rows| shard.outbox(rows, ShardId(1), 0, 100)).unwrap();
     let plan = ("attribute.plan".to_owned(), "gold".to_owned());
-    assert!(mails.iter().any(|(_, mail)| matches!(mail, Mail::RequestAssignment { request, .. } if request.facts.contains(&plan))));
+    assert!(
+        mails
+            .iter()
+            .any(|(_, mail)| matches!(mail, Mail::RequestAssignment { request, .. } if request.facts.contains(&plan)))
+    );
 }
 
 #[test]
@@ -232,7 +251,8 @@ fn released_email_passes_a_block_once_and_allowed_senders_pass_always() {
     let (session, site) = (desk.sender(MIA), desk.account.site);
     desk.host.apply(Command::Block { session, until_ms: Some(u64::MAX) }).unwrap();
     assert!(matches!(desk.try_accept(email(MIA, 2, "", "Blocked")).unwrap(), Arrival::Refused(_, 403)));
-    let mut lines: Vec<String> = desk.filtered().iter().map(|line| format!("{} {}", line.filtered.code, line.preview)).collect();
+    let mut lines: Vec<String> =
+        desk.filtered().iter().map(|line| format!("{} {}", line.filtered.code, line.preview)).collect();
     lines.sort();
     assert_eq!(lines, ["automatic Away", "blocked Blocked"]);
     for mut email in [email(MIA, 1, AWAY, "Away"), email(MIA, 2, "", "Blocked")] {
@@ -241,7 +261,9 @@ fn released_email_passes_a_block_once_and_allowed_senders_pass_always() {
     }
     desk.host.apply(Command::Block { session, until_ms: None }).unwrap();
     assert_eq!(desk.texts(desk.receive(email(MIA, 1, AWAY, "Away"))), ["Away"]);
-    desk.host.apply(Command::Thread { session, site, change: Box::new(ThreadChange::AlwaysAllow { on: true }) }).unwrap();
+    desk.host
+        .apply(Command::Thread { session, site, change: Box::new(ThreadChange::AlwaysAllow { on: true }) })
+        .unwrap();
     desk.receive(email(MIA, 3, AWAY, "Allowed"));
     assert_eq!(desk.filtered(), []);
 }
@@ -252,9 +274,12 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
     let header = email(MIA, 2, &"X-Filler: x\r\n".repeat(20_000), "Hello");
     let large = Incoming::read_leniently(format!("From: {MIA}\r\n\r\n").into(), Some(36 << 20)).unwrap();
     let nobody = Incoming::read("\u{0}garbage".into()).unwrap();
-    for (email, reason, has_original) in
-        [(parts, "256 parts", true), (header, "a header must not", true), (large, "36 MiB", false), (nobody, "no sender", true)]
-    {
+    for (email, reason, has_original) in [
+        (parts, "256 parts", true),
+        (header, "a header must not", true),
+        (large, "36 MiB", false),
+        (nobody, "no sender", true),
+    ] {
         let desk = Desk::new();
         desk.try_accept(email).unwrap();
         let [FilteredLine { session, filtered, .. }] = &desk.filtered()[..] else { panic!("{reason}") };

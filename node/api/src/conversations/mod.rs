@@ -1,6 +1,7 @@
 //! The routes that list, read, search and write conversations.
 
 pub(crate) mod counts;
+pub(crate) mod emails;
 pub(crate) mod end_to_end;
 mod event_writer;
 pub mod events;

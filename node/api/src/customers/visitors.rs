@@ -2,6 +2,7 @@
 //! Invariant: a visitor of another site looks like one that does not exist.
 
 use super::directory::person::{erase_visitor, visitor_views};
+use crate::conversations::emails::headers::EmailHeadersView;
 use crate::gateway::session_of;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -127,6 +128,10 @@ pub struct Export {
     /// See `event` in docs/PROTOCOL.md.
     #[schema(value_type = Vec<Object>)]
     pub events: Vec<client::Event<'static>>,
+    /// The headers of the emails among `events`. Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub emails: Vec<EmailHeadersView>,
     /// Pass this as `after` to get the next page. Null on the last page.
     pub next: Option<String>,
 }
@@ -166,6 +171,7 @@ pub(super) async fn export_sessions(
     let cursor = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(invalid));
     let (mut number, mut after) = cursor?;
     let mut events: Vec<client::Event<'static>> = Vec::new();
+    let mut emails = Vec::new();
     while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
         && events.len() < EXPORT_EVENTS_MAX
     {
@@ -179,12 +185,13 @@ pub(super) async fn export_sessions(
             Some(last) if last.seq < *head => after = last.seq,
             _ => (number, after) = (number + 1, 0),
         }
+        emails.extend(found.iter().filter_map(|event| EmailHeadersView::of(session, event, false)));
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
     let next = (number < views.len()).then(|| format!("{number}-{after}"));
     let session = views.pop().ok_or_else(node_sockets::calls::meta::unexpected)?.shown;
     let earlier = views.into_iter().map(|view| view.shown).collect();
-    Ok(Json(Export { session, earlier, events, next }))
+    Ok(Json(Export { session, earlier, events, emails, next }))
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.

@@ -3,8 +3,8 @@
 
 use crate::bots::NamePath;
 use crate::tenant::Tenant;
-use actix_web::{HttpRequest, HttpResponse};
 use actix_web::web::{Data, Json, Path};
+use actix_web::{HttpRequest, HttpResponse};
 use channels::{Sender, email, inbound, outbound};
 use chat::text::is_same;
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -101,7 +101,9 @@ pub async fn new_email(
         let random = mint_plain_token("thread").map_err(|_| Problem::fault("failed to generate a random number"))?;
         let key = idempotency::key_of(request.headers())?.unwrap_or(random.expose());
         let key = format!("{key}\n{subject}");
-        return Ok(Json(NewEmail { session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key)).await? }));
+        return Ok(Json(NewEmail {
+            session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key)).await?,
+        }));
     }
     if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {
         let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to) };

@@ -37,7 +37,11 @@ pub struct HtmlQuery {
 }
 
 /// `GET /v1/emails/{session}/{attachment}`.
-pub async fn show(app: Data<App>, path: Path<(String, String)>, query: Query<HtmlQuery>) -> Result<HttpResponse, Problem> {
+pub async fn show(
+    app: Data<App>,
+    path: Path<(String, String)>,
+    query: Query<HtmlQuery>,
+) -> Result<HttpResponse, Problem> {
     let session: SessionId = path.0.parse().map_err(|_| unknown())?;
     let id: AttachmentId = path.1.parse().map_err(|_| unknown())?;
     let signature = query.until.zip(query.sign.as_deref()).ok_or_else(unauthorized)?;

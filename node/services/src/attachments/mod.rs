@@ -75,9 +75,13 @@ pub fn open_routes() -> Vec<Route<Open>> {
             &["application/octet-stream", "audio/*", "video/*"],
         )
         .refuses(&[400, 401, 403, 404, 416, 503]),
-        Route::get("/v1/emails/{session}/{attachment}", Open::Signed, "attachments html", "Get an email's HTML", || {
-            web::get().to(email_html::show)
-        })
+        Route::get(
+            "/v1/emails/{session}/{attachment}",
+            Open::Signed,
+            "attachments html",
+            "Get an email's HTML",
+            || web::get().to(email_html::show),
+        )
         .query::<email_html::HtmlQuery>()
         .sends(&["text/html"])
         .refuses(&[400, 401, 404, 503]),

@@ -47,13 +47,20 @@ const QUOTA_PAUSE: Duration = Duration::from_secs(600);
 /// `size_limit` is the limit that the email exceeds, in bytes, if `raw` is only its start.
 /// # Errors
 /// After a temporary error, deliver the email again.
-pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Option<usize>) -> Result<Option<Arrival>, Error> {
+pub async fn receive(
+    app: &Data<App>,
+    site: SiteId,
+    raw: Bytes,
+    size_limit: Option<usize>,
+) -> Result<Option<Arrival>, Error> {
     let accounts = accounts::mailboxes(app, site);
     if accounts.is_empty() {
         return Ok(None);
     }
     let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
-    let read = move || Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email));
+    let read = move || {
+        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
+    };
     let (mut at, mut email) = NodeHost(app.clone()).parse(read).await??;
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
@@ -90,13 +97,16 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
     let is_without_bots = match &arrival {
         Ok(Arrival::Message(session, _)) if !account.settings.away_text.is_empty() => {
             let state = host.find_message(*session, &cid).await?;
-            state.email.is_some_and(|email| email.thread.is_some()) && state.earlier.is_none_or(|(device, _)| device != DEVICE)
+            state.email.is_some_and(|email| email.thread.is_some())
+                && state.earlier.is_none_or(|(device, _)| device != DEVICE)
         }
         _ => false,
     };
     let outcomes = match &arrival {
         Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
-        Ok(Arrival::Message(session, _)) if is_relayed || is_without_bots || host.takeover(*session).follows(received_ms) => {
+        Ok(Arrival::Message(session, _))
+            if is_relayed || is_without_bots || host.takeover(*session).follows(received_ms) =>
+        {
             vec![Outcome::StoredWithoutReply]
         }
         Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],

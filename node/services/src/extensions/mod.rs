@@ -47,7 +47,8 @@ impl Host for NodeHost {
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
-            let head = if is_email { Box::pin(sessions::of(app, session)).await.ok().map(|view| view.head) } else { None };
+            let head =
+                if is_email { Box::pin(sessions::of(app, session)).await.ok().map(|view| view.head) } else { None };
             app.hub.deliver_up_to(session, head.unwrap_or(*seq));
         }
         Ok(reply)

@@ -190,7 +190,8 @@ impl Subscription {
             | EventBody::Erased { .. }
             | EventBody::Delivery(_)
             | EventBody::BotRecord { .. }
-            | EventBody::BotTurn(_) | EventBody::Headers(_) => {}
+            | EventBody::BotTurn(_)
+            | EventBody::Headers(_) => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
             EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waiting { last_sent: None }),

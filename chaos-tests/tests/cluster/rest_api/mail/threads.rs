@@ -22,7 +22,10 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
     let first = receive(email(1, "Cc: noa@example.org\r\nContent-Type: text/html\r\n", html)).await?;
     let session = text(&first["session"])?;
     let emails = mail.call_ok("GET", &format!("/v1/conversations/{session}/emails"), None).await?;
-    ensure!(emails["emails"][0]["subject"] == "Order 9921" && emails["thread"]["cc"][0] == "noa@example.org", "{emails}");
+    ensure!(
+        emails["emails"][0]["subject"] == "Order 9921" && emails["thread"]["cc"][0] == "noa@example.org",
+        "{emails}"
+    );
     let url = text(&emails["emails"][0]["html_url"])?;
     let page = mail.call("", "GET", url, None).await?;
     ensure!(page.text().contains("<b>Hello</b>") && !page.text().contains("evil"), "{}", page.text());
@@ -52,9 +55,11 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
 
     let body = json!({ "to": "mia@example.org", "subject": "Your refund", "new_thread": true });
     let started = mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
-    let started = mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&started["session"])?), None).await?;
+    let started =
+        mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&started["session"])?), None).await?;
     ensure!(started["thread"]["parent"] == emails["thread"]["parent"], "{started}");
-    let sender = mail.call_ok("GET", &format!("/v1/conversations/{}", text(&started["thread"]["parent"])?), None).await?;
+    let sender =
+        mail.call_ok("GET", &format!("/v1/conversations/{}", text(&started["thread"]["parent"])?), None).await?;
     mail.call_ok("DELETE", &format!("/v1/visitors/{}", text(&sender["visitor"])?), None).await?;
     ensure!(mail.call_ok("GET", "/v1/filtered-emails", None).await?["emails"] == json!([]));
     ensure!(mail.call("", "GET", url, None).await?.status == 401);

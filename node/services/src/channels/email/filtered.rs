@@ -34,10 +34,16 @@ pub async fn email_state(app: &Data<App>, site: SiteId, session: SessionId) -> R
 /// Stores a filtered email in a conversation, and returns its session.
 /// # Errors
 /// The email is not in the list, has no original or no sender, or a message filter refuses it.
-pub async fn release(app: &Data<App>, site: SiteId, session: SessionId, always_allow: bool) -> Result<SessionId, Problem> {
+pub async fn release(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    always_allow: bool,
+) -> Result<SessionId, Problem> {
     let unknown = || Problem::not_found("no such filtered email");
     let state = email_state(app, site, session).await?.ok_or_else(unknown)?;
-    let (parent, filtered) = state.thread.and_then(|thread| Some((thread.parent, thread.filtered?))).ok_or_else(unknown)?;
+    let (parent, filtered) =
+        state.thread.and_then(|thread| Some((thread.parent, thread.filtered?))).ok_or_else(unknown)?;
     let mut mailboxes = accounts::mailboxes(app, site).into_iter();
     let account = mailboxes.find(|account| account.name == state.account);
     let account = account.ok_or_else(|| Problem::refused("the email's mailbox is off or was deleted"))?;

@@ -18,9 +18,11 @@ pub fn routes() -> Vec<Route<Access>> {
         })
         .query::<headers::EmailsQuery>()
         .answers::<headers::ConversationEmails>(200),
-        Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", || web::get().to(filtered::list))
-            .query::<filtered::FilteredQuery>()
-            .answers::<filtered::FilteredEmails>(200),
+        Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", || {
+            web::get().to(filtered::list)
+        })
+        .query::<filtered::FilteredQuery>()
+        .answers::<filtered::FilteredEmails>(200),
         Route::post(release, write, "filtered release", "Move a filtered email into a conversation", || {
             web::post().to(filtered::release)
         })

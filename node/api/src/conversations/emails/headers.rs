@@ -79,6 +79,8 @@ pub struct EmailHeadersView {
     references: Vec<String>,
     /// A signed URL of the sanitized HTML, for a sandboxed frame. It is valid for at least an hour.
     html_url: Option<String>,
+    /// The start of a filtered email's text.
+    preview: String,
     /// Signed URLs of the consecutive parts of a filtered email's original.
     original_urls: Vec<String>,
 }
@@ -133,7 +135,7 @@ impl EmailHeadersView {
     /// `None`: the event has no headers.
     pub(crate) fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
         let EventBody::Headers(email) = &event.body else { return None };
-        let HeadersEvent { of, last, headers, files, .. } = &**email;
+        let HeadersEvent { of, last, headers, files, preview } = &**email;
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
         let list = |all: &[EmailAddress]| -> Vec<EmailAddressView> { all.iter().map(view).collect() };
         let originals = files.iter().filter(|_| has_original);
@@ -153,7 +155,10 @@ impl EmailHeadersView {
             message_id: headers.message_id.clone(),
             references: headers.references.clone(),
             html_url: files.first().filter(|_| *of > 0).map(|file| attachment_urls::for_html(session, file, now_ms())),
-            original_urls: originals.map(|file| attachment_urls::for_client(session, file, now_ms()).url.into_owned()).collect(),
+            preview: preview.clone(),
+            original_urls: originals
+                .map(|file| attachment_urls::for_client(session, file, now_ms()).url.into_owned())
+                .collect(),
         })
     }
 }
