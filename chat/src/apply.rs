@@ -277,9 +277,7 @@ impl Shard {
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
             Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| (*schedule).into())),
             Command::SetSiteSla { site, sla } => self.set_sla(site, Some(*sla)),
-            Command::Ticket { session, site, by, open, change } => {
-                self.mark(rows, session, (site, by), open, change)?
-            }
+            Command::Ticket { session: id, site, by, open, change } => self.mark(rows, id, (site, by), open, change)?,
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,

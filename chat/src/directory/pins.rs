@@ -39,7 +39,10 @@ impl Editor<'_> {
         if let Some(parent) = parent {
             self.change_node(pin.thread, |node| node.parent = Some((parent, LinkKind::Thread)))?;
             self.change_node(parent, |parent| {
-                parent.last_thread = Some(pin.thread);
+                // A filtered email has no Message-ID pin, and must not hide the latest conversation.
+                if pin.message_id.is_some() || parent.last_thread.is_none() {
+                    parent.last_thread = Some(pin.thread);
+                }
                 parent.threads += u64::from(node.parent.is_none());
             })?;
         }

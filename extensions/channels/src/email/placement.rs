@@ -150,7 +150,8 @@ pub async fn start_thread(
 ) -> Result<SessionId, Error> {
     let email = pin_of(account, "new", &format!("{to}\n{key}"));
     let (visitor, parent) = (thread_visitor(account, email), Some(visitor_of(account, to).session));
-    put_pin(host, account, Pin { email, message_id: None, thread: visitor.session, parent, quota: None }).await?;
+    put_pin(host, account, Pin { email, message_id: Some(email), thread: visitor.session, parent, quota: None })
+        .await?;
     let contact = Contact { address: to.to_owned(), name: String::new() };
     match open_thread(host, account, (visitor, parent, email), (contact, subject)).await? {
         true => Ok(visitor.session),
