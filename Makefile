@@ -248,6 +248,13 @@ llm-test: build-tests ## test the LLM client and a bot against llama.cpp and a s
 channel-oracles: ## record again what other libraries sign, encrypt and parse for the channels' tests (ARGS: platforms)
 	@scripts/channel-oracles.sh $(ARGS)
 
+.PHONY: channel-samples
+channel-samples: build-tests ## post other projects' message samples and a slow file to a node (SAMPLES: a folder with checkouts of pywa, python-telegram-bot and wechatpy)
+	@test -d '$(SAMPLES)/pywa' || { echo 'set SAMPLES to a folder with pywa, python-telegram-bot and wechatpy'; exit 1; }
+	@python3 -m venv '$(SAMPLES)/venv' && '$(SAMPLES)/venv/bin/pip' install --quiet httpx
+	@'$(SAMPLES)/venv/bin/python' scripts/channel-samples.py '$(SAMPLES)'
+	@CHANNEL_SAMPLES='$(abspath $(SAMPLES))/samples.json' $(NEXTEST) --run-ignored only --no-capture -E 'test(/channels::(samples|content)::/)'
+
 .PHONY: imap-test
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'

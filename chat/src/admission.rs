@@ -107,6 +107,7 @@ impl<'a> Message<'a> {
             | ChannelChange::Sent { .. }
             | ChannelChange::Failed { .. }
             | ChannelChange::Receipt { .. }
+            | ChannelChange::Backdate { .. }
             | ChannelChange::Resend { .. } => None,
         }
     }

@@ -90,7 +90,7 @@ def main() -> None:
     chat, upload = "7000000001", BufferedInputFile(b"bytes", "a")
     rows = [[KeyboardButton(text=label)] for label in ("Yes", "No")]
     keyboard = ReplyKeyboardMarkup(keyboard=rows, one_time_keyboard=True, resize_keyboard=True)
-    url, updates = "https://chat.example/v1/channels/demo/shop", ["message", "edited_message"]
+    url, updates = "https://chat.example/v1/channels/demo/shop", ["message", "edited_message", "message_reaction"]
     recording = {
         "callbacks": [{**case, "parsed": parse(case["body"])} for case in accepted],
         "rejected": [case for case in cases if case not in accepted],

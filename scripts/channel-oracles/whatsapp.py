@@ -150,6 +150,7 @@ def main() -> None:
             sent("list", CLIENT.send_message, USER_ID, "Which?", buttons=types.SectionList("Options", [types.Section("", rows)])),
             sent("template", CLIENT.send_template, USER_ID, "follow_up", types.templates.TemplateLanguage.ENGLISH_US),
             sent("image/png", CLIENT.send_image, USER_ID, b"bytes", mime_type="image/png"),
+            sent("caption", CLIENT.send_image, USER_ID, b"bytes", caption="A map", mime_type="image/png"),
             sent("audio/ogg", CLIENT.send_audio, USER_ID, b"bytes", mime_type="audio/ogg"),
             sent("video/mp4", CLIENT.send_video, USER_ID, b"bytes", mime_type="video/mp4"),
             sent("application/pdf", CLIENT.send_document, USER_ID, b"bytes", filename="a", mime_type="application/pdf"),

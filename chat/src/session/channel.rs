@@ -5,6 +5,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::actions::Author;
 use crate::session::message::{SendContent, Sender};
 use crate::session::thread::{EmailLink, ThreadRow};
 use crate::session::visitor_facts::is_well_formed;
@@ -20,8 +21,8 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
-    ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend, FailureReason,
-    QueuedSend, ReplyAddress,
+    CONTEXT_SINCE, ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend,
+    FailureReason, QueuedSend, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
@@ -33,6 +34,8 @@ use std::sync::Arc;
 pub(crate) const PARKED_MS: u64 = u64::MAX;
 /// How many queued messages are read at a time.
 const PENDING_MAX: usize = 32;
+/// How many events may follow a late message before its reply window is no longer corrected.
+const BACKDATE_SCAN_MAX: u64 = 256;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ChannelRow {
@@ -181,13 +184,56 @@ impl Session {
     }
 
     /// If a visitor replies with the number of a choice, replaces the number with that choice's text.
-    pub(crate) fn with_choice(&self, from: Party, mut content: SendContent) -> SendContent {
+    fn with_choice(&self, from: Party, mut content: SendContent) -> SendContent {
         if let (Party::Visitor, SendContent::Message { text, .. }) = (from, &mut content)
             && let Some(choice) = self.numbered_choice(text)
         {
             *text = choice.into();
         }
         content
+    }
+
+    /// Resolves a numbered choice, and removes a quote of a message that is gone, because a platform cannot send the
+    /// message again without it.
+    pub(crate) fn for_channel(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        author: Author,
+        mut content: SendContent,
+    ) -> Result<SendContent, ApplyError> {
+        if let SendContent::Message { reply_to, .. } = &mut content
+            && self.link.get().is_some()
+            && author.party == Party::Visitor
+            && author.version >= CONTEXT_SINCE
+            && self.check_reply_to(rows, id, *reply_to)?.is_some()
+        {
+            *reply_to = None;
+        }
+        Ok(self.with_choice(author.party, content))
+    }
+
+    /// Whether the visitor may have a message after the seq `after` whose cid is not in `cids`.
+    fn has_other_message(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        after: u64,
+        cids: &[String],
+    ) -> Result<bool, ApplyError> {
+        let head = self.log.head();
+        if after >= head || after < self.log.archived.last() || head - after > BACKDATE_SCAN_MAX {
+            return Ok(true);
+        }
+        for seq in after + 1..=head {
+            if let Some(event) = self.log.find(rows, id, seq)?
+                && let EventBody::Message { from: Party::Visitor, cid, .. } = &event.body
+                && !cids.iter().any(|known| known.as_str() == cid.as_str())
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn numbered_choice(&self, text: &str) -> Option<&str> {
@@ -377,6 +423,12 @@ impl Shard {
             }
             ChannelChange::Failed { seq, attempt, reason, detail } => {
                 session.fail_send(id, work, (seq, attempt), reason, detail);
+            }
+            ChannelChange::Backdate { after, cids, inbound_ms } => {
+                let is_newest = !session.has_other_message(rows, id, after, &cids)?;
+                if let Some(link) = session.link.change().filter(|_| is_newest) {
+                    link.inbound_ms = link.inbound_ms.min(inbound_ms);
+                }
             }
             ChannelChange::Resend { seq } => refusal = session.resend(id, work, seq),
             _ => {}

@@ -167,7 +167,7 @@ impl Shard {
             Dedup::New => {}
         }
         let author = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let data = session.with_choice(from, session.private_if_about_note(rows, id, author, data)?);
+        let data = session.for_channel(rows, id, author, session.private_if_about_note(rows, id, author, data)?)?;
         let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, author, &data)? {
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),

@@ -304,3 +304,31 @@ pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
     let email = EmailLink { thread: Some(thread), is_always_allowed: true };
     ("thread", encode(&ThreadRow { link: ChannelLink::default(), email }))
 }
+
+#[test]
+fn a_late_message_moves_the_window_back_unless_another_has_arrived() {
+    let mut world = world();
+    world.reply(Command::SetShardVersion { version: 5 });
+    let started_ms = link_of(&world).unwrap().inbound_ms;
+    let backdate = |cid: &str| change(1, ChannelChange::Backdate { after: 0, cids: vec![cid.into()], inbound_ms: 0 });
+    assert!(started_ms > 0);
+    assert_eq!(world.reply(backdate("other")), Reply::Done);
+    assert_eq!(link_of(&world).unwrap().inbound_ms, started_ms);
+    assert_eq!(world.reply(backdate("m1")), Reply::Done);
+    assert_eq!(link_of(&world).unwrap().inbound_ms, 0);
+}
+
+#[test]
+fn a_platforms_message_is_stored_without_an_invalid_quote() {
+    let mut world = world();
+    world.reply(Command::SetShardVersion { version: 5 });
+    for (cid, quoted, expected) in [("m2", 2, Some(2)), ("m3", 900, None)] {
+        let mut send = from_platform(Party::Visitor, cid, "this one");
+        if let Command::Send { reply_to, .. } = &mut send {
+            *reply_to = Some(quoted);
+        }
+        assert!(matches!(world.reply(send), Reply::Sent { dup: false, .. }));
+        let quote = |body| if let EventBody::Message { reply_to, .. } = body { Some(reply_to) } else { None };
+        assert_eq!(bodies(&world).into_iter().rev().find_map(quote), Some(expected));
+    }
+}

@@ -3,7 +3,7 @@
 
 use crate::{Account, Call, Failure, Media, Page, Part};
 use futures_util::future::BoxFuture;
-use host::{FetchError, File, Host, Request, Response, ViaProxy};
+use host::{FetchError, File, Host, Request, Response, SizedTimeout, ViaProxy};
 use parking_lot::Mutex;
 use proto::model::channel::FailureReason;
 use std::time::Duration;
@@ -40,6 +40,7 @@ impl<'a> Client<'a> {
     /// # Errors
     /// There is no response, or it exceeds 10 MiB.
     pub async fn fetch(&self, mut request: Request) -> Result<Response, Failure> {
+        request.extensions_mut().insert(SizedTimeout);
         if self.account.settings.use_proxy {
             request.extensions_mut().insert(ViaProxy);
         }

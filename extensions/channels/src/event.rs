@@ -5,6 +5,7 @@ use host::Response;
 use proto::ids::SessionId;
 use proto::model::channel::{FailureReason, ReplyAddress};
 use proto::model::notice::Notice;
+use serde::{Deserialize, Serialize};
 
 /// An authentic callback.
 #[derive(Debug, Default)]
@@ -36,13 +37,28 @@ pub struct InboundEvent {
     /// The platform's time, in milliseconds since 1970. 0: unknown.
     pub at_ms: u64,
     pub content: Content,
+    pub context: Context,
+}
+
+/// What a message refers to. Held messages store this as JSON, so new fields need a default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Context {
+    /// The platform's id of the message that the visitor quotes or reacts to. Empty if there is none.
+    pub quoted: String,
+    /// The text of that message, if the platform sends it.
+    pub quote: String,
+    /// The emoji with which a [`Content::Remark`] reacts to that message. An empty one removes the reaction.
+    pub reaction: Option<String>,
+    /// Everything else, such as the ad that the visitor clicked. Agents see it in a private note.
+    pub details: String,
 }
 
 impl InboundEvent {
     /// Stands for any message in a group chat.
     pub fn in_group() -> InboundEvent {
         let content = Content::Skipped("it was sent in a group, and only private chats are supported");
-        InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content }
+        InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content, context: Context::default() }
     }
 }
 
@@ -72,6 +88,8 @@ pub enum Content {
         text: String,
         files: Vec<Media>,
     },
+    /// The texts of a type that has no counterpart here, such as a poll. No bot answers it.
+    Described(String),
     /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
     Unsupported(String),
     /// Something that needs no reply, such as a reaction. It becomes a private note, and opens no conversation.
@@ -110,6 +128,14 @@ pub enum Content {
 impl Content {
     pub fn text(text: impl Into<String>) -> Content {
         Content::Message { text: text.into(), files: Vec::new() }
+    }
+
+    /// The note for a reaction whose message is not found. An empty emoji removes the reaction.
+    pub fn reaction(emoji: &str) -> Content {
+        Content::Remark(match emoji {
+            "" => "The visitor removed a reaction.".into(),
+            emoji => format!("The visitor reacted to a message with {emoji}"),
+        })
     }
 }
 

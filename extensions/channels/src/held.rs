@@ -5,7 +5,7 @@
 
 use crate::admission::{add_note, remember, unless_final, visitor_of};
 use crate::inbound::{Outcome, change, derive_cid, open, store_event, store_file};
-use crate::{Account, Client, Content, InboundEvent, LeftOut, Media, Sender};
+use crate::{Account, Client, Content, Context, InboundEvent, LeftOut, Media, Sender};
 use chat::admission::DEVICE_QUEUED;
 use host::{Error, Host, Visitor};
 use proto::ids::{SessionId, SiteId};
@@ -23,6 +23,8 @@ struct Held {
     user: String,
     at_ms: u64,
     content: HeldContent,
+    #[serde(default)]
+    context: Context,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,6 +35,7 @@ enum HeldContent {
         text: String,
         files: Vec<(String, String)>,
     },
+    Described(String),
     Unsupported(String),
     Remark(String),
     Edit {
@@ -45,11 +48,12 @@ enum HeldContent {
 /// # Errors
 /// A temporary failure.
 pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEvent) -> Result<bool, Error> {
-    let InboundEvent { id, from, at_ms, content } = event;
+    let InboundEvent { id, from, at_ms, content, context } = event;
     let content = match content {
         Content::Message { text, files } => {
             HeldContent::Message { text, files: files.into_iter().map(|file| (file.id, file.name)).collect() }
         }
+        Content::Described(text) => HeldContent::Described(text),
         Content::Unsupported(what) => HeldContent::Unsupported(what),
         Content::Remark(text) => HeldContent::Remark(text),
         Content::Edit { target, text } => HeldContent::Edit { target, text },
@@ -61,7 +65,7 @@ pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEven
         | Content::Receipt { .. }
         | Content::Failed { .. } => return Ok(false),
     };
-    let (cid, held) = (derive_cid(&id), Held { id, user: from.user.clone(), at_ms, content });
+    let (cid, held) = (derive_cid(&id), Held { id, user: from.user.clone(), at_ms, content, context });
     let id = serde_json::to_string(&held).expect("a message is plain data");
     let entry = Download { cid: Download::held_cid(&cid), id, name: String::new(), since_ms: host.now_ms() };
     let Some(session) = unless_final(open(host, account, &from).await)? else { return Ok(false) };
@@ -82,7 +86,7 @@ pub async fn release(
     session: SessionId,
     entry: &Download,
 ) -> Result<Outcome, Error> {
-    let Ok(Held { id, user, at_ms, content }) = serde_json::from_str(&entry.id) else {
+    let Ok(Held { id, user, at_ms, content, context }) = serde_json::from_str(&entry.id) else {
         return Err(Error::new(500, "a held message cannot be read"));
     };
     if visitor_of(client.account, &user).session != session {
@@ -93,11 +97,12 @@ pub async fn release(
         HeldContent::Message { text, files } => {
             Content::Message { text, files: files.into_iter().map(|(id, name)| Media { id, name }).collect() }
         }
+        HeldContent::Described(text) => Content::Described(text),
         HeldContent::Unsupported(what) => Content::Unsupported(what),
         HeldContent::Remark(text) => Content::Remark(text),
         HeldContent::Edit { target, text } => Content::Edit { target, text },
     };
-    store_event(host, client, InboundEvent { id, from: Sender::new(user), at_ms, content }, true).await
+    store_event(host, client, InboundEvent { id, from: Sender::new(user), at_ms, content, context }, true).await
 }
 
 /// Keeps a message on which a filter has failed for an hour while the queue has room, and tells the agents about it.

@@ -27,7 +27,13 @@ fn limited(platform: &str) -> (Fixture, Arc<Mutex<Vec<Download>>>) {
 }
 
 fn deliver(fixture: &Fixture, content: Content) -> Result<Outcome, Error> {
-    let event = InboundEvent { id: "m1".into(), from: Sender::new("u1"), at_ms: 1, content };
+    let event = InboundEvent {
+        id: "m1".into(),
+        from: Sender::new("u1"),
+        at_ms: 1,
+        content,
+        context: crate::Context::default(),
+    };
     ready(store(&fixture.host, &fixture.client(), event))
 }
 

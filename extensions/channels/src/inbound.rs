@@ -2,22 +2,25 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{Written, add_note, admit, leave_out, parts, remember, visitor_of};
-pub use crate::event::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
+use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
+use crate::context::Referred;
+use crate::describe::shortened;
+pub use crate::event::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 use crate::held::{hold, keep_holding};
+use crate::message::{all_cids, hand_off, send_text, send_with_handoff, surplus_cid};
+pub(crate) use crate::message::{derive_cid, part_cid, propose, text_cid};
 use crate::recall::recall;
 use crate::wire::one_line;
-use crate::{Account, Client, Failure, LeftOut, Reason, Reference};
+use crate::{Account, Client, Failure, LeftOut, Reason, Reference, window};
 use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
 use host::{Error, Host};
-use proto::client::limits::FACT_BYTES_MAX;
-use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, Party, Target};
-use proto::model::bot::HandoffReason;
+use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download};
 use proto::model::notice::SystemNote;
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::ShardReply;
 use sha2::{Digest, Sha256};
 use std::pin::pin;
 use std::time::Duration;
@@ -26,8 +29,6 @@ use std::time::Duration;
 const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of files that are stored per message.
 pub(crate) const FILES_MAX: usize = 10;
-/// The first version that numbers the parts of a visitor's long text, so that a recall can find them.
-const NUMBERED_PARTS_SINCE: u16 = 5;
 
 /// The result of storing an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,6 +115,7 @@ pub(crate) async fn store_event(
             let names = files.iter().map(|file| format!("\n{}", file.name)).collect();
             Some(Written { text: text.clone(), names, is_edit: false })
         }
+        Content::Described(text) => Some(Written { text: text.clone(), ..Written::default() }),
         Content::Unsupported(_) | Content::Remark(_) => Some(Written::default()),
         Content::Edit { text, .. } => Some(Written { text: text.clone(), names: String::new(), is_edit: true }),
         // Staff wrote it, so the limits of visitors do not apply.
@@ -175,7 +177,12 @@ async fn store_message(
             open(host, account, &from).await?;
         }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
-        Box::pin(try_store(host, client, event, earlier)).await
+        let late = window::is_late(host, account, event.at_ms).then(|| (all_cids(&event.id), event.at_ms));
+        let outcome = Box::pin(try_store(host, client, event, earlier)).await?;
+        if let (Outcome::Stored(session), Some((cids, at_ms))) = (&outcome, late) {
+            Box::pin(window::backdate(host, (account, *session), &state, cids, at_ms)).await?;
+        }
+        Ok(outcome)
     };
     let stored: Result<Outcome, Error> = stored.await;
     let error = match stored {
@@ -207,32 +214,27 @@ async fn try_store(
     event: InboundEvent,
     earlier: Option<&str>,
 ) -> Result<Outcome, Error> {
-    let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
+    let (account, InboundEvent { id, from, at_ms, content, context }) = (client.account, event);
     let (site, session) = (account.site, visitor_of(account, &from.user).session);
     let is_old = host.takeover(session).follows(at_ms) || predates(account, at_ms);
     let device = earlier.unwrap_or(if is_old { DEVICE_WITHOUT_BOTS } else { DEVICE });
     match content {
-        Content::Message { text, files } => {
-            let text = if text.trim().is_empty() { "" } else { text.as_str() };
-            let mut is_new = send_text(host, session, (Party::Visitor, device), &id, text).await?;
-            let surplus = files.len().saturating_sub(FILES_MAX);
-            for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
-                let cid = part_cid(&id, number);
-                let file = Download { cid, id: media.id, name: one_line(&media.name, 255), since_ms: host.now_ms() };
-                is_new |= copy_or_defer(host, client, session, file).await?;
-            }
-            if surplus > 0 {
-                let text = format!("[{surplus} more files could not be stored: a message can have {FILES_MAX}]");
-                send_with_handoff(host, session, derive_cid(&format!("{id}\nsurplus")), text, Vec::new()).await?;
-            }
+        content @ (Content::Message { .. } | Content::Described(_) | Content::Unsupported(_)) => {
+            let has_quote = !context.quoted.is_empty();
+            let referred = Box::pin(Referred::find(host, (site, session), &id, context)).await?;
+            let message = NewMessage { session, device, id: &id, at_ms, has_quote, reply_to: referred.seq };
+            let is_new = Box::pin(store_content(host, client, message, content)).await?;
+            Box::pin(referred.add_note(host, visitor_of(account, &from.user), &id)).await?;
             Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
         }
-        Content::Unsupported(what) => {
-            let text = format!("[Unsupported {}]", one_line(&what, 64));
-            let is_new = send_with_handoff(host, session, derive_cid(&id), text, Vec::new()).await?;
-            Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
+        Content::Remark(text) => {
+            let referred = Box::pin(Referred::find(host, (site, session), &id, context)).await?;
+            if !Box::pin(referred.react(host, &id)).await? {
+                let text = shortened(format!("{text}\n{}", referred.note(false)).trim_end(), TEXT_BYTES_MAX);
+                add_note(host, site, session, (DEVICE, &id), text).await?;
+            }
+            Ok(Outcome::Applied)
         }
-        Content::Remark(text) => add_note(host, site, session, (DEVICE, &id), text).await.map(|_| Outcome::Applied),
         Content::Skipped(reason) => Ok(Outcome::LeftOut(LeftOut::new(&id, Reason::Group, reason))),
         Content::Edit { target, text } => {
             let edit =
@@ -241,9 +243,9 @@ async fn try_store(
                 // The edit arrived before the original and replaces it, or the original can no longer be changed.
                 Err(error) if !error.is_temporary() => {
                     let is_stored = host.find_message(session, &derive_cid(&target)).await?.earlier.is_some();
-                    if is_stored || !send_text(host, session, (Party::Visitor, device), &target, &text).await? {
+                    if is_stored || !send_text(host, session, (Party::Visitor, device), &target, &text, None).await? {
                         let text = format!("[Edit of an earlier message] {text}");
-                        send_text(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS), &id, &text).await?;
+                        send_text(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS), &id, &text, None).await?;
                     }
                     Ok(Outcome::Stored(session))
                 }
@@ -254,7 +256,12 @@ async fn try_store(
             Box::pin(recall(host, account, &from.user, &target, &id)).await.map(|()| Outcome::Applied)
         }
         Content::Echo(text) => {
-            send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
+            let is_new = send_text(host, session, (Party::System, DEVICE), &id, &text, None).await?;
+            // Staff answered before the account was added. An import is in order, so a later question opens a new one.
+            if is_new && predates(account, at_ms) && account.platform.spec().poll_interval.is_some() {
+                propose(host, session, Command::Close { session, by: Party::System }).await?;
+            }
+            Ok(Outcome::Applied)
         }
         Content::Note { session, text, notice } => {
             // The session refuses a note from another site.
@@ -274,6 +281,52 @@ async fn try_store(
             Ok(Outcome::Undelivered { session, seq, detail })
         }
     }
+}
+
+/// The identity of a visitor's message, and the seq that it quotes.
+#[derive(Clone, Copy)]
+struct NewMessage<'a> {
+    session: SessionId,
+    device: &'a str,
+    id: &'a str,
+    at_ms: u64,
+    /// Unlike `reply_to`, this is the same in every delivery.
+    has_quote: bool,
+    reply_to: Option<u64>,
+}
+
+/// Stores a message's text and files. Returns whether any of them is new.
+async fn store_content(
+    host: &impl Host,
+    client: &Client<'_>,
+    NewMessage { session, device, id, at_ms, has_quote, reply_to }: NewMessage<'_>,
+    content: Content,
+) -> Result<bool, Error> {
+    let (text, files, is_for_people) = match content {
+        Content::Message { text, files } if !text.trim().is_empty() => (text, files, false),
+        // A file may be stored much later, so a text carries its quote.
+        Content::Message { files, .. } if has_quote => ("[Reply with a file]".to_owned(), files, true),
+        Content::Message { files, .. } => (String::new(), files, false),
+        Content::Described(text) => (text, Vec::new(), true),
+        Content::Unsupported(what) => (format!("[Unsupported {}]", one_line(&what, 64)), Vec::new(), true),
+        _ => return Ok(false),
+    };
+    if is_for_people {
+        hand_off(host, session).await?;
+    }
+    let device = if is_for_people { DEVICE_WITHOUT_BOTS } else { device };
+    let mut is_new = send_text(host, session, (Party::Visitor, device), id, &text, reply_to).await?;
+    let surplus = files.len().saturating_sub(FILES_MAX);
+    let since_ms = if window::is_late(host, client.account, at_ms) { at_ms } else { host.now_ms() };
+    for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
+        let file = Download { cid: part_cid(id, number), id: media.id, name: one_line(&media.name, 255), since_ms };
+        is_new |= copy_or_defer(host, client, session, file).await?;
+    }
+    if surplus > 0 {
+        let text = format!("[{surplus} more files could not be stored: a message can have {FILES_MAX}]");
+        send_with_handoff(host, session, surplus_cid(id), text, Vec::new()).await?;
+    }
+    Ok(is_new)
 }
 
 /// The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the platform's
@@ -347,73 +400,6 @@ pub async fn store_file(
         return Ok(false);
     }
     sent
-}
-
-/// Stores a text, as several messages if it is long. Returns whether any of them is new.
-async fn send_text(
-    host: &impl Host,
-    session: SessionId,
-    (from, device): (Party, &str),
-    id: &str,
-    text: &str,
-) -> Result<bool, Error> {
-    let is_numbered = from == Party::Visitor && host.version() >= NUMBERED_PARTS_SINCE;
-    let (mut rest, mut is_new) = (text.len(), false);
-    for (number, part) in parts(text).into_iter().enumerate() {
-        let mut cid = if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nrest {rest}")) };
-        if number > 0 && is_numbered && host.find_message(session, &cid).await?.earlier.is_none() {
-            cid = text_cid(id, number);
-            if host.find_message(session, &cid).await?.is_erased {
-                break;
-            }
-        }
-        is_new |= send(host, session, (from, device, cid), part.to_owned(), Vec::new()).await?;
-        rest -= part.len();
-    }
-    Ok(is_new)
-}
-
-/// Stores a message that bots cannot read. If a bot is handling the conversation, it hands off first.
-async fn send_with_handoff(
-    host: &impl Host,
-    session: SessionId,
-    cid: String,
-    text: String,
-    attachments: Vec<AttachmentId>,
-) -> Result<bool, Error> {
-    propose(host, session, Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence }).await?;
-    send(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS, cid), text, attachments).await
-}
-
-async fn send(
-    host: &impl Host,
-    session: SessionId,
-    (from, device, cid): (Party, &str, String),
-    text: String,
-    attachments: Vec<AttachmentId>,
-) -> Result<bool, Error> {
-    let (device, cid, text) = (device.into(), cid.into(), text.into());
-    let command = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments };
-    Ok(matches!(propose(host, session, command).await?, ShardReply::Sent { dup: false, .. }))
-}
-
-pub(crate) async fn propose(host: &impl Host, session: SessionId, command: Command) -> Result<ShardReply, Error> {
-    host.call(Target::Session(session), ShardCall::Propose(command)).await
-}
-
-/// The id by which a session recognizes a repeated event. It is stored, so it must never change.
-pub(crate) fn derive_cid(key: &str) -> String {
-    hex::encode(Sha256::digest(key))
-}
-
-/// The cid of a message's text or file. The first of them has the number 0.
-pub(crate) fn part_cid(id: &str, number: usize) -> String {
-    if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nfile {number}")) }
-}
-
-/// The cid of a later part of a long text. The second part has the number 1.
-pub(crate) fn text_cid(id: &str, number: usize) -> String {
-    derive_cid(&format!("{id}\ntext {number}"))
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! Tests of storing events, with the API channel as the platform.
 
 use super::*;
+use crate::message::send;
 use crate::testing::{Fixture, ready};
-use proto::client::limits::TEXT_BYTES_MAX;
+use proto::model::action::Act;
+use proto::peer::ShardCall;
 use std::sync::Arc;
 
 fn fixture() -> Fixture {
@@ -13,7 +15,7 @@ fn deliver(fixture: &Fixture, id: &str, at_ms: u64, content: Content) -> Result<
     ready(store(
         &fixture.host,
         &fixture.client(),
-        InboundEvent { id: id.into(), from: Sender::new("u1"), at_ms, content },
+        InboundEvent { id: id.into(), from: Sender::new("u1"), at_ms, content, context: crate::Context::default() },
     ))
 }
 
@@ -30,7 +32,7 @@ fn a_recall_covers_the_files_and_the_whole_text_of_its_message() {
     let session = visitor_of(&fixture.account, "u1").session;
     deliver(&fixture, "m1", 0, Content::text("a".repeat(2 * TEXT_BYTES_MAX + 1))).unwrap();
     let sender = (Party::Visitor, DEVICE, part_cid("m1", 1));
-    ready(send(&fixture.host, session, sender, "file".into(), Vec::new())).unwrap();
+    ready(send(&fixture.host, session, sender, "file".into(), Vec::new(), None)).unwrap();
     let seen = recalled.clone();
     fixture.host.state().responder = Some(Box::new(move |call| {
         if let ShardCall::Propose(Command::Channel { change, .. }) = call
@@ -207,4 +209,83 @@ fn a_file_that_was_erased_during_its_download_is_not_uploaded() {
     let bytes = host::File { name: "a.png".into(), bytes: b"bytes".to_vec() };
     assert_eq!(ready(store_file(&fixture.host, fixture.account.site, session, &file, Ok(bytes))), Ok(false));
     assert!(fixture.host.state().files.is_empty());
+}
+
+/// The commands that an account proposes. Its history has one reply, with the seq 70 and the platform's id `out`.
+fn watch(fixture: &Fixture, reaction: Option<&'static str>) -> Arc<parking_lot::Mutex<Vec<Command>>> {
+    use proto::log::command::{Event, EventBody};
+    use proto::model::channel::{Delivery, DeliveryState};
+    let (state, detail, platform_id) = (DeliveryState::Sent, String::new(), "out".into());
+    let sent = EventBody::Delivery(Box::new(Delivery { of: 70, state, reason: None, detail, platform_id }));
+    let react = reaction.map(|emoji| {
+        let act = Act::React { seq: 70, emoji: emoji.into(), on: true };
+        EventBody::Act { from: Party::Visitor, device: DEVICE.into(), n: 0, cid: "c".into(), act }
+    });
+    let events: Vec<Event> =
+        (70..).zip([sent].into_iter().chain(react)).map(|(seq, body)| Event { seq, ts_ms: 0, body }).collect();
+    let commands = Arc::new(parking_lot::Mutex::new(Vec::new()));
+    let seen = commands.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        if let ShardCall::Propose(command) = call {
+            seen.lock().push(command.clone());
+        }
+        matches!(call, ShardCall::History { .. }).then(|| Ok(ShardReply::History { events: events.clone(), head: 71 }))
+    }));
+    commands
+}
+
+fn refer(fixture: &Fixture, id: &str, content: Content, context: Context) {
+    let event = InboundEvent { id: id.into(), from: Sender::new("u1"), at_ms: 0, content, context };
+    ready(store(&fixture.host, &fixture.client(), event)).unwrap();
+}
+
+#[test]
+fn a_quote_names_its_message_or_becomes_a_note() {
+    let fixture = fixture();
+    watch(&fixture, None);
+    for (id, quoted) in [("m1", "out"), ("m2", "m1"), ("m3", "gone")] {
+        let context = Context { quoted: quoted.into(), quote: "Which?".into(), ..Context::default() };
+        refer(&fixture, id, Content::text("this one"), context);
+    }
+    let quote = |command: &Command| if let Command::Send { reply_to, .. } = command { Some(*reply_to) } else { None };
+    let quotes: Vec<_> = fixture.host.state().events.iter().map(quote).collect();
+    assert_eq!(quotes, [Some(Some(70)), Some(Some(1)), Some(None), None]);
+    assert!(messages(&fixture)[3].contains("It refers to this message: Which?"));
+}
+
+#[test]
+fn a_reaction_replaces_or_removes_the_earlier_one() {
+    for (new, expected) in [("👍", vec![("😮", false), ("👍", true)]), ("", vec![("😮", false)])] {
+        let fixture = fixture();
+        deliver(&fixture, "m1", 0, Content::text("hi")).unwrap();
+        watch(&fixture, Some("😮"));
+        let context = Context { quoted: "out".into(), reaction: Some(new.into()), ..Context::default() };
+        refer(&fixture, "r1", Content::reaction(new), context);
+        let act = |command: &Command| if let Command::Act { act, .. } = command { Some(act.clone()) } else { None };
+        let acts: Vec<Act> = fixture.host.state().events.iter().filter_map(act).collect();
+        let expected = expected.into_iter().map(|(emoji, on)| Act::React { seq: 70, emoji: emoji.into(), on });
+        assert_eq!(acts, expected.collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn an_import_backdates_the_window_and_closes_what_staff_answered() {
+    let mut fixture = Fixture::new("wecom", &[]);
+    fixture.account.settings.created_ms = 1_000_000;
+    fixture.host.state().now_ms = 1_000_000;
+    let commands = watch(&fixture, None);
+    for (id, at_ms) in [("old", 5), ("new", 1_000_000)] {
+        deliver(&fixture, id, at_ms, Content::text("hi")).unwrap();
+        deliver(&fixture, &format!("{id} echo"), at_ms, Content::Echo("hello".into())).unwrap();
+    }
+    let commands = commands.lock();
+    let backdated = commands.iter().filter_map(|command| match command {
+        Command::Channel { change, .. } => match &**change {
+            ChannelChange::Backdate { cids, inbound_ms, .. } => Some((cids[0].clone(), *inbound_ms)),
+            _ => None,
+        },
+        _ => None,
+    });
+    assert_eq!(backdated.collect::<Vec<_>>(), [(derive_cid("old"), 5)]);
+    assert_eq!(commands.iter().filter(|command| matches!(command, Command::Close { .. })).count(), 1);
 }

@@ -6,15 +6,20 @@ mod platform;
 pub mod platforms;
 
 mod admission;
+mod context;
+mod describe;
 mod event;
+pub mod files;
 /// Messages that wait in their session.
 pub mod held;
 /// From a platform to a conversation.
 pub mod inbound;
 mod left_out;
+mod message;
 /// From a conversation to a platform.
 pub mod outbound;
 mod recall;
+pub mod window;
 
 mod client;
 pub mod email;
@@ -26,7 +31,7 @@ mod wire;
 
 pub use account::{Account, Settings};
 pub use client::{Client, TokenCache};
-pub use inbound::{Content, Inbound, InboundEvent, Media, Page, Rejected, Sender};
+pub use inbound::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 pub use left_out::{LeftOut, Reason};
 pub use outbound::{Body, OutboundFile, Part, Reference};
 pub use platform::{Call, Failure, Field, Platform, Spec, TextUnit, Token};

@@ -15,6 +15,8 @@ use sha2::{Digest, Sha256};
 
 /// The device name of messages that stand for the account's template.
 const TEMPLATE_DEVICE: &str = "channel-template";
+/// How much of a quoted message a reply repeats, in bytes.
+const QUOTE_BYTES_MAX: usize = 160;
 const DAY_MS: u64 = 86_400_000;
 
 /// One request's worth of a message.
@@ -24,6 +26,8 @@ pub struct Part {
     /// An idempotency key of at most 32 characters of `[0-9a-f_]`.
     pub key: String,
     pub body: Body,
+    /// The text of a file. It is empty unless `Spec::has_caption` accepted it.
+    pub caption: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +57,7 @@ impl Part {
             queued_send.attempt,
             queued_send.parts_sent
         );
-        Part { session, key, body }
+        Part { session, key, body, caption: String::new() }
     }
 
     /// Like [`Part::new`], with a key that also depends on when the message was queued. A restored or reinstalled
@@ -116,6 +120,11 @@ pub enum Piece {
         choices: Vec<String>,
     },
     File(Attachment),
+    /// A whole message of one text and one file.
+    Captioned {
+        text: String,
+        file: Attachment,
+    },
     /// The account's approved message, which may be sent outside the reply window.
     Template,
 }
@@ -156,7 +165,35 @@ pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
         [Piece::Text { text, choices }] if left == Some(1) && spec.merges_texts && choices.is_empty() => {
             merge_remaining_texts(account, work, text.clone(), numbered)
         }
+        // Platforms charge for each message. The numbers of the parts stay the same, because this completes the message.
+        [Piece::Text { text, choices }, Piece::File(file)]
+            if queued.parts_sent == 0 && choices.is_empty() && (spec.has_caption)(text, &file.media) =>
+        {
+            Step::Send { piece: Piece::Captioned { text: text.clone(), file: file.clone() }, completes: 1, numbered }
+        }
         [piece, more @ ..] => Step::Send { piece: piece.clone(), completes: u32::from(more.is_empty()), numbered },
+    }
+}
+
+/// The seq that the next part quotes, if the platform shows quotes. `work` must have a message.
+pub fn quoted_seq(spec: &Spec, work: &ChannelWork) -> Option<u64> {
+    let (queued, event) = &work.messages[0];
+    let EventBody::Message { reply_to, .. } = &event.as_ref()?.body else { return None };
+    reply_to.filter(|_| spec.quotes_replies && queued.parts_sent == 0)
+}
+
+/// Starts a piece with a line from the quoted message, if that fits. A native quote would need the platform's id of a
+/// visitor's message, which is not stored.
+pub fn add_quote(account: &Account, piece: &mut Piece, quoted: &Event) {
+    let (spec, (text, _, files)) = (account.platform.spec(), content_of(account, quoted));
+    let source = files.first().filter(|_| text.is_empty()).map_or(&text, |file| &file.name);
+    let line = crate::wire::one_line(source, QUOTE_BYTES_MAX);
+    let quoting = |text: &str| format!("> {line}{}\n\n{text}", if source.len() > QUOTE_BYTES_MAX { "…" } else { "" });
+    match piece {
+        _ if line.is_empty() => {}
+        Piece::Text { text, .. } if spec.text_unit.length(&quoting(text)) <= spec.text_max => *text = quoting(text),
+        Piece::Captioned { text, file } if (spec.has_caption)(&quoting(text), &file.media) => *text = quoting(text),
+        _ => {}
     }
 }
 

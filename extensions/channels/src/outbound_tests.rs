@@ -134,3 +134,32 @@ fn only_a_template_is_sent_after_the_reply_window() {
     assert!(matches!(step(template), Step::Send { piece: Piece::Template, .. }));
     assert!(matches!(step(lookalike), Step::Fail(FailureReason::WindowClosed, _)));
 }
+
+#[test]
+fn a_text_with_one_file_is_one_whatsapp_message() {
+    use proto::model::attachment::UrlSecret;
+    let (id, secret, name, media) = (proto::ids::AttachmentId(1), UrlSecret([0; 16]), "a".into(), "image/png".into());
+    let file = Attachment { id, name, media, bytes: 1, width: 1, height: 1, thumbnail: 0, secret };
+    let mut body = reply("A map");
+    if let EventBody::Message { attachments, .. } = &mut body {
+        attachments.push(file.clone());
+    }
+    let whole = |piece| Step::Send { piece, completes: 1, numbered: Vec::new() };
+    let captioned = Piece::Captioned { text: "A map".into(), file: file.clone() };
+    assert_eq!(step("whatsapp", &work(0, 0, vec![body.clone()]), 0), whole(captioned));
+    // An earlier release has sent the text already.
+    assert_eq!(step("whatsapp", &work(1, 1, vec![body.clone()]), 0), whole(Piece::File(file)));
+    assert_eq!(step("wechat", &work(0, 0, vec![body]), 0), text_step("A map", 0));
+}
+
+#[test]
+fn a_reply_starts_with_its_quote_if_that_fits() {
+    let (account, quoted) =
+        (Fixture::new("whatsapp", &[]).account, Event { seq: 1, ts_ms: 0, body: reply("Red\nmug") });
+    for (text, expected) in [("Yes".to_owned(), "> Red mug\n\nYes".to_owned()), ("a".repeat(4_096), "a".repeat(4_096))]
+    {
+        let mut piece = Piece::Text { text, choices: Vec::new() };
+        add_quote(&account, &mut piece, &quoted);
+        assert_eq!(piece, Piece::Text { text: expected, choices: Vec::new() });
+    }
+}

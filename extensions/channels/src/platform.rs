@@ -82,6 +82,12 @@ pub struct Spec {
     pub text_unit: TextUnit,
     /// Whether these choices can be sent as buttons with this text. Otherwise they become numbered lines.
     pub has_buttons: fn(text: &str, choices: &[String]) -> bool,
+    /// Whether this text can be the caption of a file of this media type.
+    pub has_caption: fn(text: &str, media: &str) -> bool,
+    /// A larger image is scaled down before it is sent.
+    pub image_bytes_max: usize,
+    /// Whether a reply starts with a line from the message that it quotes.
+    pub quotes_replies: bool,
     /// How often the leader of the site's desk polls, in case a callback was missed.
     pub poll_interval: Option<Duration>,
     /// For platforms with few retries: from this age on, in milliseconds, a message may not be delivered again.
@@ -101,6 +107,9 @@ impl Spec {
         text_max: usize::MAX,
         text_unit: TextUnit::Bytes,
         has_buttons: |_, _| false,
+        has_caption: |_, _| false,
+        image_bytes_max: usize::MAX,
+        quotes_replies: false,
         poll_interval: None,
         last_delivery_ms: None,
     };

@@ -3,6 +3,7 @@
 use crate::{Failure, OutboundFile};
 use host::{Request, Response};
 use http::{HeaderMap, Method};
+use proto::model::channel::FailureReason;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::time::Duration;
@@ -83,8 +84,11 @@ pub fn json(response: &Response) -> Result<Value, Failure> {
     serde_json::from_slice(response.body()).map_err(|_| unexpected(response))
 }
 
-/// A retryable failure, with the delay from the response's `Retry-After` header.
+/// A retryable failure, with the delay from the response's `Retry-After` header. A request that is too large is final.
 pub fn unexpected(response: &Response) -> Failure {
+    if response.status() == 413 {
+        return Failure::Refused(FailureReason::Unsupported, "the message is too large for the platform".into());
+    }
     let after = Duration::from_secs(header(response.headers(), "retry-after").parse().unwrap_or(0));
     Failure::Retry(after, format!("the platform returned an unexpected response ({})", response.status().as_u16()))
 }

@@ -31,6 +31,11 @@ pub struct ViaProxy;
 #[derive(Debug, Clone, Copy)]
 pub struct NoSecret;
 
+/// Add this to the extensions of a [`Request`] that may upload or download a file. Its timeout then grows with the sizes
+/// of the request and the response.
+#[derive(Debug, Clone, Copy)]
+pub struct SizedTimeout;
+
 /// Marks a request with [`NoSecret`].
 pub fn without_secret(mut request: Request) -> Request {
     request.extensions_mut().insert(NoSecret);

@@ -187,6 +187,23 @@ fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
 }
 
+/// Encodes a still image again with fewer pixels, so that it has at most `bytes_max` bytes. Returns its bytes and media
+/// type. This is slow, so never call it on an async thread.
+pub fn within_bytes(bytes: &[u8], bytes_max: usize) -> Option<(Vec<u8>, &'static str)> {
+    let (mut image, format) = decoded(bytes)?;
+    loop {
+        let pixels = u64::from(image.width()) * u64::from(image.height());
+        image = shrink::fit(image, pixels / 2, SIDE_PIXELS_MAX);
+        let (encoded, _, media) = encode_still(&image, format)?;
+        if encoded.len() <= bytes_max {
+            return Some((encoded, media));
+        }
+        if u64::from(image.width()) * u64::from(image.height()) == pixels {
+            return None;
+        }
+    }
+}
+
 type Encoded = (Vec<u8>, &'static str, &'static str);
 
 /// Encodes a still image. PNG, GIF and images with transparency become PNG, others JPEG.

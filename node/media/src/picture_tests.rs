@@ -268,3 +268,13 @@ fn colors_are_preserved_when_the_profile_is_removed() {
     let phone = stored(moxcms::ColorProfile::new_display_p3());
     assert!(near(phone, [215, 93, 97]), "{phone:?}");
 }
+
+#[test]
+fn an_image_is_scaled_down_to_a_platforms_limit() {
+    let noise = |x: u32, y: u32| crc32fast::hash(&(x * 200 + y).to_le_bytes()).to_le_bytes();
+    let image = RgbaImage::from_fn(200, 200, |x, y| Rgba(noise(x, y)));
+    let large = super::png(&DynamicImage::ImageRgba8(image)).unwrap();
+    let (small, media) = within_bytes(&large, large.len() / 3).unwrap();
+    assert!(small.len() <= large.len() / 3 && media == "image/png" && decoded(&small).is_some());
+    assert_eq!(within_bytes(&large, 1), None);
+}

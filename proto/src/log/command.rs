@@ -8,7 +8,7 @@ use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, LARGE_FILES_SINCE, LEGACY_CHUNKS_MAX, Variant};
 use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
-use crate::model::channel::ChannelChange;
+use crate::model::channel::{CONTEXT_SINCE, ChannelChange};
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::dialog::{DIALOG_SINCE, DialogRecord};
@@ -294,6 +294,7 @@ impl Command {
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
             Command::Customer { change, .. } if **change == CustomerChange::Tombstone => DIRECTORY_SINCE,
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => CONTEXT_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
             Command::BotTurn { .. } => DIALOG_SINCE,

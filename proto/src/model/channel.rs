@@ -18,6 +18,9 @@ pub const DEVICE_EMAIL: &str = "email";
 pub const DEVICE_LEFT_OUT: &str = "left-out";
 /// The format version from which a session can hold messages. Earlier releases would take them for files.
 pub const HELD_SINCE: u16 = 5;
+/// The format version from which a reply window starts at the platform's time, and a message that quotes a deleted one
+/// is stored without the quote.
+pub const CONTEXT_SINCE: u16 = 5;
 /// The start of a held message's cid. The cids of files are hexadecimal.
 const HELD_PREFIX: &str = "held-";
 
@@ -41,6 +44,12 @@ pub struct InboundState {
     /// Set if the session is linked to a mailbox.
     #[serde(default)]
     pub email: Option<Box<EmailState>>,
+    /// The seq of the session's newest event.
+    #[serde(default)]
+    pub head: u64,
+    /// When the reply window started, in milliseconds since 1970.
+    #[serde(default)]
+    pub inbound_ms: u64,
 }
 
 /// Where the replies to a visitor go.
@@ -158,6 +167,13 @@ pub enum ChannelChange {
     /// Queues a failed message again.
     Resend {
         seq: u64,
+    },
+    /// Moves the start of the reply window back to `inbound_ms`, because a message arrived late. It does nothing if the
+    /// visitor has a message after the seq `after` whose cid is not in `cids`. Version 5.
+    Backdate {
+        after: u64,
+        cids: Vec<String>,
+        inbound_ms: u64,
     },
 }
 

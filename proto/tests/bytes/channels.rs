@@ -27,6 +27,7 @@ pub fn changes() -> Vec<(&'static str, ChannelChange)> {
         ("channel failed", ChannelChange::Failed { seq: 5, attempt: 1, reason, detail: "no".into() }),
         ("channel receipt", ChannelChange::Receipt { seq: 5, is_read: true }),
         ("resend", ChannelChange::Resend { seq: 5 }),
+        ("backdate", ChannelChange::Backdate { after: 5, cids: vec!["c".into()], inbound_ms: 300 }),
     ]
 }
 

@@ -76,7 +76,7 @@ export const adminSystemsEn = {
   'mail.no_server': 'No mail server is configured on this node. Ask your operator to set --smtp-url.',
   'mail.enabled': 'Send email notifications',
   'mail.base_url': 'Everdesk URL',
-  'mail.base_url_hint': 'Used for links in emails.',
+  'mail.base_url_hint': 'Used for links in emails and to files on channels.',
   'mail.sender': 'Sender name',
   'mail.sender_hint': "Leave blank to use your site's name.",
   'mail.missed': 'Email unread replies after (minutes)',

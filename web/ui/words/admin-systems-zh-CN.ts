@@ -70,7 +70,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'mail.no_server': '此节点未配置邮件服务器，请联系运维人员通过 --smtp-url 配置',
   'mail.enabled': '启用邮件通知',
   'mail.base_url': 'Everdesk 访问地址',
-  'mail.base_url_hint': '用于生成邮件中的链接',
+  'mail.base_url_hint': '用于生成邮件中的链接和渠道中的文件链接',
   'mail.sender': '发件人名称',
   'mail.sender_hint': '留空则使用站点名称',
   'mail.missed': '未读回复提醒时间（分钟）',

@@ -123,7 +123,7 @@ fn parse_event(body: &[u8]) -> Result<InboundEvent, String> {
     for fact in ["name", "email", "phone", "language"] {
         from.facts.push((fact, optional(&body, &format!("user.{fact}"))?.into()));
     }
-    Ok(InboundEvent { id, from, at_ms: 0, content })
+    Ok(InboundEvent { id, from, at_ms: 0, content, context: crate::Context::default() })
 }
 
 fn parse_message(body: &Value) -> Result<Content, String> {

@@ -84,7 +84,13 @@ impl Platform for Feishu {
     fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File> {
         Box::pin(async move {
             let url = client.account.url(&format!("/open-apis/im/v1/messages/{}", media.id));
-            let response = client.fetch(wire::get(&url, Some(&client.token().await?))?).await?;
+            let request = wire::get(&url, Some(&client.token().await?))?;
+            // Forwarded messages have no path below the message's id.
+            if !media.id.contains('/') && media.name == events::FORWARDED_NAME {
+                let bytes = events::forwarded_text(&call(client, request).await?).into_bytes();
+                return Ok(File { name: media.name.clone(), bytes });
+            }
+            let response = client.fetch(request).await?;
             if response.status() != 200 {
                 return Err(classify_error(&response, &wire::json(&response)?));
             }

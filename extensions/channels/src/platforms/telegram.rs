@@ -1,32 +1,16 @@
 //! Connects a Telegram bot through the Bot API.
 //! Invariant: the bot token is part of every URL, so no URL is stored or shown.
 
+mod events;
+
 use crate::wire::{self, text};
-use crate::{Account, Body, Call, Client, Content, Failure, Field, Inbound, InboundEvent, Media, OutboundFile};
-use crate::{Part, Platform, Rejected, Sender, Spec, TextUnit};
+use crate::{Account, Body, Call, Client, Failure, Field, Inbound, Media, OutboundFile};
+use crate::{Part, Platform, Rejected, Spec, TextUnit};
 use host::{File, Request};
 use proto::model::channel::FailureReason;
 use ring::hmac;
 use serde_json::{Value, json};
 use std::time::Duration;
-
-/// The fields of a message that hold a file, with a name for files that have none.
-const FILE_FIELDS: [(&str, &str); 6] = [
-    ("photo", "photo.jpg"),
-    ("voice", "voice.ogg"),
-    ("audio", "audio.mp3"),
-    ("video", "video.mp4"),
-    ("video_note", "video.mp4"),
-    ("document", "file"),
-];
-/// The fields of service messages, which the visitor did not write.
-const SERVICE_FIELDS: [&str; 5] = [
-    "pinned_message",
-    "message_auto_delete_timer_changed",
-    "write_access_allowed",
-    "connected_website",
-    "chat_background_set",
-];
 
 static SPEC: Spec = Spec {
     name: "telegram",
@@ -36,6 +20,7 @@ static SPEC: Spec = Spec {
     text_max: 4_096,
     text_unit: TextUnit::Utf16,
     has_buttons: |text, _| !text.trim().is_empty(),
+    quotes_replies: true,
     ..Spec::DEFAULT
 };
 
@@ -64,7 +49,7 @@ impl Platform for Telegram {
             return Err(Rejected("the secret token is wrong: test the connection to register the webhook again"));
         }
         let update: Value = serde_json::from_slice(request.body()).unwrap_or_default();
-        Ok(Inbound { events: parse_update(&update).into_iter().collect(), ..Inbound::default() })
+        Ok(Inbound { events: events::parse(&update).into_iter().collect(), ..Inbound::default() })
     }
 
     fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String> {
@@ -108,7 +93,7 @@ impl Platform for Telegram {
             let body = json!({
                 "url": callback_url,
                 "secret_token": secret_token(client.account),
-                "allowed_updates": ["message", "edited_message"],
+                "allowed_updates": ["message", "edited_message", "message_reaction"],
             });
             post(client, "setWebhook", &body).await.map(drop)
         })
@@ -118,61 +103,6 @@ impl Platform for Telegram {
 /// Derived from the bot token, so that an admin enters only one secret.
 fn secret_token(account: &Account) -> String {
     hex::encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, account.get("bot_token").as_bytes()), b"webhook"))
-}
-
-/// `None`: the update is not a person's message.
-fn parse_update(update: &Value) -> Option<InboundEvent> {
-    let edited = update.get("edited_message");
-    let message = edited.or(update.get("message"))?;
-    let user = &message["from"];
-    let is_service = SERVICE_FIELDS.iter().any(|field| message.get(field).is_some());
-    if user["is_bot"] == true || is_service {
-        return None;
-    }
-    if message["chat"]["type"].as_str()? != "private" {
-        return Some(InboundEvent::in_group());
-    }
-    let id = message["message_id"].as_i64()?.to_string();
-    let written = message["text"].as_str().or(message["caption"].as_str()).map(str::to_owned);
-    let (id, content) = match edited {
-        // A live location is a stream of edits without a text.
-        Some(_) => (format!("{id}/edit/{}", update["update_id"]), Content::Edit { target: id, text: written? }),
-        None => (id, parse_content(message, written.unwrap_or_default())),
-    };
-    let facts = vec![
-        ("name", join(user, &["first_name", "last_name"], " ")),
-        ("username", text(&user["username"])),
-        ("language", text(&user["language_code"])),
-    ];
-    // A private chat has the id of its user.
-    let from = Sender { facts, ..Sender::new(message["chat"]["id"].as_i64()?.to_string()) };
-    let at_ms = message["date"].as_u64().unwrap_or(0).saturating_mul(1_000);
-    Some(InboundEvent { id, from, at_ms, content })
-}
-
-fn parse_content(message: &Value, written: String) -> Content {
-    let file = FILE_FIELDS.iter().find_map(|(field, name)| {
-        // A photo is a list of sizes, with the largest last.
-        let file = message[field].as_array().and_then(|sizes| sizes.last()).unwrap_or(&message[field]);
-        Some(Media { id: file["file_id"].as_str()?.into(), name: file["file_name"].as_str().unwrap_or(name).into() })
-    });
-    if file.is_some() || !written.is_empty() {
-        Content::Message { text: written, files: file.into_iter().collect() }
-    } else if let Some(location) = message.get("location") {
-        let place = join(&message["venue"], &["title", "address"], ", ");
-        Content::text(format!("[Location {}] {place}", join(location, &["latitude", "longitude"], ", ")).trim_end())
-    } else if let Some(contact) = message.get("contact") {
-        Content::text(format!("[Contact] {}", join(contact, &["first_name", "last_name", "phone_number"], " ")))
-    } else {
-        let kind = ["sticker", "poll", "dice", "story"].into_iter().find(|kind| message.get(kind).is_some());
-        Content::Unsupported(kind.unwrap_or("message").into())
-    }
-}
-
-/// Joins the fields that are present.
-fn join(object: &Value, fields: &[&str], separator: &str) -> String {
-    let values = fields.iter().map(|field| text(&object[field])).filter(|value| !value.is_empty());
-    values.collect::<Vec<_>>().join(separator)
 }
 
 /// A button of a reply keyboard sends its label as an ordinary message. A text without choices removes the old buttons.

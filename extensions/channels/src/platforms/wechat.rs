@@ -9,8 +9,8 @@ pub(super) mod text;
 pub(super) mod api;
 pub(super) mod media;
 
-use crate::{Account, Body, Call, Client, Content, Failure, Field, Inbound, InboundEvent, Media, OutboundFile, Part};
-use crate::{Platform, Rejected, Sender, Spec, Token, wire};
+use crate::{Account, Body, Call, Client, Context, Failure, Field, Inbound, InboundEvent, Media, OutboundFile, Part};
+use crate::{Platform, Rejected, Sender, Spec, Token, describe, wire};
 use host::{File, Request};
 use proto::model::channel::FailureReason;
 use serde_json::{Value, json};
@@ -120,11 +120,14 @@ fn event(message: &Value) -> Option<InboundEvent> {
         "location" => text::lines(&[field("Label"), format!("{}, {}", field("Location_X"), field("Location_Y"))]),
         "link" => text::lines(&["Title", "Description", "Url"].map(field)),
         "miniprogrampage" => text::lines(&["Title", "PagePath"].map(field)),
-        kind => Content::Unsupported(kind.into()),
+        kind => describe::unknown(
+            kind,
+            &describe::without(message, "ToUserName FromUserName CreateTime MsgType MsgId Encrypt"),
+        ),
     };
     let id = Some(field("MsgId")).filter(|id| !id.is_empty()).unwrap_or_else(|| format!("at {}", field("CreateTime")));
     let at_ms = field("CreateTime").parse::<u64>().unwrap_or(0).saturating_mul(1_000);
-    Some(InboundEvent { id, from: Sender::new(field("FromUserName")), at_ms, content })
+    Some(InboundEvent { id, from: Sender::new(field("FromUserName")), at_ms, content, context: Context::default() })
 }
 
 fn kind_and_name(file: &OutboundFile) -> Result<(&'static str, &'static str), Failure> {
@@ -137,7 +140,7 @@ fn kind_and_name(file: &OutboundFile) -> Result<(&'static str, &'static str), Fa
         "audio/mpeg" if fits_voice => ("voice", "voice.mp3"),
         _ if fits_voice && file.bytes.starts_with(media::AMR) => ("voice", "voice.amr"),
         _ => {
-            let detail = "WeChat accepts only JPEG, PNG, GIF, MP4, and MP3 or AMR up to 2 MB: send a link instead";
+            let detail = "WeChat accepts only JPEG, PNG, GIF, MP4, and MP3 or AMR up to 2 MB";
             return Err(Failure::Refused(FailureReason::Unsupported, detail.into()));
         }
     })

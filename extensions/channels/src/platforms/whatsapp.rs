@@ -31,6 +31,9 @@ static SPEC: Spec = Spec {
     text_max: 4_096,
     text_unit: TextUnit::Utf16,
     has_buttons,
+    has_caption: |text, media| TextUnit::Utf16.length(text) <= 1_024 && !media.starts_with("audio/"),
+    image_bytes_max: 5_000_000,
+    quotes_replies: true,
     ..Spec::DEFAULT
 };
 
@@ -77,7 +80,13 @@ impl Platform for Whatsapp {
             let (kind, content) = match &part.body {
                 Body::Text { text, choices } if choices.is_empty() => ("text", json!({ "body": text })),
                 Body::Text { text, choices } => ("interactive", interactive(text, choices)),
-                Body::File(file) => upload(client, file).await?,
+                Body::File(file) => {
+                    let (kind, mut content) = upload(client, file).await?;
+                    if !part.caption.is_empty() {
+                        content["caption"] = part.caption.as_str().into();
+                    }
+                    (kind, content)
+                }
             };
             send_message(client, to, (kind, content), &part.reference()).await
         })

@@ -24,8 +24,10 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The maximum number of accounts in a cluster.
 const ACCOUNTS_MAX: NonZeroUsize = NonZeroUsize::new(5_000).expect("not zero");
-/// The maximum concurrent sends and downloads per account, so that a slow platform delays no other.
+/// The maximum concurrent sends per account, so that a slow platform delays no other.
 const CALLS_MAX: usize = 16;
+/// The maximum concurrent uploads and downloads per account.
+pub const TRANSFERS_MAX: u32 = 16;
 /// The maximum number of verified callbacks being stored per account.
 const CALLBACKS_MAX: usize = 1_024;
 
@@ -43,6 +45,8 @@ pub struct LiveAccount {
     pub(super) access_token: Arc<tokio::sync::Mutex<Option<(String, Instant)>>>,
     tokens: TokenCache,
     pub calls: Semaphore,
+    /// Files have their own permits, so that slow ones delay no text.
+    pub transfers: Semaphore,
     pub callbacks: Semaphore,
     /// One poll runs at a time.
     pub polls: Semaphore,
@@ -84,6 +88,7 @@ impl LiveAccount {
             access_token: Arc::default(),
             tokens: TokenCache::default(),
             calls: Semaphore::new(CALLS_MAX),
+            transfers: Semaphore::new(TRANSFERS_MAX as usize),
             callbacks: Semaphore::new(CALLBACKS_MAX),
             polls: Semaphore::new(1),
             listing: Semaphore::new(1),

@@ -5,25 +5,25 @@
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record};
+use super::transfers::Transfers;
 use super::{email, status};
 use crate::app::App;
-use crate::attachments::read_file;
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
 use channels::inbound::Outcome;
-use channels::outbound::{Piece, Step, next_step};
-use channels::{Body, Failure, LeftOut, Media, OutboundFile, Part, held, inbound};
+use channels::outbound::{Piece, Step, add_quote, next_step, quoted_seq};
+use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
-use chat::limits::ATTACHMENT_BYTES_MAX;
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::{Shard, now_ms};
+use host::Host;
 use node_base::isolation;
 use node_base::leader_tasks::LeaderTasks;
 use node_sockets::calls::meta::catch_up;
 use proto::ids::{Epoch, SessionId};
-use proto::log::command::Command;
+use proto::log::command::{Command, Event, Target};
 use proto::model::channel::{ChannelChange, Download, FailureReason};
-use proto::peer::ShardReply;
+use proto::peer::{Page, ShardCall, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -56,7 +56,13 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
         running.retain(|_, worker| !worker.is_finished());
         for (session, task) in shard.peek(|state, _| state.channel_tasks()) {
             running.entry((session, task)).or_insert_with(|| {
-                let worker = Worker { app: app.clone().into(), shard: shard.clone(), epoch, session };
+                let worker = Worker {
+                    app: app.clone().into(),
+                    shard: shard.clone(),
+                    epoch,
+                    session,
+                    transfers: Transfers::start(),
+                };
                 AbortOnDropHandle::new(app.runtime.spawn(worker.run(task, is_inherited)))
             });
         }
@@ -72,6 +78,7 @@ struct Worker {
     shard: Arc<Shard>,
     epoch: Epoch,
     session: SessionId,
+    transfers: Transfers,
 }
 
 impl Worker {
@@ -185,7 +192,7 @@ impl Worker {
 
     async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
         let queued_send = work.messages[0].0;
-        let (piece, completes, choices) = match next_step(account, work, now_ms()) {
+        let (mut piece, completes, choices) = match next_step(account, work, now_ms()) {
             Step::Send { piece, completes, numbered } => (piece, completes, numbered),
             Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
             Step::Skip => {
@@ -197,37 +204,46 @@ impl Worker {
                 });
             }
         };
-        let _turn = account.calls.acquire().await;
+        let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
+        if let Some(seq) = quoted_seq(account.platform.spec(), work)
+            && let Some(quoted) = Box::pin(self.event_at(&host, work, seq)).await
+        {
+            add_quote(account, &mut piece, &quoted);
+        }
+        let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
+        let new_part = if is_timed { Part::timed } else { Part::new };
+        let empty = new_part(self.session, &queued_send, Body::Text { text: String::new(), choices: Vec::new() });
+        let _turn = match piece {
+            Piece::File(_) | Piece::Captioned { .. } => self.transfers.turn(account, &empty.key).await,
+            Piece::Text { .. } | Piece::Template => account.calls.acquire().await.ok(),
+        };
         if self.shard.serving() != Some(self.epoch) {
             return Err(Failure::retry("the shard has a new leader"));
         }
-        let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
-        let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
-        let new_part = if is_timed { Part::timed } else { Part::new };
-        let (client, part) = (account.client(&host), |body| new_part(self.session, &queued_send, body));
+        let client = account.client(&host);
         let mut id = match piece {
-            Piece::Text { text, choices } => client.send(to, &part(Body::Text { text, choices })).await?,
-            // A file is in memory while it is sent to the platform.
-            Piece::File(file) if file.bytes > ATTACHMENT_BYTES_MAX => {
-                let detail = format!("a file for a channel must not exceed {} MiB", ATTACHMENT_BYTES_MAX >> 20);
-                return Err(Failure::Refused(FailureReason::Unsupported, detail));
+            Piece::Text { text, choices } => {
+                client.send(to, &Part { body: Body::Text { text, choices }, ..empty }).await?
             }
-            Piece::File(file) => {
-                let bytes =
-                    read_file(&self.app, self.session, &file).await.map_err(|problem| match problem.status {
-                        404 => Failure::Refused(FailureReason::Other, "the file was deleted".into()),
-                        _ => Failure::retry(problem.detail),
-                    })?;
-                client.send(to, &part(Body::File(OutboundFile { name: file.name, media: file.media, bytes }))).await?
+            Piece::File(file) => Box::pin(self.transfers.upload((&host, account), to, empty, &file)).await?,
+            Piece::Captioned { text, file } => {
+                Box::pin(self.transfers.upload((&host, account), to, Part { caption: text, ..empty }, &file)).await?
             }
-            Piece::Template => {
-                let empty = part(Body::Text { text: String::new(), choices: Vec::new() });
-                client.send_template(to, &empty.reference()).await?
-            }
+            Piece::Template => client.send_template(to, &empty.reference()).await?,
         };
         id.truncate(id.floor_char_boundary(256));
         count(account, "out", "sent");
         Ok(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices })
+    }
+
+    /// `None`: the event cannot be read. A reply does not wait for the archive because of its quote.
+    async fn event_at(&self, host: &NodeHost, work: &ChannelWork, seq: u64) -> Option<Event> {
+        let (session, page) = (self.session, Page::After(seq.saturating_sub(1)));
+        let call = ShardCall::History { session, page, limit: 1, site: Some(work.site) };
+        let ShardReply::History { events, .. } = host.call(Target::Session(session), call).await.ok()? else {
+            return None;
+        };
+        events.into_iter().find(|event| event.seq == seq)
     }
 
     /// Stores a held message. The account may have been turned off after it accepted the message.
@@ -244,11 +260,11 @@ impl Worker {
         Ok(())
     }
 
-    /// Copies the first waiting file.
+    /// Copies the next waiting file.
     /// # Errors
     /// It must be tried again.
     async fn download(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
-        let (file, host) = (&work.link.downloads[0], NodeHost(self.app.clone()));
+        let (file, host) = (self.transfers.next(&work.link.downloads), NodeHost(self.app.clone()));
         let Some(account) = account else {
             let why = "the channel is turned off or was deleted";
             match Box::pin(held::give_up(&host, work.site, self.session, file, why)).await {
@@ -257,20 +273,36 @@ impl Worker {
             }
             return Ok(());
         };
-        let turn = account.calls.acquire().await;
-        let media = Media { id: file.id.clone(), name: file.name.clone() };
-        let downloaded = match account.client(&host).download(&media).await {
-            Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(file.since_ms) => {
+        let turn = self.transfers.turn(account, &file.cid).await;
+        // The file of a late message has that message's time, and gets its retries nevertheless.
+        let since_ms = file.since_ms.max(self.transfers.started_ms);
+        let downloaded = match Box::pin(self.transfers.download((&host, account), self.session, file)).await {
+            Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(since_ms) => {
                 return Err(failure);
             }
             downloaded => downloaded.map_err(|failure| failure.to_string()),
         };
-        let stored = match inbound::store_file(&host, work.site, self.session, file, downloaded).await {
+        let store = async {
+            let mut before = None;
+            if window::is_late(&host, account, file.since_ms) {
+                before = Some(host.find_message(self.session, &file.cid).await?);
+            }
+            inbound::store_file(&host, work.site, self.session, file, downloaded).await?;
+            match before {
+                Some(before) => {
+                    let cids = vec![file.cid.clone()];
+                    window::backdate(&host, (&**account, self.session), &before, cids, file.since_ms).await
+                }
+                None => Ok(()),
+            }
+        };
+        let stored: Result<(), host::Error> = Box::pin(store).await;
+        let stored = match stored {
             Err(error) if !error.is_temporary() => {
                 let left_out = LeftOut { session: Some(self.session), ..LeftOut::refused(&file.cid, &error) };
                 Box::pin(record(&self.app, account, Outcome::LeftOut(left_out))).await
             }
-            stored => stored.map(drop),
+            stored => stored,
         };
         drop(turn);
         stored.map_err(|error| Failure::retry(error.detail))?;

@@ -12,6 +12,7 @@ mod polling;
 mod receive;
 pub mod refusals;
 pub mod status;
+mod transfers;
 
 pub use callback::{configure, open_routes};
 pub use receive::register_metrics;

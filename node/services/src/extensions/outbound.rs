@@ -1,6 +1,6 @@
 //! Sends the HTTP requests of extensions, with a circuit breaker for each site and receiver.
 
-use host::{FetchError, NoSecret, Request, Response, ViaProxy};
+use host::{FetchError, NoSecret, Request, Response, SizedTimeout, ViaProxy};
 use lru::LruCache;
 use node_base::util::circuit_breaker::{Breaker, State};
 use node_base::util::egress::{self, Allowed, EGRESS_TIMEOUT, Egress, EgressClients, Redirects};
@@ -8,11 +8,14 @@ use parking_lot::Mutex;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::time::timeout;
 
 /// The maximum number of receivers whose failures are tracked.
 const BREAKERS_MAX: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
 /// The maximum size of a response body, in bytes. It fits a file that a platform delivers.
 const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
+/// The slowest transfer of a file that does not time out: about half a Mbit/s.
+const TRANSFER_BYTES_PER_S_MIN: u64 = 64 << 10;
 
 /// The addresses that this node may call, and its clients for them.
 pub struct Outbound {
@@ -40,6 +43,21 @@ impl Attempt {
         *request.timeout_mut() = Some(within);
         self.egress.send(request).await
     }
+
+    /// Sends the request and reads the response, each within the time that its size needs.
+    async fn transfer(&self, sent_bytes: u64, response_bytes_max: usize) -> Result<Response, FetchError> {
+        let (timed_out, bytes_max) =
+            (|| FetchError::Failed("the transfer timed out".into()), response_bytes_max as u64);
+        let upload = transfer_timeout(sent_bytes);
+        let head =
+            timeout(upload, self.send(upload + transfer_timeout(bytes_max))).await.map_err(|_| timed_out())??;
+        let download = transfer_timeout(head.content_length().unwrap_or(bytes_max).min(bytes_max));
+        timeout(download, egress::read_body(head, response_bytes_max)).await.map_err(|_| timed_out())?
+    }
+}
+
+fn transfer_timeout(bytes: u64) -> Duration {
+    EGRESS_TIMEOUT + Duration::from_secs(bytes / TRANSFER_BYTES_PER_S_MIN)
 }
 
 impl Outbound {
@@ -77,9 +95,14 @@ impl Outbound {
     }
 
     pub async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
+        let sent_bytes = request.extensions().get::<SizedTimeout>().map(|_| request.body().len() as u64);
         let attempt = self.admit(site, request)?;
-        let response =
-            async { egress::read_body(attempt.send(EGRESS_TIMEOUT).await?, self.response_bytes_max).await }.await;
+        let response = match sent_bytes {
+            Some(bytes) => Box::pin(attempt.transfer(bytes, self.response_bytes_max)).await,
+            None => {
+                async { egress::read_body(attempt.send(EGRESS_TIMEOUT).await?, self.response_bytes_max).await }.await
+            }
+        };
         let is_healthy = match &response {
             Ok(response) => !response.status().is_server_error(),
             Err(error) => matches!(error, FetchError::Refused(_)),
@@ -180,6 +203,13 @@ mod tests {
     async fn a_response_over_the_limit_is_refused() {
         let request = receiver(200, RESPONSE_BYTES_MAX + 1).await;
         assert!(matches!(outbound().fetch("shop", request()).await, Err(FetchError::Refused(_))));
+    }
+
+    #[test]
+    fn the_largest_file_has_time_at_one_mbit_even_as_base64() {
+        let needed = Duration::from_secs(RESPONSE_BYTES_MAX as u64 * 8 / 1_000_000);
+        assert!(transfer_timeout(RESPONSE_BYTES_MAX as u64) > needed * 4 / 3);
+        assert_eq!(transfer_timeout(1_000), EGRESS_TIMEOUT);
     }
 
     #[tokio::test]

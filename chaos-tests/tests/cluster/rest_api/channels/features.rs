@@ -47,8 +47,10 @@ async fn every_platform_carries_files_both_ways_and_no_notes() -> anyhow::Result
         user.post(json!({ "note": { "text": "private", "attachments": [upload("private.png").await?] } })).await?;
         let seq = user.post(json!({ "text": "a map", "attachments": [upload("map.png").await?] })).await?;
         user.has_states(&seq, &["sent"]).await?;
-        user.mock.shows(&["a map", "[file]"]).await?;
+        // WhatsApp gets the text as the caption.
+        user.mock.shows(&["a map", "[file]"][usize::from(user.mock.kind == Kind::Whatsapp)..]).await?;
         let requests = user.mock.state().requests.clone();
+        ensure!(requests.concat().contains("a map"), "{requests:?}");
         // The start of a PNG file, as bytes and in Base64.
         let files = requests.iter().filter(|request| request.contains("PNG\r\n") || request.contains("iVBOR"));
         ensure!(files.count() == 1 && !requests.concat().contains("private"), "{requests:?}");

@@ -27,6 +27,10 @@ pub struct State {
     /// The faults to inject into the next sends.
     pub faults: VecDeque<Fault>,
     pub stalls_downloads: bool,
+    /// Limits the speed of bodies in both directions.
+    pub bytes_per_s: Option<usize>,
+    /// What a download returns instead of a small image.
+    pub file: Option<Vec<u8>>,
     /// The request line, the headers and the body of each request.
     pub requests: Vec<String>,
     /// The texts that visitors have received. A file is `[file]`.
@@ -109,14 +113,28 @@ impl Shared {
             ensure!(socket.read_line(&mut head).await? > 0, "the node has disconnected");
         }
         let mut body = vec![0; chaos_tests::http::header(&head, "content-length").unwrap_or("0").parse()?];
-        socket.read_exact(&mut body).await?;
+        let bytes_per_s = self.state.lock().bytes_per_s;
+        let (mut seconds, chunk_bytes) =
+            (tokio::time::interval(Duration::from_secs(1)), bytes_per_s.unwrap_or(usize::MAX));
+        for chunk in body.chunks_mut(chunk_bytes) {
+            if bytes_per_s.is_some() {
+                seconds.tick().await;
+            }
+            socket.read_exact(chunk).await?;
+        }
         let mut released = self.releases.subscribe();
         let (status, body, is_stalled) = self.respond(&head, &body).context("the connection is closed")?;
         if is_stalled {
             released.changed().await?;
         }
         let head = format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len());
-        Ok(socket.write_all(&[head.as_bytes(), &body].concat()).await?)
+        for chunk in [head.as_bytes(), &body].concat().chunks(chunk_bytes) {
+            if bytes_per_s.is_some() {
+                seconds.tick().await;
+            }
+            socket.write_all(chunk).await?;
+        }
+        Ok(())
     }
 
     /// The response has the fields of all platforms, because the node reads only those of the account's platform.
@@ -124,7 +142,7 @@ impl Shared {
         let mut state = self.state.lock();
         state.requests.push(format!("{head}{}", String::from_utf8_lossy(bytes)));
         let (path, body) = (head.split([' ', '?']).nth(1)?, serde_json::from_slice(bytes).unwrap_or(Value::Null));
-        let ends = ["/custom/send", "/send_msg", "/messages", "/sendMessage", "/sendPhoto"];
+        let ends = ["/custom/send", "/send_msg", "/messages", "/sendMessage", "/sendPhoto", "/sendDocument"];
         let is_send = ends.iter().any(|end| path.ends_with(end)) || body["type"] == "message";
         let is_current = |state: &State| head.contains(&format!("{SECRET}-token-{}-", state.token));
         let has_tokens = matches!(self.kind, Kind::Wechat | Kind::Wecom | Kind::Feishu);
@@ -147,7 +165,7 @@ impl Shared {
         }
         if path.starts_with("/file") || path.ends_with("/media/get") || path.contains("/resources/") {
             state.stalled += usize::from(state.stalls_downloads);
-            return Some((200, png(64, 48), state.stalls_downloads));
+            return Some((200, state.file.clone().unwrap_or_else(|| png(64, 48)), state.stalls_downloads));
         }
         if path.ends_with("/sync_msg") {
             let from: usize = body["cursor"].as_str().unwrap_or("0").parse().ok()?;

@@ -6,6 +6,8 @@ pub mod mock;
 
 /// Every admission rule on every way in.
 mod admission;
+/// Quotes, reactions, late messages, links and slow files.
+mod content;
 /// A restore of a site that uses every integration.
 mod drill;
 /// Retries, order and files while nodes are killed.
@@ -16,6 +18,8 @@ mod features;
 mod refusals;
 /// Copies, promotion, and the IDs of replies after a restore.
 mod restores;
+/// The message samples of other projects.
+mod samples;
 
 pub use callbacks::api_account;
 

@@ -100,12 +100,12 @@ pub fn describe(request: &Request) -> Value {
     json!({ "method": request.method().as_str(), "path": request.uri().path_and_query().unwrap().as_str(), "body": body })
 }
 
-fn summary(InboundEvent { id, from, at_ms, content }: &InboundEvent) -> Value {
+fn summary(InboundEvent { id, from, at_ms, content, .. }: &InboundEvent) -> Value {
     let mut summary = match content {
         Content::Message { text, files } => {
             json!({ "text": text, "files": files.iter().map(|file| &file.id).collect::<Vec<_>>() })
         }
-        Content::Echo(text) => json!({ "text": text, "files": [] }),
+        Content::Echo(text) | Content::Described(text) => json!({ "text": text, "files": [] }),
         Content::Edit { target, text } => json!({ "of": target, "text": text }),
         Content::Recall { target } => json!({ "of": target }),
         Content::Receipt { is_read, .. } => json!({ "status": if *is_read { "read" } else { "delivered" } }),

@@ -2,9 +2,11 @@
 //! Invariant: a visitor is identified by their private chat with the bot, because a recall names only the chat.
 
 use crate::wire::{encode, one_line, text};
-use crate::{Content, InboundEvent, Media, Sender};
+use crate::{Content, Context, InboundEvent, Media, Sender, describe};
 use proto::model::notice::Notice;
 use serde_json::Value;
+
+pub(super) const FORWARDED_NAME: &str = "forwarded-messages.txt";
 
 /// `None`: the event is of another type, or is not a person's message.
 pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
@@ -39,7 +41,8 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
         }
         _ => return None,
     };
-    Some(InboundEvent { id, from, at_ms: at.parse().unwrap_or(0), content })
+    let context = Context { quoted: text(&event["message"]["parent_id"]), ..Context::default() };
+    Some(InboundEvent { id, from, at_ms: at.parse().unwrap_or(0), content, context })
 }
 
 /// `None`: the approval is pending, or its `uuid` is not the id of one of our events.
@@ -55,7 +58,13 @@ fn parse_approval(event: &Value) -> Option<InboundEvent> {
         _ => Notice::ApprovalWithdrawn,
     };
     let content = Content::Note { session: session.parse().ok()?, text, notice };
-    Some(InboundEvent { id: format!("approval/{uuid}/{status}"), from: Sender::default(), at_ms: 0, content })
+    Some(InboundEvent {
+        id: format!("approval/{uuid}/{status}"),
+        from: Sender::default(),
+        at_ms: 0,
+        content,
+        context: Context::default(),
+    })
 }
 
 fn sender(chat_id: &Value, user: &Value) -> Option<Sender> {
@@ -75,7 +84,9 @@ fn parse_content(id: &str, message: &Value) -> Content {
             let [latitude, longitude, name] = ["latitude", "longitude", "name"].map(|field| text(&content[field]));
             (format!("[Location {latitude}, {longitude}] {name}"), Vec::new())
         }
-        kind => return Content::Unsupported(kind.into()),
+        // The event does not contain the messages, so they are fetched like a file.
+        "merge_forward" => (String::new(), vec![Media { id: encode(id), name: FORWARDED_NAME.into() }]),
+        kind => return describe::unknown(kind, &content),
     };
     // In reverse, so that `@_user_1` does not match the start of `@_user_10`.
     for mention in list(&message["mentions"]).rev() {
@@ -87,6 +98,14 @@ fn parse_content(id: &str, message: &Value) -> Content {
         return Content::Unsupported("message".into());
     }
     Content::Message { text: written.trim().into(), files }
+}
+
+/// The texts of the messages that a visitor forwarded together, from the API's response for the combined message.
+pub(super) fn forwarded_text(response: &Value) -> String {
+    let items = list(&response["data"]["items"]).filter(|item| item["msg_type"] != "merge_forward");
+    let paragraph =
+        |item: &Value| format!("[{}]\n{}\n\n", text(&item["msg_type"]), describe::texts(&item["body"]["content"]));
+    format!("Forwarded messages\n\n{}", items.map(paragraph).collect::<String>())
 }
 
 /// Rich text, which Feishu also uses for a text with pasted images.

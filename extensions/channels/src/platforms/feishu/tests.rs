@@ -167,3 +167,22 @@ fn recall_finds_the_visitor_and_the_message() {
     assert_ne!(recall.id, original.id);
     assert_eq!((recall.from.user, recall.content), (original.from.user, Content::Recall { target: original.id }));
 }
+
+#[test]
+fn forwarded_messages_become_a_text_file_and_a_reply_names_its_parent() {
+    let message = json!({ "message_id": "om_2", "parent_id": "om_1", "chat_id": "oc_1", "chat_type": "p2p",
+        "message_type": "merge_forward", "content": "Merged and Forwarded Message" });
+    let sender = json!({ "sender_type": "user", "sender_id": { "open_id": "ou_1" } });
+    let header = json!({ "event_type": "im.message.receive_v1" });
+    let event = events::parse(&json!({ "header": header, "event": { "sender": sender, "message": message } })).unwrap();
+    assert_eq!(event.context.quoted, "om_1");
+    let Content::Message { files, .. } = event.content else { panic!("no file") };
+    let fixture = recording().fixture();
+    issue_token(&fixture, "t-1");
+    let items =
+        json!([{ "msg_type": "merge_forward" }, { "msg_type": "text", "body": { "content": r#"{"text":"Late"}"# } }]);
+    fixture.respond_json(200, json!({ "code": 0, "data": { "items": items } }));
+    let file = ready(fixture.client().download(&files[0])).unwrap();
+    assert_eq!(file.bytes, b"Forwarded messages\n\n[text]\ntext: Late\n\n");
+    assert_eq!(fixture.requests()[1].uri().path(), "/open-apis/im/v1/messages/om_2");
+}

@@ -4,6 +4,7 @@ use super::*;
 use crate::outbound::{Piece, Step, next_step};
 use crate::platforms::api::recording::{Recording, store};
 use crate::testing::{Fixture, file_part, ready, text_part};
+use crate::{Content, InboundEvent};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::channel::{ChannelLink, QueuedSend};
 use std::sync::Arc;
@@ -37,8 +38,42 @@ fn other_content_becomes_a_text_or_a_placeholder() {
     let recording = recording();
     assert_eq!(recording.event("location").content, Content::text("[Location 52.52, 13.405]"));
     assert_eq!(recording.event("contact").content, Content::text("[Contact] Bo +15550100"));
-    assert_eq!(recording.event("sticker").content, Content::Unsupported("sticker".into()));
-    assert_eq!(recording.inbound("timer").events, []);
+    let files = vec![Media { id: "s".into(), name: "sticker".into() }];
+    assert_eq!(recording.event("sticker").content, Content::Message { text: String::new(), files });
+    assert!(matches!(recording.event("timer").content, Content::Remark(_)));
+}
+
+/// The event of a private chat's update with these fields.
+fn event_with(kind: &str, mut fields: Value) -> InboundEvent {
+    (fields["message_id"], fields["chat"]) = (json!(2), json!({ "id": 1, "type": "private" }));
+    events::parse(&json!({ "update_id": 9, kind: fields })).unwrap()
+}
+
+#[test]
+fn links_quotes_forwards_and_unknown_types_are_readable() {
+    let event = event_with(
+        "message",
+        json!({
+            "text": "😀 this one", "entities": [{ "type": "text_link", "offset": 3, "length": 4, "url": "https://a.example" }],
+            "reply_to_message": { "message_id": 1, "text": "Which?" }, "forward_origin": { "sender_user_name": "Bo" },
+        }),
+    );
+    assert_eq!(event.content, Content::text("😀 this (https://a.example) one"));
+    assert_eq!((event.context.quoted.as_str(), event.context.quote.as_str()), ("1", "Which?"));
+    assert_eq!(event.context.details, "[forward origin]\nsender user name: Bo\n");
+    let poll = event_with("message", json!({ "poll": { "options": [{ "text": "Red" }], "question": "Color?" } }));
+    assert_eq!(poll.content, Content::Described("[poll]\ntext: Red\nquestion: Color?".into()));
+    let sticker = event_with("message", json!({ "sticker": { "emoji": "👍" } }));
+    assert_eq!(sticker.content, Content::Described("[Sticker] 👍".into()));
+    let reaction = event_with("message_reaction", json!({ "new_reaction": [{ "emoji": "👍" }] })).context;
+    assert_eq!((reaction.quoted.as_str(), reaction.reaction.as_deref()), ("2", Some("👍")));
+}
+
+#[test]
+fn the_payload_of_start_becomes_an_attribute() {
+    let fact = |text: &str| event_with("message", json!({ "text": text })).from.facts.get(3).cloned();
+    assert_eq!(fact("/start order_42"), Some(("start_parameter", "order_42".to_owned())));
+    assert_eq!((fact("/start"), fact("/start my order")), (None, None));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Reads the entries that `sync_msg` returns.
 
 use crate::platforms::wechat::{media, text};
-use crate::{Content, InboundEvent, Reference, Sender, wire};
+use crate::{Content, Context, InboundEvent, Reference, Sender, describe, wire};
 use proto::model::channel::FailureReason;
 use serde_json::Value;
 
@@ -28,7 +28,7 @@ pub fn parse(entry: &Value) -> Option<InboundEvent> {
     };
     let user = entry["external_userid"].as_str().filter(|user| !user.is_empty()).or(body["external_userid"].as_str())?;
     let at_ms = entry["send_time"].as_u64().unwrap_or(0).saturating_mul(1_000);
-    Some(InboundEvent { id, from: Sender::new(user), at_ms, content })
+    Some(InboundEvent { id, from: Sender::new(user), at_ms, content, context: Context::default() })
 }
 
 fn message(kind: &str, body: &Value) -> Content {
@@ -41,7 +41,7 @@ fn message(kind: &str, body: &Value) -> Content {
         }
         "link" => text::lines(&["title", "desc", "url"].map(field)),
         "miniprogram" => text::lines(&["title", "pagepath"].map(field)),
-        _ => Content::Unsupported(kind.replace('_', " ")),
+        _ => describe::unknown(kind, body),
     }
 }
 

@@ -98,10 +98,22 @@ fn each_type_of_message_becomes_content() {
             json!({ "title": "Shoes", "url": "https://shop.example" }),
             Content::text("Shoes\nhttps://shop.example"),
         ),
-        ("business_card", json!({ "userid": "x" }), Content::Unsupported("business card".into())),
+        ("business_card", json!({ "userid": "x" }), Content::Described("[business card]\nuserid: x".into())),
+        (
+            "channels_shop_order",
+            json!({ "order_id": "17", "product_titles": "鞋" }),
+            Content::Described("[channels shop order]\norder id: 17\nproduct titles: 鞋".into()),
+        ),
+        ("note", json!({}), Content::Unsupported("note".into())),
     ] {
         let list = [json!(7), event(json!({ "event_type": "enter_session" })), message(3, kind, body)];
-        let expected = InboundEvent { id: "w1".into(), from: Sender::new("u1"), at_ms: 100_000, content };
+        let expected = InboundEvent {
+            id: "w1".into(),
+            from: Sender::new("u1"),
+            at_ms: 100_000,
+            content,
+            context: crate::Context::default(),
+        };
         assert_eq!(poll(&fixture(), &list), [expected]);
     }
 }

@@ -2,7 +2,7 @@
 //! Invariant: every message with an id becomes an event, and an unreadable item never hides the items after it.
 
 use crate::wire::{one_line, text};
-use crate::{Content, Failure, InboundEvent, Media, Reference, Sender};
+use crate::{Content, Context, Failure, InboundEvent, Media, Reference, Sender, describe};
 use proto::model::channel::FailureReason;
 use serde_json::Value;
 
@@ -10,7 +10,7 @@ type Parser = fn(&Value) -> Option<Content>;
 
 /// The lists of a change, with the fields that hold the user's id and phone number.
 const LISTS: [(&str, &str, &str, Parser); 3] = [
-    ("messages", "from_user_id", "from", |message| Some(parse_message(message))),
+    ("messages", "from_user_id", "from", |message| Some(with_product(parse_message(message), message))),
     ("message_echoes", "to_user_id", "to", parse_echo),
     ("statuses", "recipient_user_id", "recipient_id", parse_status),
 ];
@@ -36,7 +36,8 @@ pub(super) fn parse(body: &Value, phone_number_id: &str) -> Vec<InboundEvent> {
                 };
                 let from = sender(contacts.iter().find(is_same).unwrap_or(&Value::Null), user_id, &phone);
                 let at_ms = text(&item["timestamp"]).parse::<u64>().unwrap_or(0).saturating_mul(1_000);
-                events.push(InboundEvent { id: id.into(), from, at_ms, content });
+                let context = if name == "messages" { parse_context(item) } else { Context::default() };
+                events.push(InboundEvent { id: id.into(), from, at_ms, content, context });
             }
         }
     }
@@ -63,33 +64,58 @@ fn parse_message(message: &Value) -> Content {
         Content::Message { text: text(&body["caption"]), files: vec![file] }
     };
     match kind {
-        "image" | "audio" | "video" | "document" => file(&file_name(kind, &text(&body["mime_type"]))),
+        "image" | "audio" | "video" | "document" | "sticker" => file(&file_name(kind, &text(&body["mime_type"]))),
         "edit" => match message_text(&body["message"]) {
             Some(written) => Content::Edit { target: text(&body["original_message_id"]), text: written },
             None => Content::Remark("The visitor edited a message, and its new version has no text.".into()),
         },
         "revoke" => Content::Recall { target: text(&body["original_message_id"]) },
         "location" => {
-            let [latitude, longitude, name, address] =
-                ["latitude", "longitude", "name", "address"].map(|field| text(&body[field]));
-            Content::text(format!("[Location {latitude}, {longitude}] {name} {address}").trim_end())
+            let [latitude, longitude, name, address, url] =
+                ["latitude", "longitude", "name", "address", "url"].map(|field| text(&body[field]));
+            Content::text(format!("[Location {latitude}, {longitude}] {name} {address} {url}").trim_end())
         }
         "contacts" => Content::text(list(body).iter().map(contact_line).collect::<Vec<_>>().join("\n")),
         "order" => Content::text(order_text(body)),
         "interactive" if body["type"] == "nfm_reply" => Content::text(form_text(&body["nfm_reply"])),
-        "reaction" => Content::Remark(match one_line(&text(&body["emoji"]), 64).as_str() {
-            "" => "The visitor removed a reaction.".into(),
-            emoji => format!("The visitor reacted to a message with {emoji}"),
-        }),
+        "reaction" => Content::reaction(&one_line(&text(&body["emoji"]), 64)),
         "system" => Content::Remark(format!("WhatsApp reports: {}", one_line(&text(&body["body"]), 300))),
         "request_welcome" => Content::Remark("The visitor opened the chat.".into()),
         "unsupported" | "unknown" => Content::Unsupported(body["type"].as_str().unwrap_or("message").into()),
-        _ => match (message_text(message), text(&message["context"]["referred_product"]["product_retailer_id"])) {
-            (None, _) => Content::Unsupported(kind.into()),
-            (Some(written), product) if product.is_empty() => Content::text(written),
-            (Some(written), product) => Content::text(format!("[About the product {product}]\n{written}")),
-        },
+        "text" | "button" | "interactive" => {
+            message_text(message).map_or_else(|| describe::unknown(kind, body), Content::text)
+        }
+        _ => describe::unknown(kind, body),
     }
+}
+
+/// Bots need the product of a question too, so it is part of the text.
+fn with_product(content: Content, message: &Value) -> Content {
+    match (content, text(&message["context"]["referred_product"]["product_retailer_id"])) {
+        (Content::Message { text, files }, product) if !product.is_empty() => {
+            Content::Message { text: format!("[About the product {product}]\n{text}").trim_end().into(), files }
+        }
+        (content, _) => content,
+    }
+}
+
+fn parse_context(message: &Value) -> Context {
+    let (context, reaction) = (&message["context"], &message["reaction"]);
+    if reaction.is_object() {
+        let emoji = one_line(&text(&reaction["emoji"]), 64);
+        return Context { quoted: text(&reaction["message_id"]), reaction: Some(emoji), ..Context::default() };
+    }
+    let mut details = String::new();
+    if context["forwarded"] == true || context["frequently_forwarded"] == true {
+        details.push_str("It was forwarded.\n");
+    }
+    if message["referral"].is_object() {
+        details += &format!("The visitor came from an ad or a post:\n{}\n", describe::texts(&message["referral"]));
+    }
+    details += &describe::texts(&describe::without(context, "from from_user_id referred_product"));
+    // The id of a question about a product belongs to no message.
+    let quoted = if context["referred_product"].is_null() { text(&context["id"]) } else { String::new() };
+    Context { quoted, details: details.trim_end().into(), ..Context::default() }
 }
 
 /// A message that staff sent from the WhatsApp Business app.
@@ -162,7 +188,8 @@ fn form_text(reply: &Value) -> String {
 
 fn contact_line(contact: &Value) -> String {
     let phones: String = list(&contact["phones"]).iter().map(|phone| format!(" {}", text(&phone["phone"]))).collect();
-    format!("[Contact] {}{phones}", text(&contact["name"]["formatted_name"]))
+    let rest = describe::texts(&describe::without(contact, "name phones origin"));
+    format!("[Contact] {}{phones}\n{rest}", text(&contact["name"]["formatted_name"])).trim_end().into()
 }
 
 fn list(value: &Value) -> &[Value] {

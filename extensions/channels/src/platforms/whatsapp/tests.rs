@@ -44,16 +44,18 @@ fn other_content_becomes_a_text_a_file_or_a_placeholder() {
     assert_eq!(recording.event("document").content, file("a.pdf"));
     assert_eq!(recording.event("location").content, Content::text("[Location 52.52, 13.405] Shop"));
     assert_eq!(recording.event("contacts").content, Content::text("[Contact] Bo +15550101"));
-    assert_eq!(recording.event("sticker").content, Content::Unsupported("sticker".into()));
+    assert_eq!(recording.event("sticker").content, file("sticker.webp"));
 }
 
 #[test]
-fn a_reaction_becomes_one_note_and_creates_no_customer() {
+fn a_reaction_to_an_unknown_message_is_one_note_and_no_customer() {
     let (recording, fixture) = (recording(), recording().fixture());
     let unknown = ready(crate::inbound::store(&fixture.host, &fixture.client(), recording.event("reaction")));
     assert!(matches!(unknown, Ok(Outcome::LeftOut(_))), "{unknown:?}");
     assert!(fixture.host.state().links.is_empty());
-    let stored = store(&fixture, ["text", "reaction", "reaction"].map(|name| recording.event(name)));
+    let mut events = ["text", "reaction", "reaction"].map(|name| recording.event(name));
+    events[0].id = "not the target".into();
+    let stored = store(&fixture, events);
     assert_eq!(stored.len(), 2);
     assert!(stored[1].contains("Note") && stored[1].contains("reacted to a message with 👍"), "{stored:?}");
 }
@@ -85,6 +87,28 @@ fn orders_and_questions_name_their_products() {
     let context = json!({ "referred_product": { "catalog_id": "77", "product_retailer_id": "mug" } });
     let question = json!({ "id": "m2", "type": "text", "text": { "body": "In stock?" }, "context": context });
     assert_eq!(content(question), Content::text("[About the product mug]\nIn stock?"));
+}
+
+#[test]
+fn quotes_ads_forwards_and_reactions_are_context() {
+    let context = |message: Value| changed("text", |value| value["messages"] = json!([message])).remove(0).context;
+    let ad = json!({ "ctwa_clid": "c", "headline": "Mugs", "source_url": "https://ad.example" });
+    let found = context(json!({ "id": "m", "referral": ad, "context": { "forwarded": true, "id": "wamid.out" } }));
+    let details =
+        "It was forwarded.\nThe visitor came from an ad or a post:\nheadline: Mugs\nsource url: https://ad.example";
+    assert_eq!((found.quoted.as_str(), found.details.as_str()), ("wamid.out", details));
+    let found = context(json!({ "id": "m", "type": "reaction", "reaction": { "message_id": "a", "emoji": "👍" } }));
+    assert_eq!((found.quoted.as_str(), found.reaction.as_deref()), ("a", Some("👍")));
+}
+
+#[test]
+fn a_caption_is_sent_as_by_pywa() {
+    let (recording, fixture) = (recording(), recording().fixture());
+    fixture.respond_json(200, json!({ "id": "900" }));
+    fixture.respond_json(200, json!({ "messages": [{ "id": "wamid.out" }] }));
+    let part = Part { caption: "A map".into(), ..file_part("a", "image/png", b"bytes") };
+    ready(fixture.client().send(USER, &part)).unwrap();
+    recording.check_requests(&fixture, "caption");
 }
 
 #[test]
