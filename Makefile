@@ -382,6 +382,11 @@ bench-encoder: setup-build ## measure the encoder against onnxruntime on the sam
 bot-accuracy: build-server ## measure the bots' matcher on public data sets: make bot-accuracy CORPORA=DIR [ENCODER=DIR]
 	@python3 scripts/bot-accuracy.py '$(CORPORA)' '$(ENCODER)'
 
+.PHONY: bounce-accuracy
+bounce-accuracy: setup ## measure how many real bounces mark the reply: make bounce-accuracy SAMPLES=DIR (maildir/bsd of sisimai/set-of-emails)
+	@$(if $(SAMPLES),,$(error name a directory: make bounce-accuracy SAMPLES=DIR))
+	@BOUNCE_SAMPLES='$(abspath $(SAMPLES))' $(CARGO) nextest run $(TEST_FLAGS) --lib --run-ignored only --no-capture -E 'test(public_bounces_mark_the_reply)'
+
 .PHONY: docs
 docs: setup-build ## build the API documentation of the crates and check the links of the guides
 	$(CARGO) doc $(CARGO_FLAGS) --no-deps

@@ -106,6 +106,7 @@ impl<'a> Message<'a> {
             | ChannelChange::Downloaded { .. }
             | ChannelChange::Sent { .. }
             | ChannelChange::Failed { .. }
+            | ChannelChange::Bounced { .. }
             | ChannelChange::Receipt { .. }
             | ChannelChange::Backdate { .. }
             | ChannelChange::Resend { .. } => None,

@@ -1,4 +1,5 @@
 import { useWords } from '../ui/console-words.ts'
+import { sanitizeName } from '../ui/text.ts'
 import type { Marks } from './desk/tickets.ts'
 
 /** Shows a raised priority, or that the conversation is spam. */
@@ -7,6 +8,17 @@ export function TicketTag({ marks }: { marks: Marks | undefined }) {
   if (marks?.spam) return <span class="tag">{t('ticket.spam')}</span>
   if (!marks || marks.priority === 'normal') return null
   return <span class={`tag ${marks.priority === 'urgent' ? 'danger' : 'warn'}`}>{t(`ticket.${marks.priority}`)}</span>
+}
+
+/** Shows that an agent's message failed on a channel. */
+export function UndeliveredTag({ marks }: { marks: Marks | undefined }) {
+  const t = useWords()
+  if (!marks?.undelivered) return null
+  return (
+    <span class="tag danger" title={t('activity.undelivered', { name: sanitizeName(marks.undelivered) })}>
+      {t('ticket.undelivered')}
+    </span>
+  )
 }
 
 export const TicketNumber = ({ number, class: name = '' }: { number: number | null | undefined; class?: string }) =>

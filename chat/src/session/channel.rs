@@ -26,6 +26,7 @@ use proto::model::channel::{
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
+use proto::model::ticket::TICKETS_SINCE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -176,8 +177,14 @@ impl Session {
             (link.inbound_ms, link.quota_used, link.choices) = (event.ts_ms, 0, Vec::new());
         } else if is_outbound(&event.body) {
             link.queue.push(QueuedSend { seq: event.seq, attempt: 0, parts_sent: 0, since_ms: event.ts_ms });
-            if link.queue.len() > CHANNEL_QUEUE_MAX {
+            let is_full = link.queue.len() > CHANNEL_QUEUE_MAX;
+            if is_full {
                 self.fail_send(id, work, (event.seq, 0), FailureReason::Other, "too many messages are waiting".into());
+            }
+            match event.body.message_author() {
+                Some(Party::Agent(_)) if is_full => self.return_undelivered(id, work, timers, ""),
+                Some(Party::Agent(_)) => self.set_undelivered(id, work, None),
+                _ => {}
             }
             self.track_pending_work(id, work, timers);
         }
@@ -277,6 +284,7 @@ impl Session {
         }
     }
 
+    /// Returns false if the failure is already known, or is about an earlier attempt.
     fn fail_send(
         &mut self,
         id: SessionId,
@@ -284,14 +292,14 @@ impl Session {
         (seq, attempt): (u64, u32),
         reason: FailureReason,
         detail: String,
-    ) {
+    ) -> bool {
         let head = self.log.head();
-        let Some(link) = self.link.change() else { return };
+        let Some(link) = self.link.change() else { return false };
         let expected = link.failures.iter().find(|known| known.seq == seq);
         let expected = expected.map_or(Some(0), |known| known.is_resent.then_some(known.attempt + 1));
         let is_queued = link.queue.iter().any(|queued| (queued.seq, queued.attempt) == (seq, attempt));
         if !(1..=head).contains(&seq) || !is_queued && expected != Some(attempt) {
-            return;
+            return false;
         }
         link.queue.retain(|queued| queued.seq != seq);
         link.failures.retain(|known| known.seq != seq);
@@ -299,6 +307,7 @@ impl Session {
         link.failures.drain(..link.failures.len().saturating_sub(CHANNEL_QUEUE_MAX));
         let failed = Delivery { reason: Some(reason), detail, ..delivery(seq, DeliveryState::Failed) };
         self.append_delivery(id, work, failed);
+        true
     }
 
     fn resend(&mut self, id: SessionId, work: &mut Work, seq: u64) -> Option<Rejection> {
@@ -312,7 +321,11 @@ impl Session {
                 link.queue.push(QueuedSend { seq, attempt: known.attempt + 1, parts_sent: 0, since_ms: work.clock_ms });
             }
         }
+        let is_last = link.failures.iter().all(|known| known.is_resent || known.seq < seq);
         self.append_delivery(id, work, delivery(seq, DeliveryState::Queued));
+        if is_last {
+            self.set_undelivered(id, work, None);
+        }
         None
     }
 }
@@ -405,9 +418,15 @@ impl Shard {
     fn change_work(&mut self, rows: &dyn Rows, id: SessionId, change: ChannelChange) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
+        let is_by_agent = match &change {
+            ChannelChange::Failed { seq, .. } | ChannelChange::Bounced { seq, .. } if work.version >= TICKETS_SINCE => {
+                guard.is_agent_message(rows, id, *seq)?
+            }
+            _ => false,
+        };
         let session = guard.change();
         let Some(link) = session.link.change() else { return Ok(Reply::Done) };
-        let mut refusal = None;
+        let (mut refusal, mut failed_for) = (None, None);
         match change {
             ChannelChange::QueueDownload(file) if link.downloads.iter().any(|known| known.cid == file.cid) => {}
             ChannelChange::QueueDownload(_) if link.downloads.len() >= PENDING_MAX => {
@@ -422,7 +441,11 @@ impl Shard {
                 session.record_sent(id, work, completes, platform_id);
             }
             ChannelChange::Failed { seq, attempt, reason, detail } => {
-                session.fail_send(id, work, (seq, attempt), reason, detail);
+                failed_for = session.fail_send(id, work, (seq, attempt), reason, detail).then(String::new);
+            }
+            ChannelChange::Bounced { seq, attempt, recipients, detail } => {
+                let is_new = session.fail_send(id, work, (seq, attempt), FailureReason::Unreachable, detail);
+                failed_for = is_new.then_some(recipients);
             }
             ChannelChange::Backdate { after, cids, inbound_ms } => {
                 let is_newest = !session.has_other_message(rows, id, after, &cids)?;
@@ -432,6 +455,9 @@ impl Shard {
             }
             ChannelChange::Resend { seq } => refusal = session.resend(id, work, seq),
             _ => {}
+        }
+        if let Some(recipients) = failed_for.filter(|_| is_by_agent) {
+            session.return_undelivered(id, work, &mut self.timers, &recipients);
         }
         session.track_pending_work(id, work, &mut self.timers);
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))

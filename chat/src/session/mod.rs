@@ -27,6 +27,7 @@ pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;
 pub(crate) mod ticket;
+mod undelivered;
 pub(crate) mod visitor_facts;
 
 pub(crate) use stored::{hold, hold_or_create};

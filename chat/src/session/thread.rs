@@ -320,6 +320,12 @@ impl Session {
         if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
             return false;
         }
+        self.resume(id, work, first_seq);
+        true
+    }
+
+    /// Reopens the last conversation, which is closed, without an agent's request. Its last agent is preferred.
+    pub(super) fn resume(&mut self, id: SessionId, work: &mut Work, first_seq: u64) {
         let (conversation, part, team) =
             (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
         self.count_resumed(work, None);
@@ -329,6 +335,5 @@ impl Session {
         self.open = Some(open);
         let request = Box::new(RoutingRequest { preferred_agent: self.last_agent, ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, request });
-        true
     }
 }

@@ -13,7 +13,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
-use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNREAD, WAITING};
+use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
 /// The device of the events that marks add.
 const DEVICE: &str = "ticket";
@@ -29,6 +29,8 @@ pub struct Ticket {
     pub is_waiting: bool,
     pub is_spam: bool,
     pub is_unread: bool,
+    /// The recipient of an agent's message that failed.
+    pub undelivered: Option<String>,
 }
 
 impl Shard {
@@ -44,6 +46,7 @@ impl Shard {
                 is_waiting: session.has_status(WAITING),
                 is_spam: session.has_status(SPAM),
                 is_unread: session.is_marked_unread(),
+                undelivered: session.undelivered().map(str::to_owned),
             })
         };
         Ok(self.with_session(rows, id, ticket)?.flatten())
@@ -150,7 +153,7 @@ impl Session {
         Ok(page.events.iter().any(|event| event.body.message_author() == Some(Party::Visitor)))
     }
 
-    fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {
+    pub(super) fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {
         let body = EventBody::Act { from, device: DEVICE.into(), n: 0, cid: "".into(), act };
         let event = self.log.append(work.clock_ms, body);
         work.event(self.site, id, event);
@@ -170,6 +173,10 @@ impl SessionRow {
         self.conversation_attribute(UNREAD).is_some()
     }
 
+    pub(crate) fn undelivered(&self) -> Option<&str> {
+        self.conversation_attribute(UNDELIVERED)
+    }
+
     /// Removes a mark without an event, because the event that ends it is enough for clients.
     pub(crate) fn clear_mark(&mut self, name: &str) {
         self.attributes.retain(|row| row.whose != Whose::Conversation || row.name != name);
@@ -184,6 +191,6 @@ impl SessionRow {
 impl AttributeRow {
     /// Marks do not count toward the limit of attributes.
     pub(crate) fn is_mark(&self) -> bool {
-        self.whose == Whose::Conversation && [PRIORITY, STATUS, UNREAD].contains(&self.name.as_str())
+        self.whose == Whose::Conversation && [PRIORITY, STATUS, UNDELIVERED, UNREAD].contains(&self.name.as_str())
     }
 }

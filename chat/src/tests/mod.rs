@@ -44,5 +44,6 @@ mod sessions;
 mod steps;
 mod tickets;
 mod transfers;
+mod undelivered;
 mod webhooks;
 pub(crate) mod world;

@@ -297,6 +297,7 @@ impl Command {
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => CONTEXT_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => TICKETS_SINCE,
             Command::BotTurn { .. } => DIALOG_SINCE,
             Command::SendEmail { .. } | Command::Thread { .. } => THREADS_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,

@@ -175,6 +175,14 @@ pub enum ChannelChange {
         cids: Vec<String>,
         inbound_ms: u64,
     },
+    /// Like `Failed`, for an email. `recipients` are separated by commas, and empty if the bounce names none. It
+    /// requires version 5.
+    Bounced {
+        seq: u64,
+        attempt: u32,
+        recipients: String,
+        detail: String,
+    },
 }
 
 /// An event that changes the delivery state of the message at `of`. Only agents see it.

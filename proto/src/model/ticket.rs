@@ -9,6 +9,8 @@ pub const TICKETS_SINCE: u16 = 5;
 pub const PRIORITY: &str = "$priority";
 pub const STATUS: &str = "$status";
 pub const UNREAD: &str = "$unread";
+/// Names the recipient of an agent's message that failed on a channel.
+pub const UNDELIVERED: &str = "$undelivered";
 /// The values of [`STATUS`].
 pub const WAITING: &str = "waiting";
 pub const SPAM: &str = "spam";

@@ -28,6 +28,10 @@ pub fn changes() -> Vec<(&'static str, ChannelChange)> {
         ("channel receipt", ChannelChange::Receipt { seq: 5, is_read: true }),
         ("resend", ChannelChange::Resend { seq: 5 }),
         ("backdate", ChannelChange::Backdate { after: 5, cids: vec!["c".into()], inbound_ms: 300 }),
+        (
+            "bounced",
+            ChannelChange::Bounced { seq: 5, attempt: 1, recipients: "a@b.example".into(), detail: "no".into() },
+        ),
     ]
 }
 

@@ -1835,6 +1835,7 @@ export interface components {
             readonly session: string;
             readonly spam: boolean;
             readonly subject?: string | null;
+            readonly undelivered?: string | null;
             readonly unread: boolean;
             readonly waiting: boolean;
         };

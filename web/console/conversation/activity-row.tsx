@@ -73,6 +73,7 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
         label: clean(event.label),
       })
     case 'attribute': {
+      if (event.name === '$undelivered') return t('activity.undelivered', { name: clean(event.value) })
       const fact = clean(attributeTitle(event.name ?? '', attributes, t))
       const mark = event.name?.startsWith('$') ? MARKS.find(each => each === event.value) : undefined
       return event.value === undefined

@@ -12,6 +12,7 @@ const marks = {
   waiting: false,
   spam: false,
   unread: false,
+  undelivered: null,
 } as const
 const row = (session: string, at = 1) => ({ session, state: 'open' as const, at })
 

@@ -10,7 +10,7 @@ import type { InboxRow } from './inbox-row.ts'
 import { pollInterval, reloadInterval } from './poll-interval.ts'
 
 export type Ticket = SiteResponse<'TicketView'>
-export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread'>
+export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread' | 'undelivered'>
 type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks'>
 
 /** Rows that appear together share a request. */
@@ -29,6 +29,7 @@ export function marksOf({ attributes: { conversation: values } }: ConversationVi
     waiting: status === 'waiting',
     spam: status === 'spam',
     unread: unread !== undefined,
+    undelivered: values.$undelivered ?? null,
   }
 }
 

@@ -38,6 +38,12 @@ it('hides the attributes that are recorded at sign-in', () => {
   expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan'])
 })
 
+it('shows who did not get a message, but not the removal of that mark', () => {
+  const mark = { kind: 'attribute', name: '$undelivered' }
+  const items = read(eventsOf({ ...mark, value: 'mia@home.example' }, mark)) as ActivityItem[]
+  expect(items.map(({ event }) => event.value)).toEqual(['mia@home.example'])
+})
+
 it('applies edits, recalls and reactions to messages', () => {
   const items = read(
     eventsOf(

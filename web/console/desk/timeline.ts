@@ -143,7 +143,8 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
       // Waiting for the customer is a status followed by a snooze, whose end has no meaning.
       const previous = items.at(-1)
       const isWait = activity === 'snoozed' && previous?.kind === 'activity' && previous.event.name === '$status'
-      const isHidden = isWait || (activity === 'attribute' && event.name === '$unread')
+      const isSilentMark = event.name === '$unread' || (event.name === '$undelivered' && !event.value)
+      const isHidden = isWait || (activity === 'attribute' && isSilentMark)
       const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied || isHidden
       if (!isRedundant && !isIdentityAttribute(event))
         items.push(toActivityItem(event, activity, agent, activity === 'assigned' ? assignee : null))
@@ -191,7 +192,8 @@ function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: 
   const entities = new Map<string, string | undefined>()
   for (const item of current) {
     const isDetected = item.kind === 'activity' && item.activity === 'attribute' && item.by === 'system'
-    if (isDetected && item.event.whose !== 'visitor') entities.set(item.event.name ?? '', item.event.value)
+    if (isDetected && item.event.whose !== 'visitor' && !item.event.name?.startsWith('$'))
+      entities.set(item.event.name ?? '', item.event.value)
   }
   const handoff = {
     bot: { id, name },

@@ -13,7 +13,7 @@ import { slaStatus } from '../desk/sla.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
-import { TicketNumber, TicketTag } from '../ticket-tags.tsx'
+import { TicketNumber, TicketTag, UndeliveredTag } from '../ticket-tags.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import type { DisplayedEntry } from './keep-order.ts'
 import { RowDetails } from './row-details.tsx'
@@ -107,7 +107,7 @@ export const Row = memo((props: RowProps) => {
       <span class="row-badges">
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
         <TicketNumber number={props.ticket?.number} />
-        <TicketTag marks={marks} />
+        {marks?.undelivered ? <UndeliveredTag marks={marks} /> : <TicketTag marks={marks} />}
         {row && <ChannelBadge channel={row.channel} />}
         {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
           <span class="tag">{t('inbox.visitor_left')}</span>

@@ -9,15 +9,13 @@ use super::mime::Part;
 use super::outgoing::ID_HEADER;
 use super::reply::{automatic, automatic_reply_or_bulk, recipients, reply_address};
 use super::reply_address::{Signed, is_same_mailbox};
+use super::report::Report;
 use super::thread::Thread;
-use crate::{Reference, wire};
 use bytes::Bytes;
 use host::Error;
 use proto::ids::SessionId;
 use sha2::{Digest, Sha256};
 
-/// Bytes of each part of a bounce that are examined.
-const BOUNCE_BYTES_MAX: usize = 64 << 10;
 /// As `trusted_authserv`, it selects the first `Authentication-Results` header. That of Microsoft 365 has no name.
 const TOPMOST: &str = "topmost";
 /// Bytes of a header that are read if the whole email cannot be.
@@ -55,20 +53,11 @@ pub struct Incoming {
     pub(super) thread: Thread,
     /// The header that marks the email as an automatic reply, a report or bulk mail.
     pub(super) automatic: Option<&'static str>,
-    pub(super) bounce: Option<Bounce>,
+    pub(super) report: Option<Report>,
     pub(super) envelope: Envelope,
     pub(super) raw: Bytes,
     /// The whole email. Empty if it was too large.
     pub(super) original: Bytes,
-}
-
-/// A report that one of our emails was not delivered.
-#[derive(Debug, Clone)]
-pub(super) struct Bounce {
-    pub session: SessionId,
-    /// Our email's Message-ID, without brackets.
-    pub message_id: String,
-    pub detail: String,
 }
 
 impl Incoming {
@@ -78,11 +67,10 @@ impl Incoming {
         let email = Part::parse_email_header(&raw)?;
         let sender = email.headers.from().and_then(|from| from.first());
         let from = sender.and_then(|from| address(from.address()?)).map(|from| from.to_string().to_ascii_lowercase());
-        let is_from = |mailbox: &str| from.as_ref().is_some_and(|from| from.starts_with(mailbox));
         let is_marked = automatic(&email).is_some();
-        let is_daemon = is_from("mailer-daemon@") || is_marked && is_from("postmaster@");
+        let report = Report::read(&email, &raw);
         // A report quotes an email to a customer, so it must not be stored under another sender.
-        let is_report = is_daemon || email.media_type() == ("multipart", "report");
+        let is_report = report.is_some();
         let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
         let is_ours =
             suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
@@ -102,8 +90,8 @@ impl Incoming {
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
             envelope: Envelope::read(&email, &thread),
             thread,
-            automatic: automatic_reply_or_bulk(&email).or(is_daemon.then_some("From")),
-            bounce: if is_marked || is_daemon { Bounce::find(&raw) } else { None },
+            automatic: automatic_reply_or_bulk(&email).or(is_report.then_some("From")),
+            report,
             raw: raw.clone(),
             original: raw.clone(),
         })
@@ -137,7 +125,7 @@ impl Incoming {
 
     /// Marks the email as released. It belongs to `customer` if it names no other contact, as with a forward.
     pub fn release(&mut self, customer: Option<String>) {
-        (self.is_released, self.is_relayed, self.bounce) = (true, true, None);
+        (self.is_released, self.is_relayed, self.report) = (true, true, None);
         self.contacts.extend(customer.map(|address| Contact { address, name: String::new() }));
     }
 
@@ -167,7 +155,7 @@ impl Incoming {
 
     /// The session whose email this one reports as undeliverable.
     pub fn bounced_session(&self) -> Option<SessionId> {
-        self.bounce.as_ref().map(|bounce| bounce.session)
+        if let Some(Report::Bounce(bounce)) = &self.report { Some(bounce.session) } else { None }
     }
 
     /// Whether the server `authserv` reports a DMARC pass for the sender's domain. Source: RFC 8601, RFC 7489.
@@ -191,36 +179,6 @@ impl Incoming {
         let domain = format!("header.from={}", from.rsplit('@').next().unwrap_or_default());
         let mut words = dmarc.split_whitespace();
         words.next() == Some("dmarc=pass") && words.any(|word| word == domain)
-    }
-}
-
-impl Bounce {
-    /// Source: RFC 3464. Exim and Gmail also name the recipients in a header.
-    fn find(raw: &[u8]) -> Option<Bounce> {
-        let email = Part::parse_email_header(raw).ok()?;
-        let is_marked = email.fields().any(|(name, _)| name.eq_ignore_ascii_case("X-Failed-Recipients"));
-        if !is_marked && email.media_type() != ("multipart", "report") {
-            return None;
-        }
-        let mut text = String::new();
-        for part in email.leaves().ok()?.iter().take(8) {
-            let bytes = part.decoded();
-            text.push('\n');
-            text.push_str(&String::from_utf8_lossy(&bytes[..bytes.len().min(BOUNCE_BYTES_MAX)]));
-        }
-        let text = text.replace('\r', "").replace("\n ", " ").replace("\n\t", " ");
-        let field = |wanted: &str| {
-            let mut fields = text.lines().filter_map(|line| line.split_once(':'));
-            fields.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.trim())
-        };
-        if !field("Action").map_or(is_marked, |action| action.eq_ignore_ascii_case("failed")) {
-            return None;
-        }
-        let message_id = field(ID_HEADER).or_else(|| field("Message-ID"))?.trim_matches(['<', '>']);
-        let session = Reference::parse(message_id.split('@').next()?.rsplit_once('.')?.0)?.session?;
-        let reason = field("Diagnostic-Code").or_else(|| field("Status")).unwrap_or("no reason was given");
-        let detail = format!("the email bounced: {}", wire::one_line(reason.trim_start_matches("smtp;"), 256));
-        Some(Bounce { session, message_id: message_id.to_owned(), detail })
     }
 }
 

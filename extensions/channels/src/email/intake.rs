@@ -2,6 +2,7 @@
 //! original message as failed.
 //! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
+use super::bounce;
 use super::contact::{Contact, forwarded_sender};
 use super::context::{
     HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
@@ -9,7 +10,7 @@ use super::context::{
 use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
 use super::filtered;
 use super::headers::subject_line;
-use super::incoming::{Bounce, Incoming};
+use super::incoming::Incoming;
 use super::mailbox::Mailbox;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, relink};
 use super::reply_body::Content;
@@ -19,11 +20,9 @@ use crate::inbound::{self, Outcome};
 use crate::{Account, LeftOut, Reason, Sender};
 use host::{Error, Host, Visitor};
 use proto::ids::SessionId;
-use proto::log::command::{Command, Event, EventBody, Party};
+use proto::log::command::{Command, Event, Party};
 use proto::model::bot::HandoffReason;
-use proto::model::channel::{
-    ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailureReason, InboundState, ReplyAddress,
-};
+use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, InboundState, ReplyAddress};
 use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
@@ -33,7 +32,7 @@ const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this e
 #[derive(Debug, PartialEq, Eq)]
 pub enum Arrival {
     Message(SessionId, Stored),
-    /// A bounce, with an `Outcome::Undelivered` for each message in our email.
+    /// A bounce, with an `Outcome::Undelivered` for each message in our email that had not failed before.
     Bounce(Vec<Outcome>),
     /// An automatic reply, bulk mail, a report, or one of our own emails.
     Ignored(LeftOut),
@@ -85,8 +84,8 @@ struct Admitted {
 impl<H: Host> Intake<'_, H> {
     async fn sort(&self, email: Incoming, contact: Option<Contact>) -> Result<Arrival, Error> {
         let (host, account, cid) = (self.host, self.account, message_cid(&email.id, 0));
-        if let Some(bounce) = &email.bounce {
-            return mark_failed(host, account, bounce, &cid).await;
+        if let Some(report) = &email.report {
+            return Box::pin(bounce::apply(host, account, report, &cid)).await;
         }
         let Some(contact) = contact else {
             return Ok(match (email.automatic, &email.from, &email.skip_reason) {
@@ -357,38 +356,12 @@ fn automatic(cid: &str, header: &str) -> LeftOut {
     LeftOut::new(cid, Reason::Automatic, format!("the header {header} marks this email as automatic"))
 }
 
-/// Only a bounce with the exact Message-ID counts, which a stranger cannot guess.
-async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce, cid: &str) -> Result<Arrival, Error> {
-    let (session, state) = (bounce.session, host.find_message(bounce.session, "").await?);
-    let events = history(host, account, session, &state).await?;
-    let delivery =
-        |event: &Event| if let EventBody::Delivery(one) = &event.body { Some(Delivery::clone(one)) } else { None };
-    let deliveries: Vec<Delivery> = events.iter().filter_map(delivery).collect();
-    let mut outcomes = Vec::new();
-    for (at, sent) in deliveries.iter().enumerate() {
-        let is_latest = deliveries[at + 1..].iter().all(|later| later.of != sent.of);
-        if sent.state != DeliveryState::Sent || sent.platform_id != bounce.message_id || !is_latest {
-            continue;
-        }
-        let resends = deliveries.iter().filter(|one| one.of == sent.of && one.state == DeliveryState::Queued).count();
-        let (seq, attempt, detail) = (sent.of, resends as u32, bounce.detail.clone());
-        let failed = ChannelChange::Failed { seq, attempt, reason: FailureReason::Unreachable, detail: detail.clone() };
-        match inbound::change(host, account, session, failed).await {
-            Ok(_) => outcomes.push(Outcome::Undelivered { session, seq, detail }),
-            Err(error) if error.is_temporary() => return Err(error),
-            Err(_) => {}
-        }
-    }
-    if outcomes.is_empty() {
-        let reason = "this email is a bounce that matches no sent message";
-        return Ok(Arrival::Ignored(LeftOut::new(cid, Reason::Bounce, reason)));
-    }
-    Ok(Arrival::Bounce(outcomes))
-}
-
 #[cfg(test)]
 #[path = "admission_tests.rs"]
 mod admission_tests;
+#[cfg(test)]
+#[path = "bounce_tests.rs"]
+mod bounce_tests;
 #[cfg(test)]
 #[path = "intake_tests.rs"]
 mod tests;

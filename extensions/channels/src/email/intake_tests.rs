@@ -7,8 +7,9 @@ use crate::{OutboundFile, Reference};
 use chat::ChannelWork;
 use mail_parser::{MessageParser, MimeHeaders};
 use proto::ids::AgentId;
+use proto::log::command::EventBody;
 use proto::model::action::Act;
-use proto::model::channel::{ChannelLink, QueuedSend};
+use proto::model::channel::{ChannelLink, Delivery, DeliveryState, QueuedSend};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 

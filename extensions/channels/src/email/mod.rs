@@ -3,6 +3,7 @@
 //! It is also the `email` channel: [`accept`] stores an email to a [`Mailbox`], and a [`Batch`] of replies becomes an
 //! email.
 
+mod bounce;
 mod charset;
 mod contact;
 mod context;
@@ -23,6 +24,7 @@ mod reply;
 pub mod reply_address;
 mod reply_body;
 mod reply_text;
+mod report;
 pub mod safe_html;
 #[cfg(test)]
 mod shard_host;

@@ -67,7 +67,10 @@ pub async fn receive(
     if let Some(session) = email.bounced_session() {
         match sessions::of(app, session).await.map_err(Error::from) {
             Ok(view) => {
-                at = accounts.iter().position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name))
+                at = accounts
+                    .iter()
+                    .position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name))
+                    .or(at)
             }
             Err(error) if error.is_temporary() => return Err(error),
             Err(_) => {}

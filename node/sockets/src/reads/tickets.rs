@@ -27,6 +27,8 @@ pub struct TicketView {
     pub spam: bool,
     /// Whether it was marked as unread.
     pub unread: bool,
+    /// The recipient of an agent's message that was not delivered. Null after an agent resends it or writes again.
+    pub undelivered: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
@@ -64,6 +66,7 @@ impl TicketView {
             waiting: ticket.is_waiting,
             spam: ticket.is_spam,
             unread: ticket.is_unread,
+            undelivered: ticket.undelivered,
         }
     }
 }

@@ -61,6 +61,7 @@ async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     let is_logged =
         async || history(&mail.cluster, &mail.owner, session).await.ok()?.contains("platform_id").then_some(());
     wait::until("the reply is marked as sent", DEFAULT_TIMEOUT, is_logged).await?;
+    mail.call_ok("POST", &format!("/v1/conversations/{session}/close"), Some(json!({}))).await?;
     let bounce = format!(
         "From: mailer-daemon@example.org\r\nTo: {}\r\nX-Failed-Recipients: ada@example.org\r\n\r\n{raw}",
         delivery.from
@@ -68,6 +69,9 @@ async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     ensure!(deliver(&mail, &bearer, &bounce).await?.status == 200);
     let events = history(&mail.cluster, &mail.owner, session).await?;
     ensure!(events.matches("the email bounced").count() == 2 && events.matches("my parcel").count() == 1, "{events}");
+    ensure!(events.matches("\"reopened\"").count() == 1, "{events}");
+    let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
+    ensure!(view["attributes"]["conversation"]["$undelivered"] == "ada@example.org", "{view}");
     Ok(())
 }
 
