@@ -14,6 +14,7 @@ const PAGES: Record<string, readonly string[]> = {
   channels: [
     ...['GET /v1/channel-accounts', 'PUT /v1/channel-accounts/{name}', 'DELETE /v1/channel-accounts/{name}'],
     ...['POST /v1/channel-accounts/{name}/test', 'POST /v1/channel-accounts/{name}/authorize'],
+    'POST /v1/channel-accounts/{name}/menu',
   ],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],
@@ -91,6 +92,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*', '* /v1/mailboxes*'],
     ...['* /v1/filtered-emails*', 'GET /v1/emails/*'],
     'GET /v1/tickets',
+    'GET /v1/channel-names',
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems read the event stream': ['GET /v1/events'],

@@ -25,9 +25,9 @@ afterAll(async () => {
 
 test('WeChat replies count against the quota, and a failed one is resent', async () => {
   const admin = await site.logIn('/desk/admin/#channels')
-  await admin.getByRole('button', { name: 'Add channel' }).click()
+  await admin.getByRole('button', { name: 'An official account' }).click()
   const sheet = admin.getByRole('dialog')
-  await sheet.getByLabel('Name', { exact: true }).fill('shop')
+  await sheet.getByLabel('Name', { exact: true }).fill('松苔商城')
   await sheet.getByLabel('App ID').fill('wx0123456789abcdef')
   await sheet.getByLabel('App secret').fill('0123456789abcdef0123456789abcdef')
   const tokenField = sheet.getByLabel('Token', { exact: true })
@@ -45,6 +45,7 @@ test('WeChat replies count against the quota, and a failed one is resent', async
   await sheet.getByText('Last message:').waitFor()
   await agent.getByRole('option').filter({ hasText: 'WeChat' }).click()
   await agent.getByText('5 messages left').waitFor()
+  await agent.getByText('松苔商城').waitFor()
   const message = (text: string) => agent.locator('.message').filter({ hasText: text })
   const reply = async (text: string, state: RegExp) => {
     await replyField(agent).fill(text)

@@ -18,7 +18,8 @@ export class MockWechat {
     const body = await text(request)
     this.bodies.push(body)
     const isMessage = request.url?.startsWith('/cgi-bin/message/custom/send')
-    if (isMessage && this.errcode === 0) this.received.push(JSON.parse(body).text.content)
+    if (isMessage && this.errcode === 0 && !body.includes('everdesk-connection-test'))
+      this.received.push(JSON.parse(body).text.content)
     const result = isMessage ? { errcode: this.errcode, errmsg: 'mock' } : { access_token: 'access', expires_in: 7200 }
     response.writeHead(200, { 'Content-Type': 'application/json' }).end(JSON.stringify(result))
   })

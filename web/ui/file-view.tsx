@@ -5,6 +5,7 @@ import { saveFile } from './save-file.ts'
 import './file-view.css'
 import { Icon } from './icon.tsx'
 import { ImageViewer, type ViewedImage } from './image-viewer.tsx'
+import { lazy } from './lazy.tsx'
 import { isPlayable, MediaPlayer } from './media-player.tsx'
 import { fileExtension, fileSize } from './sizes.ts'
 import { safeHref, sanitizeName } from './text.ts'
@@ -14,6 +15,10 @@ const WIDTH_MAX = 212
 /** The maximum width of an image that has text below it. */
 const CARD_WIDTH_MAX = 248
 const HEIGHT_MAX = 260
+/** A larger AMR file is not a voice message. */
+const AMR_BYTES_MAX = 1 << 20
+
+const AmrPlayer = lazy(async () => (await import('./amr-player.tsx')).AmrPlayer)
 
 /** An attachment. Images are shown, audio and video are played, and other files are downloaded. */
 export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: boolean }) {
@@ -60,10 +65,16 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   if (isPlayable(file) && href && !isBroken) {
     return <MediaPlayer type={file.type} href={href} name={name} onError={() => setBroken(true)} />
   }
-  return (
+  const link = (
     <a class="document" href={href} target="_blank" rel="noopener noreferrer" download={name}>
       <FileLabel name={name} details={details} />
     </a>
+  )
+  const isAmr = /\.amr$/i.test(name) && file.bytes <= AMR_BYTES_MAX
+  return isAmr && href && !isBroken ? (
+    <AmrPlayer href={href} name={name} onError={() => setBroken(true)} until={link} />
+  ) : (
+    link
   )
 }
 

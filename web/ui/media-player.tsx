@@ -11,19 +11,21 @@ export const isPlayable = ({ type }: FileInfo) => PLAYABLE.test(type)
 interface MediaPlayerProps {
   type: string
   href: string
+  /** What is played, if not `href`. Empty while it is being prepared. */
+  source?: string
   name: string
   /** The browser cannot play this file. */
   onError: () => void
 }
 
 /** The browser's own player, with the file's name as a download link. */
-export function MediaPlayer({ type, href, name, onError }: MediaPlayerProps) {
+export function MediaPlayer({ type, href, source = href, name, onError }: MediaPlayerProps) {
   const t = useTranslator()
   const Player = type.startsWith('video/') ? 'video' : 'audio'
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it only stops player keys from triggering shortcuts
     <div class="player" onKeyDown={event => event.key !== 'Escape' && event.stopPropagation()}>
-      <Player src={href} controls playsInline preload="metadata" aria-label={name} onError={onError} />
+      <Player src={source || undefined} controls playsInline preload="metadata" aria-label={name} onError={onError} />
       <a
         href={href}
         target="_blank"

@@ -2,6 +2,7 @@
 //! `Debug` output.
 
 use crate::Platform;
+use crate::menu::MenuItem;
 use proto::ids::SiteId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -12,6 +13,9 @@ use std::collections::BTreeMap;
 pub struct Settings {
     pub platform: String,
     pub on: bool,
+    /// The name that teammates see, if it is not empty.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub display_name: String,
     /// Replaces the platform's API origin, if it is not empty.
     pub base_url: String,
     /// Whether requests go through the operator's proxy.
@@ -20,6 +24,11 @@ pub struct Settings {
     pub handoff_text: String,
     /// Sent to a visitor who writes outside business hours.
     pub away_text: String,
+    /// Sent to a user who follows the account or opens its chat.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub welcome_text: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub menu: Vec<MenuItem>,
     /// When the account was added, in milliseconds since 1970.
     pub created_ms: u64,
     /// Set if the account was added at format version 5 or later. Older ones keep the keys of their queued messages.

@@ -1,7 +1,8 @@
 //! Calls a platform's API for one account, and keeps its access token.
 //! Invariant: a node has one token request in flight per account, and repeats a call at most once for a rejected token.
 
-use crate::{Account, Call, Failure, Media, Page, Part};
+use crate::welcome::Welcome;
+use crate::{Account, Call, Failure, Findings, Media, Page, Part};
 use futures_util::future::BoxFuture;
 use host::{FetchError, File, Host, Request, Response, SizedTimeout, ViaProxy};
 use parking_lot::Mutex;
@@ -106,6 +107,39 @@ impl<'a> Client<'a> {
     /// As for `send`.
     pub async fn poll(&self, cursor: &str, hint: &str) -> Result<Page, Failure> {
         self.call(|| self.account.platform.poll(self, cursor, hint)).await
+    }
+
+    /// Checks the account's permissions with a new token, and connects it unless a required one is missing.
+    /// # Errors
+    /// As for `send`.
+    pub async fn test(&self, callback_url: &str) -> Result<Findings, Failure> {
+        *self.tokens.0.lock().await = None;
+        let mut findings = self.call(|| self.account.platform.check(self)).await?;
+        for finding in &mut findings.missing {
+            finding.detail = self.redact(std::mem::take(&mut finding.detail));
+        }
+        if findings.error().is_none() {
+            self.call(|| self.account.platform.connect(self, callback_url)).await?;
+        }
+        Ok(findings)
+    }
+
+    /// # Errors
+    /// As for `send`.
+    pub async fn send_welcome(&self, welcome: &Welcome) -> Result<(), Failure> {
+        self.call(|| self.account.platform.send_welcome(self, welcome)).await
+    }
+
+    /// # Errors
+    /// As for `send`.
+    pub async fn publish_menu(&self) -> Result<(), Failure> {
+        self.call(|| self.account.platform.publish_menu(self)).await
+    }
+
+    /// # Errors
+    /// As for `send`.
+    pub async fn user_name(&self, address: &str) -> Result<String, Failure> {
+        self.call(|| self.account.platform.user_name(self, address)).await
     }
 
     async fn call<'c, T>(&self, call: impl Fn() -> Call<'c, T>) -> Result<T, Failure> {

@@ -1,6 +1,7 @@
 //! What a platform delivers, in a form that is the same for all platforms.
 
 use crate::Reference;
+use crate::welcome::Welcome;
 use host::Response;
 use proto::ids::SessionId;
 use proto::model::channel::{FailureReason, ReplyAddress};
@@ -15,6 +16,9 @@ pub struct Inbound {
     pub events: Vec<InboundEvent>,
     /// Set if new messages must be fetched: the `hint` for `Platform::poll`.
     pub poll: Option<String>,
+    pub welcome: Option<Welcome>,
+    /// A problem of the account that the platform reports, such as a failed payment.
+    pub error: Option<String>,
 }
 
 /// Why a callback is not authentic, for admins.
@@ -27,6 +31,7 @@ pub struct Page {
     pub events: Vec<InboundEvent>,
     pub cursor: String,
     pub has_more: bool,
+    pub welcomes: Vec<Welcome>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -21,6 +21,14 @@ pub mod outbound;
 mod recall;
 pub mod window;
 
+mod check;
+/// WeChat's menu.
+pub mod menu;
+/// Customers' names.
+pub mod names;
+/// Automatic texts outside conversations.
+pub mod welcome;
+
 mod client;
 pub mod email;
 #[doc(hidden)]
@@ -30,6 +38,7 @@ pub mod testing;
 mod wire;
 
 pub use account::{Account, Settings};
+pub use check::{Finding, Findings};
 pub use client::{Client, TokenCache};
 pub use inbound::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 pub use left_out::{LeftOut, Reason};

@@ -1,7 +1,8 @@
 //! What a module must provide to add a messaging platform.
 //! Invariant: a platform has no state, clock or socket. It gets the time and makes requests through [`Client`].
 
-use crate::{Account, Client, Inbound, Media, Page, Part, Rejected};
+use crate::welcome::Welcome;
+use crate::{Account, Client, Findings, Inbound, Media, Page, Part, Rejected};
 use futures_util::future::BoxFuture;
 use host::{File, Request};
 use proto::model::channel::FailureReason;
@@ -49,6 +50,26 @@ pub trait Platform: Sync {
     /// Checks the credentials, and registers the callback URL if the platform has an API for that.
     fn connect<'a>(&'a self, client: &'a Client<'_>, callback_url: &'a str) -> Call<'a, ()>;
 
+    /// Finds the permissions and settings that the account lacks. No user receives a message.
+    fn check<'a>(&'a self, _client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(async { Ok(Findings::default()) })
+    }
+
+    /// Sends a welcome that this platform's `receive` or `poll` returned.
+    fn send_welcome<'a>(&'a self, _client: &'a Client<'_>, _welcome: &'a Welcome) -> Call<'a, ()> {
+        Box::pin(async { Err(Failure::Refused(FailureReason::Unsupported, "this platform has no welcomes".into())) })
+    }
+
+    /// Replaces the platform's menu with the account's.
+    fn publish_menu<'a>(&'a self, _client: &'a Client<'_>) -> Call<'a, ()> {
+        Box::pin(async { Err(Failure::Refused(FailureReason::Unsupported, "this platform has no menu".into())) })
+    }
+
+    /// Looks up the name of the user with this address, if [`Spec::has_name_lookup`]. It may be empty.
+    fn user_name<'a>(&'a self, _client: &'a Client<'_>, _address: &'a str) -> Call<'a, String> {
+        Box::pin(async { Ok(String::new()) })
+    }
+
     /// Requests an access token. [`Client::token`] caches it.
     fn token<'a>(&'a self, _client: &'a Client<'_>) -> Call<'a, Token> {
         Box::pin(async { Err(Failure::Setup("this platform has no access tokens".into())) })
@@ -92,6 +113,8 @@ pub struct Spec {
     pub poll_interval: Option<Duration>,
     /// For platforms with few retries: from this age on, in milliseconds, a message may not be delivered again.
     pub last_delivery_ms: Option<u64>,
+    /// Whether messages lack the sender's name, and [`Platform::user_name`] returns it.
+    pub has_name_lookup: bool,
 }
 
 impl Spec {
@@ -112,6 +135,7 @@ impl Spec {
         quotes_replies: false,
         poll_interval: None,
         last_delivery_ms: None,
+        has_name_lookup: false,
     };
 }
 

@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
-import { PLATFORMS } from '../../ui/channels.ts'
+import type { Platform } from '../../ui/channels.ts'
 import { isPublicHttp } from '../../ui/http-warning.tsx'
 import { Code } from '../components/code.tsx'
-import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Collapsible, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -10,40 +10,61 @@ import { CredentialField } from './credential-field.tsx'
 import { EmailCapacity } from './email-capacity.tsx'
 import { LeftOut } from './left-out.tsx'
 import { MailboxSteps } from './mailbox-steps.tsx'
+import { PlatformTiles } from './platform-tiles.tsx'
 import {
   ACCOUNTS_PATH,
   type Account,
   type Accounts,
   accountPath,
+  bodyOf,
   changesServer,
   type Draft,
   draftOf,
   FIELDS,
+  nameFor,
   newDraft,
+  titleOf,
 } from './platforms.ts'
 import { ConnectionTest, Failures, LastMessage } from './status.tsx'
+import { WechatMenu } from './wechat-menu.tsx'
 import { useChannelWords } from './words.ts'
 
 const POLL_MS = 2000
 
+/** The first step of adding an account. */
+export function PlatformSheet({ onPick, onClose }: { onPick: (platform: Platform) => void; onClose: () => void }) {
+  const t = useWords()
+  return (
+    <Sheet title={t('channels.new')} isWide submitLabel={t('cancel')} onClose={onClose}>
+      <PlatformTiles onPick={onPick} />
+    </Sheet>
+  )
+}
+
+interface AccountSheetProps {
+  account: Account | null
+  /** The platform of a new account. */
+  platform: Platform
+  onClose: () => void
+}
+
 /** Sets up one account. It stays open after saving, because the later steps need a saved account. */
-export function AccountSheet({ account, onClose }: { account: Account | null; onClose: () => void }) {
+export function AccountSheet({ account, platform, onClose }: AccountSheetProps) {
   const t = useChannelWords()
   const tAdmin = useWords()
   const site = useSite()
   const list = useResource<Accounts>(ACCOUNTS_PATH).value
   const [stored, setStored] = useState(account)
-  const [name, setName] = useState(account?.name ?? '')
-  const [draft, setDraft] = useState(() => (account ? draftOf(account) : newDraft('wechat')))
+  const [draft, setDraft] = useState(() => (account ? draftOf(account) : newDraft(platform)))
   const [isChanged, setChanged] = useState(false)
   const saved = stored && (list?.accounts.find(each => each.name === stored.name) ?? stored)
-  const isTaken = !saved && list?.accounts.some(each => each.name.toLowerCase() === name.toLowerCase())
   const change = (part: Partial<Draft>) => {
     setDraft({ ...draft, ...part })
     setChanged(true)
   }
   const save = async () => {
-    const result = await site.write<Account>('PUT', accountPath(name), draft)
+    const name = saved?.name ?? nameFor(draft, list?.accounts.map(each => each.name) ?? [])
+    const result = await site.write<Account>('PUT', accountPath(name), bodyOf(draft, name, saved))
     setStored(result)
     setDraft(draftOf(result))
     setChanged(false)
@@ -54,39 +75,30 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
   }, [site])
   return (
     <Sheet
-      title={saved ? `${saved.name} · ${t(`channel.${saved.platform}`)}` : tAdmin('channels.new')}
+      title={`${saved ? titleOf(saved) : tAdmin('channels.new')} · ${t(`channel.${draft.platform}`)}`}
       isWide
       staysOpen
       isChanged={isChanged}
       onClose={onClose}
       {...((isChanged || !saved) && { save })}
     >
-      {saved ? (
-        <Switch label={t('channel_account.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
-      ) : (
-        <div class="two-columns">
-          <SelectField
-            label={t('channel_account.platform')}
-            value={draft.platform}
-            options={PLATFORMS.map(platform => [platform, t(`channel.${platform}`)] as const)}
-            onPick={platform => setDraft(newDraft(platform))}
-          />
-          <TextField
-            label={t('channel_account.name')}
-            hint={t('channel_account.name_hint')}
-            error={isTaken ? t('channel_account.name_taken') : undefined}
-            required
-            maxLength={64}
-            pattern="[A-Za-z0-9._\-]+"
-            value={name}
-            onText={setName}
-          />
-        </div>
-      )}
+      <TextField
+        label={t('channel_account.name')}
+        hint={t('channel_account.name_hint')}
+        required={!saved}
+        placeholder={saved?.name ?? ''}
+        maxLength={64}
+        value={draft.display_name}
+        onText={display_name => change({ display_name })}
+      />
+      {saved && <Switch label={t('channel_account.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />}
       {saved && <Failures account={saved} />}
       {saved && <LeftOut account={saved} />}
       <Steps draft={draft} change={change} saved={saved} isChanged={isChanged} />
       {saved?.platform === 'email' && <EmailCapacity />}
+      {draft.platform === 'wechat' && (
+        <WechatMenu menu={draft.menu} onChange={menu => change({ menu })} saved={isChanged ? null : saved} />
+      )}
       <Options draft={draft} change={change} hasProxy={list?.has_proxy ?? false} />
     </Sheet>
   )
@@ -123,6 +135,11 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
       </li>
       <li>
         <h3>{t('channel_account.connect')}</h3>
+        {platform === 'wechat' && (
+          <p>
+            <span class="tag warn">{t('wechat_menu.before')}</span> {t('wechat_menu.warning')}
+          </p>
+        )}
         {saved ? <p>{t(`connect_help.${platform}`)}</p> : saveFirst}
         {saved && (
           <>
@@ -133,7 +150,12 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
       </li>
       <li>
         <h3>{t('channel_account.check')}</h3>
-        {saved && (isChanged ? saveFirst : <ConnectionTest account={saved} />)}
+        {saved &&
+          (isChanged ? (
+            saveFirst
+          ) : (
+            <ConnectionTest account={saved} onPick={open_kfid => change({ fields: { ...fields, open_kfid } })} />
+          ))}
       </li>
       <li>
         <h3>{t('channel_account.first_message')}</h3>
@@ -146,11 +168,12 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
 
 function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }) {
   const t = useChannelWords()
+  const hasWelcome = draft.platform === 'wechat' || draft.platform === 'wecom'
   const hasApi = draft.platform !== 'email' && draft.platform !== 'api'
   return (
     <>
       <Collapsible title={t('channel_account.texts')}>
-        {(['handoff', 'away'] as const).map(kind => (
+        {([...(hasWelcome ? ['welcome' as const] : []), 'handoff', 'away'] as const).map(kind => (
           <TextField
             key={kind}
             label={t(`channel_account.${kind}`)}

@@ -1,7 +1,10 @@
+import { useState } from 'preact/hooks'
+import type { Platform } from '../../ui/channels.ts'
 import { EditableList } from '../components/editable-list.tsx'
-import { AccountSheet } from './account-sheet.tsx'
+import { AccountSheet, PlatformSheet } from './account-sheet.tsx'
 import './channels.css'
-import { ACCOUNTS_PATH, type Account, type Accounts, accountPath } from './platforms.ts'
+import { PlatformTiles } from './platform-tiles.tsx'
+import { ACCOUNTS_PATH, type Account, type Accounts, accountPath, titleOf } from './platforms.ts'
 import { LastError, LastMessage, RefusedCallbacks } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
@@ -10,6 +13,7 @@ const ERROR_REPEATS_MS = 900_000
 
 /** The site's accounts on messaging platforms. */
 export function Channels() {
+  const [picked, pick] = useState<Platform | null>(null)
   return (
     <EditableList<Accounts, Account>
       title="nav.channels"
@@ -17,24 +21,45 @@ export function Channels() {
       addLabel="channels.new"
       path={ACCOUNTS_PATH}
       rows={({ accounts }) => accounts}
-      nameOf={({ name }) => name}
+      nameOf={account => (account.display_name ? `${account.display_name} (${account.name})` : account.name)}
       pathOf={({ name }) => accountPath(name)}
       removeWarning="channels.remove_warning"
       renderRow={account => <AccountRow account={account} />}
-      edit={(account, onClose) => <AccountSheet account={account} onClose={onClose} />}
+      empty={add => (
+        <PlatformTiles
+          onPick={platform => {
+            pick(platform)
+            add()
+          }}
+        />
+      )}
+      edit={(account, onClose) => {
+        const close = () => {
+          pick(null)
+          onClose()
+        }
+        return account || picked ? (
+          <AccountSheet account={account} platform={picked ?? 'wechat'} onClose={close} />
+        ) : (
+          <PlatformSheet onPick={pick} onClose={close} />
+        )
+      }}
     />
   )
 }
 
 function AccountRow({ account }: { account: Account }) {
   const t = useChannelWords()
-  const { name, platform, on, error, failures, left_out } = account
+  const { platform, on, error, failures, left_out } = account
   const isFailing = !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (account.received_ms ?? 0) < error.at_ms)
   return (
     <div class="channel-row">
       <p>
-        <b>{name}</b> <span class="tag">{t(`channel.${platform}`)}</span>{' '}
+        <b dir="auto">{titleOf(account)}</b> <span class="tag">{t(`channel.${platform}`)}</span>{' '}
         {!on && <span class="tag warn">{t('channel_account.off')}</span>}
+        {on && platform === 'wecom' && !account.fields.open_kfid && (
+          <span class="tag warn">{t('channel_account.unfinished')}</span>
+        )}
         {on && isFailing && <span class="tag danger">{t('channel_account.failing')}</span>}
         {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('channel_account.active')}</span>}{' '}
         {failures.length > 0 && (

@@ -15,20 +15,23 @@ interface CredentialFieldProps {
 
 export function CredentialField({ field, value, isStored, isOutdated, onChange }: CredentialFieldProps) {
   const t = useChannelWords()
-  const { isSecret, isOptional, generate } = field
+  const { isSecret, isOptional, generate, format } = field
   const name = t(`credential.${field.name}`)
   const isKept = isStored && value === undefined
   const keptHint = isOutdated ? 'channel_account.reenter_secret' : 'channel_account.secret_saved'
   const hint = isKept
     ? keptHint
-    : generate && value
-      ? 'channel_account.copy_now'
-      : isOptional && 'channel_account.optional'
+    : field.name === 'open_kfid'
+      ? 'channel_account.kfid_hint'
+      : generate && value
+        ? 'channel_account.copy_now'
+        : isOptional && 'channel_account.optional'
   return (
     <div class="credential">
       <TextField
         label={name}
         hint={hint && t(hint)}
+        error={format && value?.trim() && !format[0].test(value.trim()) ? t(format[1]) : undefined}
         type={isSecret && !generate ? 'password' : 'text'}
         // Keeps browsers from filling in the admin's own password.
         {...(isSecret && { autocomplete: 'new-password' })}

@@ -18,6 +18,8 @@ export interface Field {
   isOptional?: boolean
   /** Generates a random value. Only set for secrets that the admin chooses, not those that the platform issues. */
   generate?: () => string
+  /** The format that the node requires, and the error for other values. */
+  format?: readonly [RegExp, 'channel_account.digits' | 'channel_account.aes_key']
 }
 
 const randomBytes = (count: number) => crypto.getRandomValues(new Uint8Array(count))
@@ -27,21 +29,18 @@ const signingSecret = () => `whsec_${btoa(String.fromCharCode(...randomBytes(32)
 
 const secret = (name: FieldName): Field => ({ name, isSecret: true })
 const generated = (name: FieldName, length: number): Field => ({ ...secret(name), generate: () => randomText(length) })
+const digits = (name: FieldName): Field => ({ name, format: [/^\d+$/, 'channel_account.digits'] })
+const aesKey: Field = { ...generated('aes_key', 43), format: [/^[A-Za-z0-9+/]{43}$/, 'channel_account.aes_key'] }
 const optional = (field: Field): Field => ({ ...field, isOptional: true })
 
 export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
-  wechat: [{ name: 'app_id' }, secret('app_secret'), generated('token', 32), optional(generated('aes_key', 43))],
-  wecom: [
-    { name: 'corp_id' },
-    secret('corp_secret'),
-    generated('token', 32),
-    generated('aes_key', 43),
-    { name: 'open_kfid' },
-  ],
+  wechat: [{ name: 'app_id' }, secret('app_secret'), generated('token', 32), optional(aesKey)],
+  wecom: [{ name: 'corp_id' }, secret('corp_secret'), generated('token', 32), aesKey, optional({ name: 'open_kfid' })],
   feishu: [{ name: 'app_id' }, secret('app_secret'), secret('verification_token'), optional(secret('encrypt_key'))],
   telegram: [secret('bot_token')],
   whatsapp: [
-    { name: 'phone_number_id' },
+    digits('phone_number_id'),
+    optional(digits('waba_id')),
     secret('access_token'),
     secret('app_secret'),
     generated('verify_token', 32),
@@ -63,7 +62,10 @@ export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
 }
 
 /** The body of a request that saves an account. A secret that is absent is kept, and an empty one is removed. */
-export type Draft = Pick<Account, 'platform' | 'on' | 'base_url' | 'use_proxy' | 'handoff_text' | 'away_text'> & {
+export type Draft = Pick<
+  Account,
+  'platform' | 'on' | 'base_url' | 'use_proxy' | 'handoff_text' | 'away_text' | 'display_name' | 'welcome_text' | 'menu'
+> & {
   fields: Readonly<Record<string, string | undefined>>
 }
 
@@ -73,11 +75,24 @@ export function newDraft(platform: Platform): Draft {
     FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
   )
   if (platform === 'email') fields.threading = 'threads'
-  return { platform, on: true, base_url: '', use_proxy: false, handoff_text: '', away_text: '', fields }
+  return {
+    platform,
+    on: true,
+    base_url: '',
+    use_proxy: false,
+    handoff_text: '',
+    away_text: '',
+    display_name: '',
+    welcome_text: '',
+    menu: [],
+    fields,
+  }
 }
 
-export function draftOf({ platform, on, base_url, use_proxy, handoff_text, away_text, fields }: Account): Draft {
-  return { platform, on, base_url, use_proxy, handoff_text, away_text, fields }
+export function draftOf(account: Account): Draft {
+  const { platform, on, base_url, use_proxy, handoff_text, away_text, display_name, welcome_text, menu, fields } =
+    account
+  return { platform, on, base_url, use_proxy, handoff_text, away_text, display_name, welcome_text, menu, fields }
 }
 
 /** If the server address changes, all secrets must be re-entered: the node never sends stored ones to a new server. */
@@ -85,4 +100,31 @@ export function changesServer(draft: Draft, saved: Account): boolean {
   const servers = ({ base_url, fields }: Draft) =>
     [base_url, fields.imap_server, fields.smtp_server, fields.oauth].map(server => server?.trim() ?? '').join(' ')
   return servers(draft) !== servers(saved)
+}
+
+export const titleOf = ({ display_name, name }: Account) => display_name || name
+
+/** The name of a new account, which becomes part of its callback URL. */
+export function nameFor({ display_name, platform }: Draft, taken: readonly string[]): string {
+  const words = display_name
+    .normalize('NFKD')
+    .replace(/\p{M}/gu, '')
+    .toLowerCase()
+    .match(/[a-z0-9]+/g)
+  const base = words?.join('-').slice(0, 56) ?? platform
+  let name = base
+  for (let number = 2; taken.some(other => other.toLowerCase() === name); number++) name = `${base}-${number}`
+  return name
+}
+
+/** The body that saves a draft. It has only the newer settings that changed, because earlier releases refuse them. */
+export function bodyOf(draft: Draft, name: string, saved: Account | null): Partial<Draft> {
+  const { display_name, welcome_text, menu, ...body } = draft
+  const before = saved ?? { ...newDraft(draft.platform), display_name: name }
+  return {
+    ...body,
+    ...(display_name !== before.display_name && { display_name }),
+    ...(welcome_text !== before.welcome_text && { welcome_text }),
+    ...(JSON.stringify(menu) !== JSON.stringify(before.menu) && { menu }),
+  }
 }

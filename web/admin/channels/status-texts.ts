@@ -17,3 +17,9 @@ export function lastMessage({ received_ms, left_out }: Account): { key: Key; at_
   const newest = left_out?.[0]
   return newest ? { key: 'channel_account.only_left_out', at_ms: newest.at_ms } : { key: 'channel_account.waiting' }
 }
+
+/** The text for a finding of a connection test, or null if only the node's own text explains it. */
+export function findingKey(code: string): Key | null {
+  const key = `finding.${code}`
+  return key in adminChannelsEn ? (key as Key) : null
+}

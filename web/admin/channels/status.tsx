@@ -7,7 +7,7 @@ import { TextField } from '../components/form.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
-import { lastMessage } from './status-texts.ts'
+import { findingKey, lastMessage } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
 
 export function LastMessage({ account }: { account: Account }) {
@@ -38,7 +38,8 @@ export function LastError({ account: { error } }: { account: Account }) {
   )
 }
 
-export function ConnectionTest({ account }: { account: Account }) {
+/** `onPick` receives the WeCom account that the admin chooses from the test's result. */
+export function ConnectionTest({ account, onPick }: { account: Account; onPick: (open_kfid: string) => void }) {
   const t = useChannelWords()
   const site = useSite()
   const [result, setResult] = useState<SiteSchema<'ChannelTest'> | null>(null)
@@ -53,6 +54,8 @@ export function ConnectionTest({ account }: { account: Account }) {
     setBotToken(!tested.ok && account.platform === 'telegram' ? '' : null)
     await site.refresh([ACCOUNTS_PATH])
   }
+  const missing = result?.missing ?? []
+  const isExplained = missing.some(finding => finding.is_required)
   const hasFailed = result !== null && !result.ok
   return (
     <>
@@ -75,7 +78,32 @@ export function ConnectionTest({ account }: { account: Account }) {
             : result?.ok && <span class="tag ok">{t('channel_account.test_passed')}</span>}
         </span>
       </p>
-      <Alert text={hasFailed ? t('channel_account.test_failed') : null} detail={result?.error ?? undefined} />
+      <Alert
+        text={hasFailed ? t('channel_account.test_failed') : null}
+        detail={isExplained ? undefined : (result?.error ?? undefined)}
+      />
+      {missing.length > 0 && (
+        <ul class="channel-findings">
+          {missing.map(({ code, detail, is_required }) => {
+            const key = findingKey(code)
+            return (
+              <li key={code}>
+                <span class={`tag ${is_required ? 'danger' : 'warn'}`}>
+                  {t(is_required ? 'channel_account.required' : 'channel_account.recommended')}
+                </span>{' '}
+                {key ? t(key) : <span lang="en">{detail}</span>}
+              </li>
+            )
+          })}
+        </ul>
+      )}
+      <p class="channel-buttons">
+        {Object.entries((hasFailed && result.accounts) || {}).map(([id, name]) => (
+          <button key={id} type="button" class="btn small" onClick={() => onPick(id)}>
+            {t('channel_account.use', { name: name || id })}
+          </button>
+        ))}
+      </p>
       {!hasFailed && <LastError account={account} />}
       <ErrorMessage problem={problem} />
     </>

@@ -71,7 +71,7 @@ export class FakeApi {
     if (collection === 'knowledge') return this.#writeEntry(method, name, body)
     if (collection === 'reviews') return this.#dismiss(body.ids as string[])
     if (collection === 'connectors' && action === 'test') return this.#read(path, new URLSearchParams())
-    if (collection === 'channel-accounts' && action === 'test') return { status: 200, body: { ok: true, error: null } }
+    if (collection === 'channel-accounts' && action) return { status: 200, body: { ok: true, error: null } }
     if (collection === 'channel-accounts')
       return this.#change(collection, 'accounts', 'name', method, name, savedAccount(name, body))
     if (collection === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)

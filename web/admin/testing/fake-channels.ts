@@ -28,6 +28,7 @@ export const channelAccounts: Accounts = {
     savedAccount('orders', { platform: 'telegram', received_ms: at_ms }),
     savedAccount('shop', {
       fields: { app_id: 'wx0123456789abcdef' },
+      menu: [{ group: 'Help', name: 'Contact us', is_link: false, content: 'Type your question here.' }],
       error: { at_ms, detail: 'add 203.0.113.7 to the IP allowlist' },
       failures: [{ session: 's1', seq: 5, at_ms, detail: 'the reply window has closed' }],
       left_out: [{ session: null, seq: null, at_ms, code: 'no_sender', reason: 'the message has no sender' }],

@@ -296,6 +296,7 @@ export interface components {
             readonly away_text: string;
             readonly base_url: string;
             readonly callback_path: string;
+            readonly display_name: string;
             readonly error?: components["schemas"]["ChannelError"] | null;
             readonly failures: readonly components["schemas"]["ChannelFailure"][];
             readonly fields: {
@@ -304,6 +305,7 @@ export interface components {
             readonly handoff_text: string;
             readonly left_out: readonly components["schemas"]["ChannelLeftOut"][];
             readonly left_out_dropped: number;
+            readonly menu: readonly components["schemas"]["ChannelMenuItem"][];
             readonly name: string;
             readonly on: boolean;
             readonly platform: components["schemas"]["ChannelName"];
@@ -311,17 +313,21 @@ export interface components {
             readonly refused_callbacks?: components["schemas"]["ChannelRefusals"] | null;
             readonly secrets: readonly string[];
             readonly use_proxy: boolean;
+            readonly welcome_text: string;
         };
         readonly ChannelAccountBody: {
             readonly away_text?: string | null;
             readonly base_url?: string | null;
+            readonly display_name?: string | null;
             readonly fields?: {
                 readonly [key: string]: string;
             };
             readonly handoff_text?: string | null;
+            readonly menu?: readonly components["schemas"]["ChannelMenuItem"][] | null;
             readonly on?: boolean | null;
             readonly platform?: components["schemas"]["ChannelName"] | null;
             readonly use_proxy?: boolean | null;
+            readonly welcome_text?: string | null;
         };
         readonly ChannelAccounts: {
             readonly accounts: readonly components["schemas"]["ChannelAccount"][];
@@ -331,6 +337,11 @@ export interface components {
             readonly channel: components["schemas"]["ChannelName"];
             readonly open: number;
             readonly waiting: number;
+        };
+        readonly ChannelDisplayNames: {
+            readonly names: {
+                readonly [key: string]: string;
+            };
         };
         readonly ChannelError: {
             readonly at_ms: number;
@@ -374,8 +385,23 @@ export interface components {
             readonly first_response_seconds?: number | null;
             readonly next_response_seconds?: number | null;
         };
+        readonly ChannelFinding: {
+            readonly code: string;
+            readonly detail: string;
+            readonly is_required: boolean;
+        };
+        readonly ChannelMenuItem: {
+            readonly content: string;
+            readonly group?: string;
+            readonly is_link?: boolean;
+            readonly name: string;
+        };
         readonly ChannelTest: {
+            readonly accounts?: {
+                readonly [key: string]: string;
+            } | null;
             readonly error?: string | null;
+            readonly missing?: readonly components["schemas"]["ChannelFinding"][] | null;
             readonly ok: boolean;
             readonly receiving?: components["schemas"]["MailboxCheck"] | null;
             readonly sending?: components["schemas"]["MailboxCheck"] | null;

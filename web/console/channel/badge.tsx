@@ -1,5 +1,8 @@
 import { isPlatform } from '../../ui/channels.ts'
 import { useWords } from '../../ui/console-words.ts'
+import { lazy } from '../../ui/lazy.tsx'
+
+const AccountName = lazy(async () => (await import('./parts.ts')).AccountName)
 
 /** Names the messaging platform of a conversation. Web and app chats have no badge. */
 export function ChannelBadge({ channel, account }: { channel: string; account?: string | undefined }) {
@@ -8,7 +11,7 @@ export function ChannelBadge({ channel, account }: { channel: string; account?: 
   return (
     <span class="tag">
       {t(`channel.${channel}`)}
-      {account && <span class="wide-only">· {account}</span>}
+      {account && <AccountName account={account} />}
     </span>
   )
 }

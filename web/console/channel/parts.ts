@@ -1,5 +1,6 @@
 // Bundles the channel components that are loaded on demand into one chunk.
 import './channel.css'
 
+export { AccountName } from './account-name.tsx'
 export { DeliveryState } from './delivery-state.tsx'
 export { ReplyWindow } from './reply-window.tsx'

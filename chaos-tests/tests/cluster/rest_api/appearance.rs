@@ -198,7 +198,9 @@ async fn pages_use_relative_redirects_and_forbid_foreign_scripts() -> anyhow::Re
     let policy = header(&page.head, "content-security-policy").context("no policy")?;
     ensure!(page.status == 200 && policy.contains("script-src 'self';"), "{}", page.head);
     ensure!(policy.ends_with("frame-ancestors 'self'"), "{policy}");
-    let widget = raw_request(&addr, "GET", "/widget/", &[], b"").await?;
-    ensure!(widget.head.contains("script-src 'self' 'wasm-unsafe-eval';"), "{}", widget.head);
+    for path in ["/widget/", "/console/"] {
+        let page = raw_request(&addr, "GET", path, &[], b"").await?;
+        ensure!(page.head.contains("script-src 'self' 'wasm-unsafe-eval';"), "{}", page.head);
+    }
     Ok(())
 }

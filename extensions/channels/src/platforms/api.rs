@@ -52,7 +52,9 @@ impl Platform for Api {
             return Err(Rejected("webhook-timestamp must be within 5 minutes of the current time, in seconds"));
         }
         Ok(match parse_event(request.body()) {
-            Ok(event) => Inbound { response: wire::ok("application/json", "{}"), events: vec![event], poll: None },
+            Ok(event) => {
+                Inbound { response: wire::ok("application/json", "{}"), events: vec![event], ..Inbound::default() }
+            }
             Err(detail) => {
                 let mut response = wire::ok("application/json", json!({ "detail": detail }).to_string());
                 *response.status_mut() = StatusCode::BAD_REQUEST;
@@ -226,6 +228,6 @@ fn sign(key: &hmac::Key, id: &str, timestamp: &str, body: &[u8]) -> String {
 }
 
 #[cfg(test)]
-pub(super) mod recording;
+pub(crate) mod recording;
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,12 @@
 //! Connects the bot of a custom Feishu or Lark app.
 //! Invariant: every sent part carries its key as `uuid`, so Feishu drops a repeated one.
 
+mod check;
 mod events;
 
 use crate::wire::{self, header, text};
 use crate::{Account, Body, Call, Client, Failure, Field, Inbound, Media, OutboundFile, Part, Platform};
-use crate::{Rejected, Spec, Token};
+use crate::{Findings, Rejected, Spec, Token};
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockDecryptMut, KeyIvInit};
 use base64ct::{Base64, Encoding};
@@ -35,6 +36,7 @@ static SPEC: Spec = Spec {
     },
     // The last two retries come after about 1 and 7 hours.
     last_delivery_ms: Some(2 * 3_600_000),
+    has_name_lookup: true,
     ..Spec::DEFAULT
 };
 
@@ -64,7 +66,7 @@ impl Platform for Feishu {
         let reply =
             if body["type"] == "url_verification" { json!({ "challenge": body["challenge"] }) } else { json!({}) };
         let response = wire::ok("application/json", reply.to_string());
-        Ok(Inbound { response, events: events::parse(&body).into_iter().collect(), poll: None })
+        Ok(Inbound { response, events: events::parse(&body).into_iter().collect(), ..Inbound::default() })
     }
 
     fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String> {
@@ -100,6 +102,17 @@ impl Platform for Feishu {
 
     fn connect<'a>(&'a self, client: &'a Client<'_>, _: &'a str) -> Call<'a, ()> {
         Box::pin(async move { client.token().await.map(drop) })
+    }
+
+    fn check<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(check::run(client))
+    }
+
+    fn user_name<'a>(&'a self, client: &'a Client<'_>, address: &'a str) -> Call<'a, String> {
+        Box::pin(async move {
+            let path = format!("contact/v3/users/{}?user_id_type=open_id", wire::encode(address));
+            Ok(text(&get(client, &path).await?["data"]["user"]["name"]))
+        })
     }
 
     fn token<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Token> {
@@ -168,6 +181,11 @@ async fn upload(client: &Client<'_>, token: &str, file: &OutboundFile) -> Result
     let uploaded = call(client, wire::post_form(&url, Some(token), &fields, (resource, file))?).await?;
     let key = format!("{resource}_key");
     Ok((kind, json!({ &key: uploaded["data"][&key] })))
+}
+
+async fn get(client: &Client<'_>, path: &str) -> Result<Value, Failure> {
+    let (url, token) = (client.account.url(&format!("/open-apis/{path}")), client.token().await?);
+    call(client, wire::get(&url, Some(&token))?).await
 }
 
 async fn call(client: &Client<'_>, request: Request) -> Result<Value, Failure> {

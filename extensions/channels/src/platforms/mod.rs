@@ -1,9 +1,9 @@
 //! The supported platforms. To add one, see `docs/internals/add-a-channel.md`.
 
-mod api;
+pub(crate) mod api;
 mod feishu;
 mod telegram;
-mod wechat;
+pub(crate) mod wechat;
 mod wecom;
 mod whatsapp;
 

@@ -5,7 +5,7 @@ mod events;
 
 use crate::wire::{self, text};
 use crate::{Account, Body, Call, Client, Failure, Field, Inbound, Media, OutboundFile};
-use crate::{Part, Platform, Rejected, Spec, TextUnit};
+use crate::{Findings, Part, Platform, Rejected, Spec, TextUnit};
 use host::{File, Request};
 use proto::model::channel::FailureReason;
 use ring::hmac;
@@ -85,6 +85,23 @@ impl Platform for Telegram {
             }
             let registered = text(&post(client, "getWebhookInfo", &json!({})).await?["url"]);
             Ok(registered.is_empty() || registered == url)
+        })
+    }
+
+    /// `setWebhook` succeeds even if Telegram cannot reach the URL.
+    fn check<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(async move {
+            let (info, mut findings) = (post(client, "getWebhookInfo", &json!({})).await?, Findings::default());
+            if let (Some(1..), Some(error)) =
+                (info["pending_update_count"].as_u64(), info["last_error_message"].as_str())
+            {
+                let detail = format!(
+                    "messages are waiting, because Telegram could not deliver them: {}",
+                    wire::one_line(error, 200)
+                );
+                findings.recommend("telegram_waiting", detail);
+            }
+            Ok(findings)
         })
     }
 

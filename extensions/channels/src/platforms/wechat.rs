@@ -9,8 +9,10 @@ pub(super) mod text;
 pub(super) mod api;
 pub(super) mod media;
 
+use crate::check::PROBE_ID;
+use crate::welcome::Welcome;
 use crate::{Account, Body, Call, Client, Context, Failure, Field, Inbound, InboundEvent, Media, OutboundFile, Part};
-use crate::{Platform, Rejected, Sender, Spec, Token, describe, wire};
+use crate::{Findings, Platform, Rejected, Sender, Spec, Token, describe, menu, wire};
 use host::{File, Request};
 use proto::model::channel::FailureReason;
 use serde_json::{Value, json};
@@ -63,7 +65,8 @@ impl Platform for Wechat {
             _ => crypto::open_body(account, request, account.get("app_id"), now_ms)?,
         };
         let events = event(&message).into_iter().collect();
-        Ok(Inbound { response: wire::ok("text/plain", "success"), events, poll: None })
+        let (response, welcome) = (wire::ok("text/plain", "success"), welcome(account, &message));
+        Ok(Inbound { response, events, welcome, ..Inbound::default() })
     }
 
     fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String> {
@@ -88,6 +91,40 @@ impl Platform for Wechat {
         Box::pin(async move { client.token().await.map(drop) })
     }
 
+    /// An account that may send gets an error about the recipient, who does not exist.
+    fn check<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(async move {
+            let mut findings = Findings::default();
+            match send_text(client, PROBE_ID, "test").await {
+                Ok(()) | Err(Failure::Refused(FailureReason::Unreachable | FailureReason::WindowClosed, _)) => {}
+                Err(Failure::Setup(detail)) if detail.starts_with(api::NO_PERMISSION) => {
+                    findings.require("wechat_send", format!("{detail}: verify the account with WeChat"));
+                }
+                Err(failure) => return Err(failure),
+            }
+            Ok(findings)
+        })
+    }
+
+    fn send_welcome<'a>(&'a self, client: &'a Client<'_>, welcome: &'a Welcome) -> Call<'a, ()> {
+        Box::pin(send_text(client, &welcome.user, &welcome.text))
+    }
+
+    fn publish_menu<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, ()> {
+        Box::pin(async move {
+            let published = match client.account.settings.menu.as_slice() {
+                [] => api::get(client, "menu/delete").await,
+                items => api::post(client, "menu/create", &menu::to_json(items)).await,
+            };
+            published.map(drop).map_err(|failure| match failure {
+                Failure::Setup(detail) => {
+                    Failure::Setup(detail.replace(api::NO_PERMISSION, "only a verified official account has a menu"))
+                }
+                failure => failure,
+            })
+        })
+    }
+
     /// Without `force_refresh`, every node gets the same stable token and invalidates no other.
     fn token<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Token> {
         Box::pin(async move {
@@ -97,6 +134,23 @@ impl Platform for Wechat {
             api::token(client, request, "the AppID and AppSecret").await
         })
     }
+}
+
+async fn send_text(client: &Client<'_>, to: &str, text: &str) -> Result<(), Failure> {
+    let body = json!({ "touser": to, "msgtype": "text", "text": { "content": text } });
+    api::post(client, "message/custom/send", &body).await.map(drop)
+}
+
+/// A click on an item of a menu that another tool has published gets the welcome text.
+fn welcome(account: &Account, message: &Value) -> Option<Welcome> {
+    let (settings, field) = (&account.settings, |name: &str| wire::text(&message[name]));
+    let text = match message["Event"].as_str()? {
+        "subscribe" | "SCAN" | "user_enter_tempsession" => settings.welcome_text.as_str(),
+        "CLICK" => menu::reply(&settings.menu, &field("EventKey")).unwrap_or(settings.welcome_text.as_str()),
+        _ => return None,
+    };
+    let at_ms = field("CreateTime").parse::<u64>().unwrap_or(0).saturating_mul(1_000);
+    Some(Welcome { user: field("FromUserName"), code: String::new(), at_ms, text: text.to_owned() })
 }
 
 fn open_plain(account: &Account, request: &Request, now_ms: u64) -> Result<Value, Rejected> {
@@ -147,4 +201,4 @@ fn kind_and_name(file: &OutboundFile) -> Result<(&'static str, &'static str), Fa
 }
 
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;

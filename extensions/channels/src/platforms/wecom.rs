@@ -4,15 +4,18 @@
 mod events;
 
 use super::wechat::{api, crypto, media};
+use crate::welcome::Welcome;
 use crate::wire::{self, encode, text};
 use crate::{Account, Body, Call, Client, Field, Inbound, Media, OutboundFile, Page, Part, Platform};
-use crate::{Rejected, Spec, Token};
+use crate::{Findings, Rejected, Spec, Token};
 use host::{File, Request};
 use serde_json::{Value, json};
 use std::time::Duration;
 
 /// The most messages that WeCom returns in one page.
 const PAGE_MESSAGES_MAX: u32 = 1_000;
+/// The most customer service accounts that WeCom lists in one page.
+const PAGE_ACCOUNTS_MAX: usize = 100;
 
 static SPEC: Spec = Spec {
     name: "wecom",
@@ -22,7 +25,8 @@ static SPEC: Spec = Spec {
         Field::secret("corp_secret"),
         Field::secret("token"),
         Field::secret("aes_key"),
-        Field::setting("open_kfid"),
+        // WeCom lists the IDs only after it has verified the callback URL, which needs a saved account.
+        Field::setting("open_kfid").optional(),
     ],
     body_bytes_max: 64 << 10,
     window_ms: Some(48 * 3_600_000),
@@ -33,6 +37,7 @@ static SPEC: Spec = Spec {
     },
     // WeCom throttles polls that lack a callback's token.
     poll_interval: Some(Duration::from_secs(300)),
+    has_name_lookup: true,
     ..Spec::DEFAULT
 };
 
@@ -64,7 +69,7 @@ impl Platform for Wecom {
         // All customer service accounts of an app share its callback URL.
         let is_ours = event["OpenKfId"].as_str().is_none_or(|id| id == account.get("open_kfid"));
         let poll = (is_ours && event["Event"] == "kf_msg_or_event").then(|| text(&event["Token"]));
-        Ok(Inbound { response: wire::ok("text/plain", "success"), events: Vec::new(), poll })
+        Ok(Inbound { response: wire::ok("text/plain", "success"), poll, ..Inbound::default() })
     }
 
     fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String> {
@@ -95,6 +100,37 @@ impl Platform for Wecom {
         })
     }
 
+    fn check<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(async move {
+            let (id, mut findings) = (client.account.get("open_kfid"), Findings::default());
+            let response = api::get(client, "kf/account/list").await?;
+            let all = response["account_list"].as_array().map_or(&[][..], Vec::as_slice);
+            let managed = all.iter().filter(|one| one["manage_privilege"] != false);
+            findings.accounts = managed.map(|one| (text(&one["open_kfid"]), text(&one["name"]))).collect();
+            let may_be_managed = all.len() >= PAGE_ACCOUNTS_MAX || findings.accounts.iter().any(|one| one.0 == id);
+            if id.is_empty() && !findings.accounts.is_empty() {
+                findings.require("wecom_choose", "set open_kfid to one of the customer service accounts");
+            } else if id.is_empty() || !may_be_managed {
+                findings.require("wecom_manage", "allow the app to manage the customer service account");
+            }
+            Ok(findings)
+        })
+    }
+
+    fn send_welcome<'a>(&'a self, client: &'a Client<'_>, welcome: &'a Welcome) -> Call<'a, ()> {
+        Box::pin(async move {
+            let body = json!({ "code": welcome.code, "msgtype": "text", "text": { "content": welcome.text } });
+            api::post(client, "kf/send_msg_on_event", &body).await.map(drop)
+        })
+    }
+
+    fn user_name<'a>(&'a self, client: &'a Client<'_>, address: &'a str) -> Call<'a, String> {
+        Box::pin(async move {
+            let body = json!({ "external_userid_list": [address] });
+            Ok(text(&api::post(client, "kf/customer/batchget", &body).await?["customer_list"][0]["nickname"]))
+        })
+    }
+
     fn token<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Token> {
         Box::pin(async move {
             let (id, secret) = (encode(client.account.get("corp_id")), encode(client.account.get("corp_secret")));
@@ -107,6 +143,9 @@ impl Platform for Wecom {
     fn poll<'a>(&'a self, client: &'a Client<'_>, cursor: &'a str, hint: &'a str) -> Call<'a, Page> {
         Box::pin(async move {
             let id = client.account.get("open_kfid");
+            if id.is_empty() {
+                return Ok(Page::default());
+            }
             let prefix = format!("{id} ");
             // Voice format 0 is AMR, which more players support than SILK.
             let mut body = json!({ "open_kfid": id, "limit": PAGE_MESSAGES_MAX, "voice_format": 0 });
@@ -117,11 +156,25 @@ impl Platform for Wecom {
             }
             let page = api::post(client, "kf/sync_msg", &body).await?;
             let events = page["msg_list"].as_array().into_iter().flatten().filter_map(events::parse).collect();
+            let entries = page["msg_list"].as_array().into_iter().flatten();
+            let welcomes = entries.filter_map(|entry| welcome(client.account, entry)).collect();
             let next = text(&page["next_cursor"]);
             let cursor = if next.is_empty() { cursor.to_owned() } else { prefix + &next };
-            Ok(Page { events, cursor, has_more: page["has_more"] == 1 })
+            Ok(Page { events, cursor, has_more: page["has_more"] == 1, welcomes })
         })
     }
+}
+
+/// Only `enter_session` has a code, and only if the user has neither written nor been welcomed for 48 hours.
+fn welcome(account: &Account, entry: &Value) -> Option<Welcome> {
+    let code = entry["event"]["welcome_code"].as_str().filter(|code| !code.is_empty())?.to_owned();
+    let at_ms = entry["send_time"].as_u64().unwrap_or(0).saturating_mul(1_000);
+    Some(Welcome {
+        user: text(&entry["event"]["external_userid"]),
+        code,
+        at_ms,
+        text: account.settings.welcome_text.clone(),
+    })
 }
 
 /// A click on an item arrives as a text message with the item's content.

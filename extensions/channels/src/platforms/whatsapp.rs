@@ -1,11 +1,12 @@
 //! Connects a phone number through the WhatsApp Cloud API.
 //! Invariant: every sent part carries its reference, so a later status finds its message without a lookup.
 
+mod check;
 mod events;
 
 use crate::wire::{self, text};
 use crate::{Account, Body, Call, Client, Failure, Field, Inbound, Media, OutboundFile, Part, Platform};
-use crate::{Rejected, Spec, TextUnit};
+use crate::{Findings, Rejected, Spec, TextUnit};
 use host::{File, Request, Response};
 use proto::model::channel::FailureReason;
 use ring::hmac;
@@ -21,6 +22,7 @@ static SPEC: Spec = Spec {
     base_url: "https://graph.facebook.com",
     fields: &[
         Field::setting("phone_number_id"),
+        Field::setting("waba_id").optional(),
         Field::secret("access_token"),
         Field::secret("app_secret"),
         Field::secret("verify_token"),
@@ -48,6 +50,9 @@ impl Platform for Whatsapp {
         if account.get("template_name").is_empty() != account.get("template_language").is_empty() {
             return Err("template_name and template_language must be set together".into());
         }
+        if !account.get("waba_id").bytes().all(|byte| byte.is_ascii_digit()) {
+            return Err("waba_id must be the numeric ID of the WhatsApp Business Account".into());
+        }
         let is_valid = self.app_id(account).bytes().all(|byte| byte.is_ascii_digit());
         is_valid.then_some(()).ok_or_else(|| "phone_number_id must be the numeric ID, not the phone number".into())
     }
@@ -72,7 +77,8 @@ impl Platform for Whatsapp {
             return Err(Rejected("the signature is wrong: check the app secret"));
         }
         let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();
-        Ok(Inbound { events: events::parse(&body, self.app_id(account)), ..Inbound::default() })
+        let error = check::account_error(&body, self.app_id(account));
+        Ok(Inbound { events: events::parse(&body, self.app_id(account)), error, ..Inbound::default() })
     }
 
     fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String> {
@@ -117,6 +123,10 @@ impl Platform for Whatsapp {
             }
             Ok(File { name: media.name.clone(), bytes: response.into_body() })
         })
+    }
+
+    fn check<'a>(&'a self, client: &'a Client<'_>) -> Call<'a, Findings> {
+        Box::pin(check::run(client))
     }
 
     fn connect<'a>(&'a self, client: &'a Client<'_>, _: &'a str) -> Call<'a, ()> {

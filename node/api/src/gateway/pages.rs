@@ -201,13 +201,17 @@ fn is_requested(address: &str, requested: &str) -> bool {
 
 /// The policy of a page on the clients' listener, without `frame-ancestors`.
 fn policy(path: &str, nodes: &[String]) -> String {
+    // The matcher for suggestions and the decoder for voice messages are WebAssembly.
+    let policy = if path.starts_with("/widget") || path.starts_with("/console") {
+        POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'")
+    } else {
+        POLICY.to_owned()
+    };
     if path.starts_with("/widget") {
-        // The matcher for suggestions is WebAssembly.
-        let policy = POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'");
         // The host page may name any nodes. `web/protocol/host-nodes.ts` keeps other pages' visitors away from them.
         return format!("{policy}; connect-src 'self' https: wss: http: ws:");
     }
-    let mut policy = format!("{POLICY}; connect-src 'self'");
+    let mut policy = format!("{policy}; connect-src 'self'");
     for node in nodes {
         // A proxy may have added TLS, so the page's scheme is not known here.
         for scheme in [" http://", " ws://", " https://", " wss://"] {

@@ -1,12 +1,13 @@
 //! The routes for a site's accounts on messaging platforms, and for resending a message.
 //! Invariant: a secret is never returned, and never sent to a server other than the one that it was entered for.
 
+use super::channel_setup::{self, ChannelFinding, ChannelMenuItem};
 use crate::bots::{NamePath, change_connector};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use channels::email::oauth::{self, Provider, REFRESH_TOKEN};
-use channels::{Account, Settings, platforms};
+use channels::{Account, Findings, Settings, platforms};
 use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
@@ -43,6 +44,9 @@ const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved b
 pub struct ChannelAccountBody {
     /// Required for a new account, and cannot be changed.
     platform: Option<ChannelName>,
+    /// The name that teammates see, in any script. Default: the account's name.
+    #[schema(max_length = 64)]
+    display_name: Option<String>,
     /// Default: true.
     on: Option<bool>,
     /// Replaces the origin of the platform's API, such as `https://open.larksuite.com`.
@@ -56,6 +60,11 @@ pub struct ChannelAccountBody {
     /// Sent to a visitor who writes outside business hours.
     #[schema(max_length = 1024)]
     away_text: Option<String>,
+    /// For WeChat and WeCom. Sent to a user who follows the account or opens its chat.
+    #[schema(max_length = 1024)]
+    welcome_text: Option<String>,
+    /// For WeChat, up to 3 buttons with 5 items each. WeChat shows the menu after you publish it.
+    menu: Option<Vec<ChannelMenuItem>>,
     /// The platform's settings and secrets, by name. An empty text removes one.
     #[serde(default)]
     #[schema(schema_with = fields_schema)]
@@ -74,12 +83,15 @@ fn fields_schema() -> utoipa::openapi::Object {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ChannelAccount {
     name: String,
+    display_name: String,
     platform: ChannelName,
     on: bool,
     base_url: String,
     use_proxy: bool,
     handoff_text: String,
     away_text: String,
+    welcome_text: String,
+    menu: Vec<ChannelMenuItem>,
     /// The settings that are not secret.
     fields: BTreeMap<String, String>,
     /// The names of the secrets that are set.
@@ -135,11 +147,26 @@ pub struct ChannelTest {
     /// For a mailbox, the result for replies.
     #[serde(skip_serializing_if = "Option::is_none")]
     sending: Option<MailboxCheck>,
+    /// The permissions and settings that the account lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing: Option<Vec<ChannelFinding>>,
+    /// For WeCom, the names of the customer service accounts that the app manages, by `open_kfid`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accounts: Option<BTreeMap<String, String>>,
 }
 
 impl ChannelTest {
     pub(super) fn new(error: Option<String>) -> ChannelTest {
-        ChannelTest { ok: error.is_none(), error, receiving: None, sending: None }
+        ChannelTest { ok: error.is_none(), error, receiving: None, sending: None, missing: None, accounts: None }
+    }
+
+    fn of_findings(findings: Findings) -> ChannelTest {
+        let (error, Findings { missing, accounts }) = (findings.error(), findings);
+        ChannelTest {
+            missing: (!missing.is_empty()).then(|| missing.into_iter().map(ChannelFinding::of).collect()),
+            accounts: (!accounts.is_empty()).then(|| accounts.into_iter().collect()),
+            ..ChannelTest::new(error)
+        }
     }
 
     fn of_mailbox([receiving, sending]: [MailboxCheck; 2], sends_email: bool) -> ChannelTest {
@@ -221,12 +248,12 @@ pub async fn test(
             let client = account.client(&host);
             let connected =
                 match client.check_callback(&url, body.bot_token.as_deref().unwrap_or_default().trim()).await {
-                    Ok(true) => client.connect(&url).await,
+                    Ok(true) => Box::pin(client.test(&url)).await,
                     // The account may work with its present webhook, so its status stays as it is.
                     Ok(false) => return Ok(Json(ChannelTest::new(Some(OTHER_WEBHOOK_TEXT.into())))),
                     Err(failure) => Err(failure),
                 };
-            ChannelTest::new(connected.err().map(|failure| failure.to_string()))
+            connected.map_or_else(|failure| ChannelTest::new(Some(failure.to_string())), ChannelTest::of_findings)
         }
     };
     let error = result.error.clone().map(|detail| ChannelError { at_ms: now_ms(), detail });
@@ -273,8 +300,13 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         (&mut settings.base_url, body.base_url),
         (&mut settings.handoff_text, body.handoff_text),
         (&mut settings.away_text, body.away_text),
+        (&mut settings.display_name, body.display_name),
+        (&mut settings.welcome_text, body.welcome_text),
     ] {
         *stored = given.as_deref().unwrap_or(stored).trim().to_owned();
+    }
+    if let Some(menu) = body.menu {
+        settings.menu = menu.into_iter().map(ChannelMenuItem::stored).collect();
     }
     for (name, value) in &body.fields {
         let names = || spec.fields.iter().map(|field| field.name).collect::<Vec<_>>().join(", ");
@@ -312,6 +344,7 @@ fn servers(settings: &Settings) -> Vec<String> {
 
 fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     let Settings { base_url, use_proxy, handoff_text, away_text, .. } = &account.settings;
+    channel_setup::validate(app, &account.settings)?;
     if let Some(name) = account.missing_field().filter(|_| account.settings.on) {
         return Err(Problem::refused(format!("{name} is required")));
     }
@@ -349,6 +382,9 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         use_proxy,
         handoff_text,
         away_text,
+        display_name: account.settings.display_name.clone(),
+        welcome_text: account.settings.welcome_text.clone(),
+        menu: account.settings.menu.iter().cloned().map(ChannelMenuItem::of).collect(),
         fields,
         secrets: account.secrets.keys().cloned().collect(),
         callback_path: callback_path(app, account)?,

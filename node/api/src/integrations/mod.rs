@@ -2,6 +2,7 @@
 
 pub(crate) mod channel_accounts;
 pub(crate) mod channel_outreach;
+pub(crate) mod channel_setup;
 pub(crate) mod keys;
 pub(crate) mod mail;
 pub(crate) mod mail_replies;

@@ -1,11 +1,13 @@
 //! The routes for messaging channels.
 
 use crate::integrations::channel_accounts::{ChannelAccount, ChannelAccountBody, ChannelTestBody};
-use crate::integrations::{channel_accounts as accounts, channel_outreach as outreach, mailbox_oauth};
+use crate::integrations::{
+    channel_accounts as accounts, channel_outreach as outreach, channel_setup as setup, mailbox_oauth,
+};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
-use proto::log::command::AgentRole::{Admin, Agent};
+use proto::log::command::AgentRole::{Admin, Agent, Viewer};
 
 pub fn channel_routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Admin, Scope::ReadChannels), Access::new(Admin, Scope::WriteChannels));
@@ -65,5 +67,21 @@ pub fn channel_routes() -> Vec<Route<Access>> {
         .unaudited()
         .takes::<outreach::NewEmailBody>()
         .answers::<outreach::NewEmail>(200),
+    ]
+}
+
+pub fn channel_setup_routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Viewer, Scope::ReadConversations), Access::new(Admin, Scope::WriteChannels));
+    let menu = "/v1/channel-accounts/{name}/menu";
+    vec![
+        Route::get("/v1/channel-names", read, "channels names", "List the display names of channel accounts", || {
+            web::get().to(setup::display_names)
+        })
+        .answers::<setup::ChannelDisplayNames>(200),
+        Route::post(menu, write, "channels publish-menu", "Publish a WeChat account's saved menu", || {
+            web::post().to(setup::publish_menu)
+        })
+        .audited()
+        .answers::<accounts::ChannelTest>(200),
     ]
 }

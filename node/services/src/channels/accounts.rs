@@ -5,6 +5,7 @@
 use crate::app::App;
 use crate::extensions::NodeHost;
 use channels::email::oauth::REFRESH_TOKEN;
+use channels::names::NameCache;
 use channels::{Account, Client, Settings, TokenCache, platforms};
 use lru::LruCache;
 use node_base::http::problem::Problem;
@@ -30,6 +31,8 @@ const CALLS_MAX: usize = 16;
 pub const TRANSFERS_MAX: u32 = 16;
 /// The maximum number of verified callbacks being stored per account.
 const CALLBACKS_MAX: usize = 1_024;
+/// The maximum number of welcomes being sent per account.
+const WELCOMES_MAX: usize = 256;
 
 static ACCOUNTS: LazyLock<Mutex<LruCache<ConnectorKey, Arc<LiveAccount>>>> =
     LazyLock::new(|| Mutex::new(LruCache::sparse(ACCOUNTS_MAX)));
@@ -48,6 +51,8 @@ pub struct LiveAccount {
     /// Files have their own permits, so that slow ones delay no text.
     pub transfers: Semaphore,
     pub callbacks: Semaphore,
+    pub welcomes: Semaphore,
+    pub names: NameCache,
     /// One poll runs at a time.
     pub polls: Semaphore,
     /// One message at a time is added to the list of left-out ones.
@@ -90,6 +95,8 @@ impl LiveAccount {
             calls: Semaphore::new(CALLS_MAX),
             transfers: Semaphore::new(TRANSFERS_MAX as usize),
             callbacks: Semaphore::new(CALLBACKS_MAX),
+            welcomes: Semaphore::new(WELCOMES_MAX),
+            names: NameCache::default(),
             polls: Semaphore::new(1),
             listing: Semaphore::new(1),
             refused: Mutex::default(),

@@ -4,7 +4,7 @@
 
 use super::accounts::{self, LiveAccount};
 use super::refusals::Attempt;
-use super::{polling, receive, status};
+use super::{polling, receive, status, welcome};
 use crate::app::App;
 use crate::http::extractors::read_body;
 use crate::http::registry::register_public;
@@ -89,6 +89,10 @@ async fn store(app: &Data<App>, account: &Arc<LiveAccount>, inbound: Inbound) ->
     let _permit = account.callbacks.try_acquire().map_err(busy)?;
     let unavailable = |error: host::Error| Problem::unavailable(error.detail);
     Box::pin(receive::store_all(app, account, inbound.events)).await.map_err(unavailable)?;
+    welcome::send_all(app, account, inbound.welcome);
+    if let Some(error) = &inbound.error {
+        status::report_error(app, account, error);
+    }
     if let Some(hint) = inbound.poll {
         // A long poll outlasts the callback, which the platform then repeats.
         let task = app.runtime.spawn(polling::poll(app.clone(), account.clone(), hint));

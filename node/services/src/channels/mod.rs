@@ -13,6 +13,7 @@ mod receive;
 pub mod refusals;
 pub mod status;
 mod transfers;
+mod welcome;
 
 pub use callback::{configure, open_routes};
 pub use receive::register_metrics;

@@ -4,7 +4,7 @@
 
 use super::accounts::{self, LiveAccount};
 use super::status::{self, Statuses};
-use super::{email, receive};
+use super::{email, receive, welcome};
 use crate::app::App;
 use crate::extensions::NodeHost;
 use actix_web::web::Data;
@@ -79,6 +79,7 @@ pub async fn poll(app: Data<App>, account: Arc<LiveAccount>, hint: String) -> Re
             status::report_error(&app, &account, &failure.to_string());
             Error::new(503, "the messages could not be fetched from the platform")
         })?;
+        welcome::send_all(&app, &account, page.welcomes);
         Box::pin(receive::store_all(&app, &account, page.events)).await?;
         if !page.cursor.is_empty() && page.cursor != cursor {
             cursor = page.cursor;

@@ -21,11 +21,12 @@ pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<Inbou
     let host = NodeHost(app.clone());
     let client = account.client(&host);
     let (mut result, mut waiting) = (Ok(()), BTreeSet::new());
-    for event in events {
+    for mut event in events {
         let user = event.from.user.clone();
         if waiting.contains(&user) {
             continue;
         }
+        channels::names::add(&host, &client, &account.names, &mut event).await;
         match inbound::store(&host, &client, event).await {
             Ok(outcome) => {
                 // The sender must not take it as accepted, although the platform may not retry.

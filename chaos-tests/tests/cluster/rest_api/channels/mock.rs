@@ -143,7 +143,8 @@ impl Shared {
         state.requests.push(format!("{head}{}", String::from_utf8_lossy(bytes)));
         let (path, body) = (head.split([' ', '?']).nth(1)?, serde_json::from_slice(bytes).unwrap_or(Value::Null));
         let ends = ["/custom/send", "/send_msg", "/messages", "/sendMessage", "/sendPhoto", "/sendDocument"];
-        let is_send = ends.iter().any(|end| path.ends_with(end)) || body["type"] == "message";
+        let is_probe = [&body["touser"], &body["message_id"]].iter().any(|id| **id == "everdesk-connection-test");
+        let is_send = !is_probe && ends.iter().any(|end| path.ends_with(end)) || body["type"] == "message";
         let is_current = |state: &State| head.contains(&format!("{SECRET}-token-{}-", state.token));
         let has_tokens = matches!(self.kind, Kind::Wechat | Kind::Wecom | Kind::Feishu);
         let fault = if is_send && (!has_tokens || is_current(&state)) { state.faults.pop_front() } else { None };
@@ -183,6 +184,11 @@ impl Shared {
         if let Some((status, body)) = state.pages.get(path) {
             return reply(*status, body.clone());
         }
+        if path.ends_with("/v6/scopes") {
+            let scopes =
+                ["im:message", "im:message.p2p_msg"].map(|name| json!({ "scope_name": name, "grant_status": 1 }));
+            return reply(200, json!({ "code": 0, "data": { "scopes": scopes } }));
+        }
         let is_repeat = is_send && !state.show(&body);
         let token = format!("{SECRET}-token-{}-", state.token);
         let body = json!({
@@ -190,6 +196,7 @@ impl Shared {
             "access_token": token, "tenant_access_token": token, "expires_in": 7_200, "expire": 7_200,
             "media_id": "7", "id": "7", "url": format!("{}/file", self.url), "messages": [{ "id": "wamid.7" }],
             "result": { "message_id": 7, "file_path": "a.png" }, "data": { "message_id": "om_7", "image_key": "7" },
+            "account_list": [{ "open_kfid": APP, "name": "售后" }], "bot": { "open_id": "ou_bot" },
         });
         state.stalled += usize::from(fault == Some(Fault::Stall));
         Some((200, body.to_string().into_bytes(), fault == Some(Fault::Stall)))

@@ -20,6 +20,8 @@ mod refusals;
 mod restores;
 /// The message samples of other projects.
 mod samples;
+/// Connection tests, names, welcomes and menus.
+mod setup;
 
 pub use callbacks::api_account;
 

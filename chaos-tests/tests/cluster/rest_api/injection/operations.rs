@@ -374,6 +374,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
         "channels_set" => vec![
             json!({ "platform": "wechat", "on": false, "base_url": at.llm_url, "handoff_text": "One moment", "away_text": "Closed",
+                "display_name": "Shop", "welcome_text": "Hello", "menu": [{ "group": "Help", "name": "Contact", "content": "Hi" }],
                 "fields": { "app_secret": "s3cret" } }),
         ],
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],

@@ -11,12 +11,18 @@ use std::time::Duration;
 
 /// WeCom has already accepted a message with this `msgid`.
 const DUPLICATE_MSGID: i64 = 95033;
+pub const NO_PERMISSION: &str = "the account lacks the permission for customer service messages";
 /// The pause after a rate limit. Most of them are per minute.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(10);
 
 /// The URL of a path under `/cgi-bin/`, with the access token.
 pub async fn url(client: &Client<'_>, path: &str) -> Result<String, Failure> {
     Ok(client.account.url(&format!("/cgi-bin/{path}?access_token={}", wire::encode(&client.token().await?))))
+}
+
+pub async fn get(client: &Client<'_>, path: &str) -> Result<Value, Failure> {
+    let url = url(client, path).await?;
+    call(client, wire::get(&url, None)?).await
 }
 
 pub async fn post(client: &Client<'_>, path: &str, body: &Value) -> Result<Value, Failure> {
@@ -58,9 +64,7 @@ pub fn check(body: Value) -> Result<Value, Failure> {
             let address = address.unwrap_or("every node's address");
             Failure::Setup(explain(&format!("add {address} to the platform's IP allowlist, or send through a proxy")))
         }
-        48001 | 48002 | 48007 => {
-            Failure::Setup(explain("the account lacks the permission for customer service messages"))
-        }
+        48001 | 48002 | 48004 | 48007 => Failure::Setup(explain(NO_PERMISSION)),
         95000 | 95004 => Failure::Setup(explain("the customer service account does not exist: check open_kfid")),
         45015 | 95002 => refused(FailureReason::WindowClosed, "the reply window has closed, or the visitor has left"),
         45047 | 95001 => refused(FailureReason::QuotaUsed, "no more messages are allowed until the visitor writes"),

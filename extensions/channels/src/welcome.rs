@@ -1,0 +1,38 @@
+//! Answers a follow, a scan, a menu click or an opened chat with a fixed text.
+//! Invariant: a welcome stores nothing and starts no conversation, because these events open no reply window.
+
+use crate::admission::visitor_of;
+use crate::{Client, Failure};
+use host::Host;
+
+/// The platforms accept a welcome for a minute at most. Older events, such as those of a first poll, get none.
+const AGE_MS_MAX: u64 = 60_000;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Welcome {
+    /// The platform's id of the user.
+    pub user: String,
+    /// WeCom's permission to send one message.
+    pub code: String,
+    /// The platform's time of the event, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub text: String,
+}
+
+impl Welcome {
+    pub fn is_due(&self, now_ms: u64) -> bool {
+        !self.text.is_empty() && now_ms.saturating_sub(self.at_ms) <= AGE_MS_MAX
+    }
+}
+
+/// Sends a welcome unless its user is blocked. Returns whether it was sent.
+/// # Errors
+/// The platform did not accept it, or the user's shard has no leader.
+pub async fn send(host: &impl Host, client: &Client<'_>, welcome: &Welcome) -> Result<bool, Failure> {
+    let session = visitor_of(client.account, &welcome.user).session;
+    let state = host.find_message(session, "welcome").await.map_err(|error| Failure::retry(error.detail))?;
+    if state.blocked_until_ms.is_some_and(|until_ms| until_ms > host.now_ms()) {
+        return Ok(false);
+    }
+    client.send_welcome(welcome).await.map(|()| true)
+}

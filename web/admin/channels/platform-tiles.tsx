@@ -1,0 +1,18 @@
+import { PLATFORMS, type Platform } from '../../ui/channels.ts'
+import { useChannelWords } from './words.ts'
+
+/** A button for each platform that can be connected. */
+export function PlatformTiles({ onPick }: { onPick: (platform: Platform) => void }) {
+  const t = useChannelWords()
+  return (
+    <ul class="platform-tiles" aria-label={t('channel_account.platform')}>
+      {PLATFORMS.map(platform => (
+        <li key={platform}>
+          <button type="button" class="btn" onClick={() => onPick(platform)}>
+            <b>{t(`channel.${platform}`)}</b> <span class="muted">{t(`platform_about.${platform}`)}</span>
+          </button>
+        </li>
+      ))}
+    </ul>
+  )
+}
