@@ -1,4 +1,6 @@
 """Records the SDKs' calls for connection tests, welcomes, names and menus. WeCom's need a prerelease of wechatpy."""
+# The SDKs are installed only in the environment of this script.
+# mypy: disable-error-code="import-not-found,import-untyped"
 
 import hashlib
 import io
@@ -23,7 +25,7 @@ Actions = dict[str, Callable[[], Any]]
 calls: list[Json] = []
 
 
-def send(_: Any, sent: requests.PreparedRequest, **__: Any) -> requests.Response:
+def send(_: object, sent: requests.PreparedRequest, **__: object) -> requests.Response:
     if "token" not in sent.path_url.split("?")[0]:
         calls.append(request(str(sent.method), sent.path_url, "", sent.body or b""))
     response = requests.Response()
@@ -39,8 +41,10 @@ def respond(sent: httpx.Request) -> httpx.Response:
 
 def wechat() -> Actions:
     client = WeChatClient("wx1", "test-secret", access_token="T1")
-    click = {"type": "click", "name": "联系我们", "key": hashlib.sha256("帮助\n联系我们".encode()).hexdigest()[:16]}
-    buttons = [{"name": "帮助", "sub_button": [click]}, {"type": "view", "name": "商城", "url": "https://shop.example/"}]
+    key = hashlib.sha256("帮助\n联系我们".encode()).hexdigest()[:16]
+    click = {"type": "click", "name": "联系我们", "key": key}
+    link = {"type": "view", "name": "商城", "url": "https://shop.example/"}
+    buttons = [{"name": "帮助", "sub_button": [click]}, link]
     return {
         "test": lambda: client.message.send_text(PROBE_ID, "test"),
         "welcome": lambda: client.message.send_text("u1", "欢迎"),
