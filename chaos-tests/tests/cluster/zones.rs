@@ -73,6 +73,9 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     create_key(&cluster.node(1).client, &owner, "crm", &["conversations:read"]).await?;
     let appearance = json!({ "name": "Tents", "origins": [SHOP_ORIGIN] });
     call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(appearance)).await?;
+    let is_available =
+        |session| !stopped.contains(&u64::from(Target::Session(session).shard(status.data_shards().count() as u32).0));
+    let customer = add_customer(&cluster, &owner, is_available).await?;
 
     let survivors = kill(&mut cluster, &victims);
     for &number in &survivors {
@@ -89,6 +92,7 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     }
     let addr = &cluster.node(survivors[0]).client;
     let login = http::login(addr, SITE, &name, rest_api::PASSWORD).await.context("signing in without the desk")?;
+    Box::pin(check_customer_without_desk(addr, &login.token, &customer)).await?;
     let revoked = call(addr, &login.token, "DELETE", "/v1/keys/crm", None).await?;
     ensure!(revoked.status < 300, "{}", revoked.text());
     for site in [shop.as_str(), SITE] {
@@ -97,6 +101,32 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
             sent.with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
         }
     }
+    Ok(())
+}
+
+/// Adds customers until one has a suitable session.
+async fn add_customer(cluster: &Cluster, token: &str, suits: impl Fn(SessionId) -> bool) -> anyhow::Result<Value> {
+    for number in 0..1_000 {
+        let body = json!({ "email": format!("dee{number}@home.example") });
+        let customer = call_ok(cluster, token, "POST", "/v1/customers", Some(body)).await?;
+        if suits(customer["session"].as_str().context("no session")?.parse()?) {
+            return Ok(customer);
+        }
+    }
+    anyhow::bail!("no customer has a suitable session")
+}
+
+/// Reading uses the single session. An export or erasure fails, because it could miss linked sessions.
+async fn check_customer_without_desk(addr: &str, token: &str, customer: &Value) -> anyhow::Result<()> {
+    let path = format!("/v1/customers/{}", customer["session"].as_str().context("no session")?);
+    let export = format!("/v1/visitors/{}/export", customer["visitor"].as_str().context("no visitor")?);
+    let (read, exported, erased) = tokio::try_join!(
+        call(addr, token, "GET", &path, None),
+        call(addr, token, "GET", &export, None),
+        call(addr, token, "DELETE", &path, None),
+    )?;
+    ensure!(read.status == 200 && json_of(&read)?["email"] == customer["email"], "{}", read.text());
+    ensure!(exported.status == 503 && erased.status == 503, "{} {}", exported.text(), erased.text());
     Ok(())
 }
 

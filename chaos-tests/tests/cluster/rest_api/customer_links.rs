@@ -1,8 +1,10 @@
 //! Tests that one person's sessions are one customer on real nodes. The rules are tested in `chat`.
 
 use super::inbound_mail::{MAILBOX, add_mailbox};
+use super::visitors::token_of;
 use super::*;
 use crate::bots::shop::Shop;
+use base64ct::{Base64UrlUnpadded, Encoding};
 
 fn text<'a>(value: &'a Value, field: &str) -> anyhow::Result<&'a str> {
     value[field].as_str().with_context(|| format!("no {field}: {value}"))
@@ -22,7 +24,8 @@ async fn imports_recognize_a_customer_by_any_identifier() -> anyhow::Result<()> 
     import(json!({ "email": "eli@home.example", "user": "eli" })).await?;
     let uma = shop.post("/v1/customers", json!({ "email": "uma@hmoe.example" })).await?;
     shop.put(&format!("/v1/customers/{}", text(&uma, "session")?), json!({ "email": "uma@home.example" })).await?;
-    for name in ["pat", "eli", "uma"] {
+    let kim = verified_visitor(&shop, ("u9", "Kim Lee", "kim@home.example")).await?;
+    for name in ["pat", "eli", "uma", "kim"] {
         let email = format!("{name}@home.example");
         import(json!({ "email": email, "name": name })).await?;
         let found = shop.get(&format!("/v1/customers?q={email}")).await?;
@@ -31,8 +34,22 @@ async fn imports_recognize_a_customer_by_any_identifier() -> anyhow::Result<()> 
         ensure!(count(&rest, "customers") == 0 && rest["next"].is_null(), "{rest}");
     }
     let all = shop.get("/v1/customers").await?;
-    ensure!(count(&all, "customers") == 3, "{all}");
+    ensure!(count(&all, "customers") == 4, "{all}");
+    let profile = shop.get(&format!("/v1/customers/{kim}/profile")).await?;
+    ensure!(count(&profile, "identities") == 1 && profile["customer"]["name"] == "kim", "{profile}");
     Ok(())
+}
+
+/// Verifies a user, and returns their session once the directory has it.
+async fn verified_visitor(shop: &Shop, user: (&str, &str, &str)) -> anyhow::Result<String> {
+    let created = call_ok(&shop.cluster, &shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(text(&created, "secret")?)?;
+    let identity = json!({ "identity": { "token": token_of(&key, user, "j1") } });
+    let new = call_ok(&shop.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(identity)).await?;
+    let session = text(&new, "session")?;
+    // Only an exact match has a next page.
+    shop.wait_for(&format!("/v1/customers?q={}", user.2), |found| found["next"].is_string()).await?;
+    Ok(session.to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

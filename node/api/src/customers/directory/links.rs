@@ -13,7 +13,7 @@ use node_services::http::redaction::customer_for;
 use node_sockets::calls::sessions::{SessionPath, known};
 use node_sockets::reads::customers::Customer;
 use proto::ids::SessionId;
-use proto::model::directory::DirectoryChange;
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -57,7 +57,9 @@ pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionP
 
 async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Customer> {
     let session = find(app, caller.site, known(session)?).await?.session;
-    change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
+    if app.cluster.version() >= DIRECTORY_SINCE {
+        change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
+    }
     // The directory's mails do the same, but they may take a moment, and a restore would not repeat them.
     for member in tree(app, caller.site, session).await?.members {
         if_exists(block_session(app, member.session, until_ms).await)?;

@@ -12,7 +12,7 @@ use proto::model::directory::IdentifierKind::{self, Email, Phone};
 use proto::model::directory::{DIRECTORY_SINCE, DirectoryQuery, Identifier, Source};
 use std::time::Duration;
 
-/// How long a write waits for the directory to receive its identifiers, and how often it checks.
+/// How long a write waits for the directory to receive its identifiers, and the first pause between checks.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -70,10 +70,13 @@ pub async fn wait_for_report(app: &App, site: SiteId, session: SessionId, values
     }
     let is_complete = |list: &[Identifier]| hashes.iter().all(|hash| list.iter().any(|one| one.hash == *hash));
     let wait = async {
+        let mut pause = REPORT_CHECK_INTERVAL;
         while let Ok(tree) = tree(app, site, session).await
             && tree.members.iter().any(|member| member.session == session && !is_complete(&member.identifiers.list))
         {
-            tokio::time::sleep(REPORT_CHECK_INTERVAL).await;
+            tokio::time::sleep(pause).await;
+            // The checks of a large import would otherwise slow down the shard that they wait for.
+            pause += pause / 2;
         }
     };
     let _ = tokio::time::timeout(REPORT_TIMEOUT, wait).await;

@@ -15,7 +15,7 @@ use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Command;
 use proto::model::customer::CustomerChange;
-use proto::model::directory::{DirectoryChange, DirectoryQuery, LinkKind, Tree};
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange, DirectoryQuery, LinkKind, Tree};
 use proto::peer::ShardCall;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -143,6 +143,9 @@ pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPat
 
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
     let root = view::root(&app, site, known(&path.session)?).await?.1.root();
+    if app.cluster.version() < DIRECTORY_SINCE {
+        return Ok(Json(Erased { erased: erase_member(&app, root).await?.into_iter().collect(), unknown: Vec::new() }));
+    }
     change(&app, site, DirectoryChange::Seal { root }).await?;
     Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new() }))
 }

@@ -22,10 +22,17 @@ pub async fn root(app: &App, site: SiteId, session: SessionId) -> Result<(Custom
     Ok((root.unwrap_or(own), tree))
 }
 
-/// The customer that the session belongs to.
+/// The customer that the session belongs to, or only the session while a shard with the rest is down.
+/// Edits, exports, erasures and blocks must use [`root`], because they need the whole customer.
 pub async fn customer(app: &App, site: SiteId, session: SessionId) -> Result<Customer, Problem> {
-    let (root, tree) = root(app, site, session).await?;
-    completed(app, site, root, &tree).await
+    let whole = match root(app, site, session).await {
+        Ok((root, tree)) => completed(app, site, root, &tree).await,
+        Err(problem) => Err(problem),
+    };
+    match whole {
+        Err(problem) if problem.status == 503 => find(app, site, session).await,
+        whole => whole,
+    }
 }
 
 /// Fills the gaps of a root.
