@@ -367,6 +367,11 @@ bench-channels: build ## measure 500 signed callbacks a second on three nodes, a
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' channels $(ARGS)
 
+.PHONY: bench-directory
+bench-directory: build ## measure address lookups and assignments with a million customers (ARGS="--customers N")
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' directory $(ARGS)
+
 .PHONY: bench-formats
 bench-formats: build ## compare JSON with Protobuf, and measure compression: make bench-formats ARGS="--corpus FILE"
 	@'$(EVERDESK_BENCH_BIN)' formats $(ARGS)

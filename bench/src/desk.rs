@@ -94,12 +94,23 @@ pub async fn serve_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<(
     empty(cluster, &agents).await
 }
 
+/// Fills the queue to its short length, and returns how many conversations per second the agents are assigned.
+/// # Errors
+/// A node refuses, or the desk assigns nothing.
+pub async fn short_queue_rate(cluster: &Cluster, agents: &[ChatClient], assigned: &Cell<u64>) -> anyhow::Result<f64> {
+    let queued = desk(cluster).await?["queued"].as_u64().context("no queue")? as usize;
+    enqueue_visitors(cluster, SHORT_QUEUE_LEN.saturating_sub(queued)).await?;
+    let per_s = drain(agents, assigned).await?;
+    wait_until_idle(cluster).await?;
+    Ok(per_s)
+}
+
 async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
     Ok(serde_json::from_str(&cluster.command(&["admin", "desks", "show", SITE, "--json"], "").await?)?)
 }
 
 /// Starts agents who close each conversation that is assigned to them. They begin as busy.
-async fn agents(
+pub async fn agents(
     cluster: &Cluster,
     count: usize,
     capacity: u32,

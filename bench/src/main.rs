@@ -24,6 +24,7 @@ mod failover;
 mod drain;
 
 mod desk;
+mod directory;
 
 mod balance;
 
@@ -115,6 +116,8 @@ enum BenchCommand {
     DialogLines(bots::dialog_lines::DialogLinesArgs),
     /// Measure the callbacks of a messaging platform, alone and while another platform stalls.
     Channels(channels::ChannelsArgs),
+    /// Measure the search for an exact address, and the assignment rate, as the number of customers grows.
+    Directory(directory::DirectoryArgs),
     /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
     Formats(formats::FormatsArgs),
     /// Measure thousands of connected visitors who chat with agents, send images, or ask a bot.
@@ -253,6 +256,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::Flood { only }) => flood::run(&only).await,
         Some(BenchCommand::Bots(args)) => bots::run(&args).await,
         Some(BenchCommand::DialogLines(args)) => bots::dialog_lines::run(&args).await,
+        Some(BenchCommand::Directory(args)) => directory::run(args).await,
         Some(BenchCommand::Channels(args)) => channels::run(args).await,
         Some(BenchCommand::Formats(args)) => formats::run(&args).await,
         Some(BenchCommand::Scenarios(args)) => scenarios::run(&args).await,
