@@ -69,7 +69,10 @@ const PAGES: Record<string, readonly string[]> = {
     ...['POST /v1/mail/queue/{session}/{number}/retry', 'DELETE /v1/mail/queue/{session}/{number}'],
   ],
   retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
-  visitors: ['GET /v1/customers', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
+  visitors: [
+    ...['GET /v1/customers', 'GET /v1/customers/{session}/export'],
+    ...['GET /v1/customers/{session}/erasure', 'DELETE /v1/customers/{session}'],
+  ],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   encryption: ['* /v1/end-to-end*'],
   audit: ['GET /v1/audit'],
@@ -97,6 +100,10 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems read the event stream': ['GET /v1/events'],
   'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
+  'the page exports and erases the whole customer': [
+    'GET /v1/visitors/{visitor}/export',
+    'DELETE /v1/visitors/{visitor}',
+  ],
   'erasing a visitor also signs them out, and only integrations sign them out separately': [
     'DELETE /v1/visitors/{visitor}/logins',
   ],

@@ -3,6 +3,7 @@ import type { Role } from '../api/types.ts'
 import type { SessionState } from '../protocol/agent-frames.ts'
 
 export const isSupervisor = (role: Role) => role !== 'agent' && role !== 'viewer'
+export const isAdmin = (role: Role) => role === 'admin' || role === 'owner'
 
 export function canChange(
   action: 'resolve' | 'transfer' | 'snooze',

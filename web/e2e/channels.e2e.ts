@@ -93,6 +93,9 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByRole('textbox', { name: 'Email', exact: true }).fill('ada2@example.org')
   await agent.keyboard.press('Enter')
   await agent.getByText('Replies still go to ada@example.org').waitFor()
+  await agent.getByRole('link', { name: 'View customer' }).click()
+  await agent.getByRole('main', { name: 'Customers' }).getByRole('button', { name: 'Email', exact: true }).click()
+  expect(await agent.getByLabel('To', { exact: true }).inputValue()).toBe('ada2@example.org')
 }, 90_000)
 
 test('an agent sends the template after the reply window of WhatsApp', async () => {

@@ -1,34 +1,29 @@
 import { useState } from 'preact/hooks'
-import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import { fetchCustomerExport } from '../../api/customer-export.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
+import { erasureText } from '../../ui/erasure-text.ts'
 import { visitorName } from '../../ui/names.ts'
+import { withWords } from '../../ui/page-words.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import { timeFormats } from '../../ui/times.ts'
+import { erasureEn } from '../../ui/words/erasure-en.ts'
+import { erasureZhCN } from '../../ui/words/erasure-zh-CN.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { TextField } from '../components/form.tsx'
 import { EmptyState, SectionTitle } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
-import type { Site } from '../site/site.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { findCustomers, type SearchResult } from './find-customers.ts'
 
-type ExportPage = SiteSchema<'Export'>
 type Customer = SiteResponse<'Customer'>
 
-/** Fetches all stored data of a visitor page by page, and combines it into one JSON document. */
-async function fetchExport(site: Site, visitor: string): Promise<string> {
-  const events: object[] = []
-  for (let after = ''; ; ) {
-    const page: ExportPage = await site.api.get(`visitors/${visitor}/export${after && `?after=${after}`}`)
-    events.push(...page.events)
-    if (!page.next) return JSON.stringify({ session: page.session, earlier: page.earlier, events }, null, 2)
-    after = page.next
-  }
-}
+const useErasureWords = withWords(erasureEn, erasureZhCN)
 
-/** Exports or erases a visitor's data. */
+/** Exports or erases a customer's data on all channels. */
 export function Visitors() {
   const t = useWords()
+  const erasureWords = useErasureWords()
   const site = useSite()
   const [query, setQuery] = useState('')
   const [found, setFound] = useState<SearchResult | null>(null)
@@ -38,18 +33,21 @@ export function Visitors() {
     visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
   const erase = async (customer: Customer) => {
     const name = nameOf(customer)
+    const path = `customers/${customer.session}`
     const question = {
       title: t('erase.confirm', { name }),
-      text: t('erase.warning'),
+      text: erasureText(await site.api.get(`${path}/erasure`), erasureWords),
       confirmLabel: t('erase.submit'),
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
-    const isErased = await act(() => site.write('DELETE', `visitors/${customer.visitor}`))
-    if (isErased && found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
+    await site.write('DELETE', path)
+    if (found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }
-  const save = ({ visitor }: Customer) =>
-    act(async () => saveFile(`visitor-${visitor}.json`, await fetchExport(site, visitor), 'application/json'))
+  const save = ({ session }: Customer) =>
+    act(async () =>
+      saveFile(`customer-${session}.json`, await fetchCustomerExport(site.api, session), 'application/json'),
+    )
   return (
     <>
       <SectionTitle text={t('tab.visitors')} />
@@ -85,7 +83,7 @@ export function Visitors() {
               <button type="button" class="btn small" onClick={() => void save(customer)}>
                 {t('erase.export')}
               </button>
-              <button type="button" class="btn small danger" onClick={() => void erase(customer)}>
+              <button type="button" class="btn small danger" onClick={() => void act(() => erase(customer))}>
                 {t('erase.submit')}
               </button>
             </span>

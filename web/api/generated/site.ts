@@ -575,8 +575,30 @@ export interface components {
             readonly name?: string | null;
             readonly phone?: string | null;
         };
+        readonly CustomerIdentity: {
+            readonly details: components["schemas"]["Customer"];
+            readonly link?: components["schemas"]["IdentityLink"] | null;
+            readonly source: components["schemas"]["IdentitySource"];
+        };
         readonly CustomerImportBody: {
             readonly customers: readonly components["schemas"]["NewCustomer"][];
+        };
+        readonly CustomerProfile: {
+            readonly customer: components["schemas"]["Customer"];
+            readonly erasing: boolean;
+            readonly identities: readonly components["schemas"]["CustomerIdentity"][];
+            readonly reach: readonly components["schemas"]["CustomerReach"][];
+            readonly suggestions: readonly components["schemas"]["Customer"][];
+        };
+        readonly CustomerReach: {
+            readonly address?: string | null;
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly mailbox?: string | null;
+            readonly session?: string | null;
+        };
+        readonly CustomerTimeline: {
+            readonly next?: string | null;
+            readonly sessions: readonly components["schemas"]["TimelineEntry"][];
         };
         readonly Customers: {
             readonly customers: readonly components["schemas"]["Customer"][];
@@ -714,6 +736,12 @@ export interface components {
             readonly erased: readonly string[];
             readonly unknown: readonly string[];
         };
+        readonly ErasurePreview: {
+            readonly conversations: number;
+            readonly may_remain_in_other_threads: boolean;
+            readonly open: number;
+            readonly sessions: readonly string[];
+        };
         readonly Estimate: {
             readonly count: number;
             readonly difference?: components["schemas"]["Difference"] | null;
@@ -821,6 +849,7 @@ export interface components {
             readonly zone: string;
         };
         readonly Identity: "optional" | "required";
+        readonly IdentityLink: "match" | "staff" | "merge";
         readonly IdentityProof: {
             readonly token: string;
         } | {
@@ -829,6 +858,7 @@ export interface components {
                 readonly user: string;
             };
         };
+        readonly IdentitySource: "user" | "added" | "channel" | "anonymous";
         readonly ImportedCustomers: {
             readonly imported: number;
             readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
@@ -1864,6 +1894,13 @@ export interface components {
             readonly undelivered?: string | null;
             readonly unread: boolean;
             readonly waiting: boolean;
+        };
+        readonly TimelineEntry: {
+            readonly at_ms: number;
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly conversations: number;
+            readonly session: string;
+            readonly state: components["schemas"]["SessionState"];
         };
         readonly TimesView: {
             readonly count: number;

@@ -36,19 +36,17 @@ function summarize(items: readonly TimelineItem[]): Summary[] {
 interface Props {
   session: string
   title?: string
-  /** The text for a session without conversations. */
-  empty?: string | null
 }
 
 /** Links to the conversations of a session. */
-export function ConversationHistory({ session, title, empty }: Props) {
+export function ConversationHistory({ session, title }: Props) {
   const t = useCustomerWords()
   const conversation = useScreen().desk.conversation(session)
   const { view, items, hasEarlier } = useStore(conversation)
   if (!view) return null
   const all = summarize(items)
   const date = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' })
-  if (all.length === 0 && !hasEarlier) return empty ? <p class="muted">{empty}</p> : null
+  if (all.length === 0 && !hasEarlier) return null
   return (
     <>
       {title && <h3 class="hint">{title}</h3>}

@@ -4,12 +4,19 @@ import { back } from '../../ui/icons.ts'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { nameOf } from '../desk/inbox-row.ts'
-import { useScreen } from '../use-screen.ts'
+import { isAdmin, isSupervisor } from '../permissions.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 import { Details } from '../visitor/details.tsx'
-import { Profile, type ProfileView, useIsSupervisor } from '../visitor/profile.tsx'
+import { Profile, type ProfileView } from '../visitor/profile.tsx'
 import { usePresence } from '../visitor/use-presence.ts'
 import { ConversationHistory } from './conversation-history.tsx'
-import { MergeDialog } from './merge-dialog.tsx'
+import { type Customer, type CustomerProfile, customerName } from './customer.ts'
+import { CustomerTimeline } from './customer-timeline.tsx'
+import { EmailDialog, useMailboxes } from './email-dialog.tsx'
+import { Identities } from './identities.tsx'
+import { CandidatePicker, MergeDialog } from './merge-dialog.tsx'
+import { PersonalData } from './personal-data.tsx'
+import { usePerson } from './use-person.ts'
 import { useCustomerWords } from './words.ts'
 
 interface Props {
@@ -18,23 +25,29 @@ interface Props {
   onOpenConversation(session: string): void
 }
 
-/** One customer's details and conversations. */
+/** One customer's details, identities and conversations. The URL changes to the customer's first session. */
 export function CustomerDetail({ session, onSelect, onOpenConversation }: Props) {
   const t = useCustomerWords()
-  const isSupervisor = useIsSupervisor()
   const conversation = useScreen().desk.conversation(session)
   const state = useStore(conversation)
-  const online = usePresence(session) ?? null
-  const [isMerging, setMerging] = useState(false)
   const view: ProfileView | null = state.isNotFound ? null : state.view
+  const [changes, setChanges] = useState(0)
+  const reload = () => setChanges(count => count + 1)
+  const revision = JSON.stringify([changes, view?.state, view?.merged, view?.attributes.visitor])
+  const { profile, timeline, hasFailed, loadMore } = usePerson(session, revision)
+  const root = view?.merged_into ?? profile?.customer.session ?? session
   useEffect(() => {
     // The cached conversation may be stale.
     if (state.view) void conversation.refresh()
   }, [conversation])
   useEffect(() => {
-    // Replaces the history entry, so that Back does not return to a customer who no longer exists.
-    if (view?.merged_into) location.replace(`#customers/${view.merged_into}`)
-  }, [view?.merged_into])
+    // Replaces the history entry, so that Back does not return to a page that redirects.
+    if (root !== session) location.replace(`#customers/${root}`)
+  }, [root])
+  const ownName = view ? visitorName({ session, name: nameOf(view) }, session, t) : t('inbox.customers')
+  const name = profile ? customerName(profile.customer, t) : ownName
+  const latest = timeline?.sessions[0]?.session ?? profile?.reach.find(way => way.session)?.session
+  const inboxSession = latest ?? (hasFailed ? session : null)
   return (
     <div class="customers">
       <header class="bar">
@@ -42,45 +55,112 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
           <Icon path={back} flips />
         </button>
         <h1 class="truncate" dir="auto">
-          {view ? visitorName({ session, name: nameOf(view) }, session, t) : t('inbox.customers')}
+          {name}
         </h1>
         <span class="spacer" />
-        {view && (
-          <button type="button" class="btn" onClick={() => onOpenConversation(session)}>
+        {profile && <EmailButton profile={profile} />}
+        {view && inboxSession && (
+          <button type="button" class="btn" onClick={() => onOpenConversation(inboxSession)}>
             {t('customers.open')}
           </button>
         )}
       </header>
       {state.isNotFound && <p class="empty">{t('customers.not_found')}</p>}
+      <div role="status">{view && <Notice profile={profile} hasFailed={hasFailed} onRetry={reload} />}</div>
       {view && (
         <div class="customer">
-          <div class="visitor-panel">
-            <Profile
-              view={view}
-              isOnline={online !== null}
-              actions={
-                isSupervisor && (
-                  <button type="button" class="btn small" onClick={() => setMerging(true)}>
-                    {t('merge.submit')}
-                  </button>
-                )
-              }
-            />
-            <Details view={view} online={online} conversation={conversation} />
-          </div>
+          <Panel view={view} profile={profile} name={name} onChanged={reload} onErased={() => onSelect(null)} />
           <section class="customer-history" aria-label={t('inbox.list')}>
             <h2>{t('inbox.list')}</h2>
-            <ConversationHistory
-              session={session}
-              empty={view.merged?.length ? null : t('customers.no_conversations')}
-            />
-            {view.merged?.map(merged => (
-              <ConversationHistory key={merged} session={merged} title={t('customers.merged')} />
-            ))}
+            {timeline && <CustomerTimeline timeline={timeline} merged={view.merged ?? []} onMore={loadMore} />}
+            {!timeline && hasFailed && <ConversationHistory session={session} />}
           </section>
         </div>
       )}
-      {isMerging && <MergeDialog session={session} onClose={() => setMerging(false)} />}
+    </div>
+  )
+}
+
+function Notice(props: { profile: CustomerProfile | undefined; hasFailed: boolean; onRetry(): void }) {
+  const { profile, hasFailed, onRetry } = props
+  const t = useCustomerWords()
+  if (hasFailed) {
+    return (
+      <p class="banner warn">
+        {t('identity.load_failed')}
+        <button type="button" class="btn small" onClick={onRetry}>
+          {t('identity.retry')}
+        </button>
+      </p>
+    )
+  }
+  if (profile?.erasing) return <p class="banner warn">{t('data.erasing')}</p>
+  if (profile?.reach.length !== 0) return null
+  return <p class="banner warn">{t(profile.customer.email ? 'reach.no_mailbox' : 'reach.no_address')}</p>
+}
+
+function EmailButton({ profile }: { profile: CustomerProfile }) {
+  const t = useCustomerWords()
+  const mailboxes = useMailboxes()
+  const [isOpen, setOpen] = useState(false)
+  const to = profile.reach.find(way => way.mailbox)?.address
+  if (!to || mailboxes.length === 0) return null
+  return (
+    <>
+      <button type="button" class="btn" onClick={() => setOpen(true)}>
+        {t('email.button')}
+      </button>
+      {isOpen && <EmailDialog mailboxes={mailboxes} to={to} onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+interface PanelProps {
+  view: ProfileView
+  profile: CustomerProfile | undefined
+  name: string
+  onChanged(): void
+  onErased(): void
+}
+
+function Panel({ view, profile, name, onChanged, onErased }: PanelProps) {
+  const t = useCustomerWords()
+  const { desk } = useScreen()
+  const { role } = useDesk().me
+  const { session } = view
+  const conversation = desk.conversation(session)
+  const online = usePresence(session) ?? null
+  const [dialog, setDialog] = useState<'merge' | 'link' | null>(null)
+  const close = () => {
+    setDialog(null)
+    onChanged()
+  }
+  const link = (other: Customer) =>
+    desk.api.write('PUT', `customers/${other.session}/parent`, { parent: session }).then(close)
+  // The other identities fill the gaps.
+  const visitor = { ...profile?.customer.attributes, ...view.attributes.visitor }
+  const mergeButton = (
+    <button type="button" class="btn small" onClick={() => setDialog('merge')}>
+      {t('merge.submit')}
+    </button>
+  )
+  return (
+    <div class="visitor-panel">
+      <Profile
+        view={view}
+        isOnline={online !== null}
+        revision={profile?.identities.length}
+        actions={isSupervisor(role) && mergeButton}
+      />
+      {profile && <Identities profile={profile} onChanged={onChanged} onFind={() => setDialog('link')} />}
+      <Details
+        view={{ ...view, attributes: { ...view.attributes, visitor } }}
+        online={online}
+        conversation={conversation}
+      />
+      {isAdmin(role) && <PersonalData session={session} name={name} onErased={onErased} />}
+      {dialog === 'merge' && <MergeDialog session={session} onClose={close} />}
+      {dialog === 'link' && <CandidatePicker label="identity.search" session={session} onPick={link} onClose={close} />}
     </div>
   )
 }

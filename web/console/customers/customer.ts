@@ -6,6 +6,7 @@ import type { ConsoleTranslator } from '../../ui/console-words.ts'
 import { visitorName } from '../../ui/names.ts'
 
 export type Customer = SiteResponse<'Customer'>
+export type CustomerProfile = SiteResponse<'CustomerProfile'>
 export type CustomerPage = SiteResponse<'Customers'>
 
 const QUERY_BYTES_MAX = 128

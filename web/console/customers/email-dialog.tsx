@@ -25,7 +25,7 @@ export function useMailboxes(): Mailboxes {
 }
 
 /** Asks for the recipient and the subject, and opens a conversation in which the agent writes the email. */
-export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onClose: () => void }) {
+export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; to?: string; onClose: () => void }) {
   const t = useCustomerWords()
   const screen = useScreen()
   const start = async (data: FormData) => {
@@ -40,7 +40,7 @@ export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onCl
     <FormDialog title={t('email.new')} action={t('email.write')} onSubmit={start} onClose={onClose}>
       <label class="field">
         <span>{t('email.to')}</span>
-        <input class="input" name="to" inputMode="email" required autocomplete="off" data-first />
+        <input class="input" name="to" inputMode="email" required autocomplete="off" defaultValue={to} data-first />
       </label>
       <label class="field">
         <span>{t('email.subject')}</span>

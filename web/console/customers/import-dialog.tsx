@@ -1,14 +1,17 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { AttributeView } from '../../api/types.ts'
 import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
 import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
+import type { Mapping } from '../../ui/import/table.ts'
 import { useStore } from '../../ui/store.ts'
 import { useScreen } from '../use-screen.ts'
 import { Dialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { type Problem, toProblem } from '../visitor/use-action.ts'
 import { fetchAttributes } from './customer.ts'
+import { ColumnMapping } from './import-mapping.tsx'
 import { ImportPreview, RejectedRows } from './import-report.tsx'
-import { failedFile, type ImportFile, readCustomers } from './import-rows.ts'
+import { failedFile, type ImportFile, keyOf, readCustomers } from './import-rows.ts'
 import { Importer } from './importer.ts'
 import { useCustomerWords } from './words.ts'
 
@@ -16,8 +19,8 @@ import { useCustomerWords } from './words.ts'
 export function ImportDialog({ onClose }: { onClose: () => void }) {
   const t = useCustomerWords()
   const { api } = useScreen().desk
-  const { file, encoding, isReading, problem: readProblem, choose, setEncoding } = useImportFile()
-  const importer = useMemo(() => new Importer(api, file?.rows ?? []), [api, file])
+  const { file, lastFile, added, encoding, isReading, problem: readProblem, choose, map, setEncoding } = useImportFile()
+  const importer = useMemo(() => new Importer(api, file?.rows ?? [], added), [api, file])
   const { status, processed, rejected, problem } = useStore(importer)
   const { isRunning } = importer
   const all = file?.rows.length ?? 0
@@ -45,6 +48,7 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
             <p>{t('import.description')}</p>
             <FileDrop label={t('csv.choose_file')} accept={TABLE_FILE_TYPES} onFile={choose} />
             {encoding && <EncodingField value={encoding} onChange={setEncoding} />}
+            {lastFile && <ColumnMapping file={lastFile} onMap={map} />}
             {file && <ImportPreview file={file} />}
           </>
         )}
@@ -77,22 +81,30 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
   )
 }
 
-/** Reads the chosen file, and reads it again when another encoding is chosen. */
+interface Source {
+  bytes: Uint8Array
+  encoding: Encoding
+  mapping: Mapping
+  /** The attributes that the import will create, if a column is still mapped to them. */
+  added: readonly AttributeView[]
+}
+
+/** Reads the chosen file, and reads it again when the encoding or the mapping changes. */
 function useImportFile() {
   const t = useCustomerWords()
   const { api } = useScreen().desk
-  const [source, setSource] = useState<{ bytes: Uint8Array; encoding: Encoding } | null>(null)
-  const [file, setFile] = useState<ImportFile | null>(null)
+  const [source, setSource] = useState<Source | null>(null)
+  const [read, setRead] = useState<{ source: Source | null; file: ImportFile } | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
   const fail = (error: unknown) => toProblem(error).then(setProblem)
   useEffect(() => {
     if (!source) return
     let isWanted = true
-    setFile(null)
+    const { bytes, encoding, mapping, added } = source
     setProblem(null)
     fetchAttributes(api)
-      .then(attributes => readCustomers(decode(source.bytes, source.encoding), attributes, t))
-      .then(read => isWanted && setFile(read), fail)
+      .then(attributes => readCustomers(decode(bytes, encoding), [...attributes, ...added], t, mapping))
+      .then(file => isWanted && setRead({ source, file }), fail)
     return () => {
       isWanted = false
     }
@@ -100,15 +112,26 @@ function useImportFile() {
   const choose = (chosen: File) =>
     readTableFile(chosen).then(bytes => {
       const isRead = bytes instanceof Uint8Array
-      setSource(isRead ? { bytes, encoding: detectEncoding(bytes) } : null)
-      setFile(isRead ? null : failedFile(bytes))
+      setSource(isRead ? { bytes, encoding: detectEncoding(bytes), mapping: new Map(), added: [] } : null)
+      setRead(isRead ? null : { source: null, file: failedFile(bytes) })
     }, fail)
+  const map = (index: number, key: string | null, attribute?: AttributeView) => {
+    if (!source) return
+    const others = [...source.mapping].map(([at, other]) => [at, other === key ? null : other] as const)
+    const added = attribute ? [...source.added, attribute] : source.added
+    setSource({ ...source, mapping: new Map(others).set(index, key), added })
+  }
+  const file = read?.source === source ? read.file : null
   return {
     file,
+    /** The mapping stays while the file is read again, so that it keeps the focus. */
+    lastFile: read?.file,
+    added: source?.added.filter(attribute => file?.headers.has(keyOf(attribute))) ?? [],
     problem,
     encoding: source?.encoding,
     isReading: source !== null && !file && !problem,
     choose,
+    map,
     setEncoding: (encoding: Encoding) => setSource(source && { ...source, encoding }),
   }
 }

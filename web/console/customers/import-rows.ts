@@ -1,16 +1,24 @@
 // Turns the text of a CSV file into customers for the import API, and lists the rows that cannot be imported.
 import type { AttributeView } from '../../api/types.ts'
-import { type Column, normalizeHeader, type Row, readTable, type TableError } from '../../ui/import/table.ts'
+import {
+  type Column,
+  type FileColumn,
+  type Mapping,
+  normalizeHeader,
+  type Row,
+  readTable,
+  type TableError,
+} from '../../ui/import/table.ts'
 import { yieldEvery } from '../../ui/import/yield.ts'
 import { sanitizeName, truncate } from '../../ui/text.ts'
 import { normalizeContact, VALUE_BYTES_MAX } from '../visitor/contact.ts'
-import { expandExponent, parseAttribute } from './import-values.ts'
+import { type ColumnFormat, detectFormat, expandExponent, parseAttribute } from './import-values.ts'
 import type { CustomerKey } from './words.ts'
 
 /** The fields that identify a customer, in order of precedence. */
 const IDENTIFIERS = ['session', 'user', 'email', 'phone'] as const
 const FIELDS = ['name', 'email', 'phone', 'user', 'session'] as const
-const TITLES = {
+export const TITLES = {
   name: 'contact.name',
   email: 'contact.email',
   phone: 'contact.phone',
@@ -53,6 +61,9 @@ export interface ImportFile {
   headers: ReadonlyMap<string, string>
   /** The headers of the other columns. */
   ignored: readonly string[]
+  fileColumns: readonly FileColumn[]
+  /** The attributes that a column can be mapped to. */
+  attributes: readonly AttributeView[]
   /** The title and value of each field that the file sets. */
   preview: readonly { title: string; read(customer: NewCustomer): string | undefined }[]
 }
@@ -62,15 +73,18 @@ export const failedFile = (error: Rejection): ImportFile => ({
   rejected: [error],
   headers: new Map(),
   ignored: [],
+  fileColumns: [],
+  attributes: [],
   preview: [],
 })
 
-const keyOf = ({ name }: AttributeView) => `attribute ${name}`
+export const keyOf = ({ name }: AttributeView) => `attribute ${name}`
 
 export async function readCustomers(
   text: string,
   attributes: readonly AttributeView[],
   t: (key: CustomerKey) => string,
+  mapping: Mapping = new Map(),
 ): Promise<ImportFile> {
   const customColumns = attributes.map(attribute => ({
     key: keyOf(attribute),
@@ -82,16 +96,25 @@ export async function readCustomers(
     key,
     names: names.split(' ').filter((name, at) => !customNames.has(name) || (at === 0 && key in TITLES)),
   }))
-  const { rows: all, faults, headers, ignored, delimiter } = await readTable(text, [...columns, ...customColumns])
-  if (!IDENTIFIERS.some(key => headers.has(key))) return failedFile({ row: null, text: 'csv.no_header' })
+  const table = await readTable(text, [...columns, ...customColumns], mapping)
+  const { rows: all, faults, headers, ignored, fileColumns, delimiter } = table
+  if (!IDENTIFIERS.some(key => headers.has(key))) {
+    const text = fileColumns.length > 0 ? 'import.no_identifier' : 'csv.empty'
+    return { ...failedFile({ row: null, text }), fileColumns, attributes }
+  }
 
   const used = attributes.filter(attribute => headers.has(keyOf(attribute)))
+  const formatted = used.map(attribute => {
+    const isFormatted = attribute.type === 'date' || attribute.type === 'number'
+    const cells = isFormatted ? all.map(({ cells }) => cells[keyOf(attribute)] ?? '') : []
+    return { attribute, format: detectFormat(cells, delimiter) }
+  })
   const rows: ImportRow[] = []
   const rejected: Rejection[] = [...faults]
   const seen = new Map<string, number>()
   const pause = yieldEvery()
   for (const { row, cells } of all) {
-    const result = toCustomer(cells, { headers, attributes: used, delimiter })
+    const result = toCustomer(cells, { headers, attributes: formatted })
     const rowError = 'text' in result ? result : checkIdentity(result, row, seen)
     if (rowError) rejected.push({ row, cells, ...rowError })
     else rows.push({ row, cells, customer: result as NewCustomer })
@@ -102,15 +125,14 @@ export async function readCustomers(
     ...FIELDS.filter(hasField).map(field => ({ title: t(TITLES[field]), read: (each: NewCustomer) => each[field] })),
     ...used.map(({ name, title }) => ({ title: title || name, read: (each: NewCustomer) => each.attributes?.[name] })),
   ]
-  return { rows, rejected, headers, ignored, preview }
+  return { rows, rejected, headers, ignored, fileColumns, attributes, preview }
 }
 
 type RowError = Pick<Rejection, 'text' | 'placeholders'>
 
 interface Layout {
   headers: ReadonlyMap<string, string>
-  attributes: readonly AttributeView[]
-  delimiter: string
+  attributes: readonly { attribute: AttributeView; format: ColumnFormat }[]
 }
 
 const shorten = (text: string) => truncate(sanitizeName(text), SHOWN_CHARS_MAX)
@@ -118,7 +140,7 @@ const singleLine = (text = '') => text.replace(/\s+/g, ' ')
 const encoder = new TextEncoder()
 const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder.encode(text).length > VALUE_BYTES_MAX
 
-function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Layout): NewCustomer | RowError {
+function toCustomer(cells: Row['cells'], { headers, attributes }: Layout): NewCustomer | RowError {
   const rowError = (text: CustomerKey, key: string): RowError => ({
     text,
     placeholders: { name: shorten(headers.get(key) ?? key), value: shorten(cells[key] ?? ''), n: VALUE_BYTES_MAX },
@@ -134,12 +156,12 @@ function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Lay
     // Programs that treat a phone number as a decimal number append ".0".
     customer[field] = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
   }
-  for (const attribute of attributes) {
+  for (const { attribute, format } of attributes) {
     const key = keyOf(attribute)
     const cell = singleLine(cells[key])
     if (!cell) continue
     if (isTooLong(cell)) return rowError('import.too_long', key)
-    const value = parseAttribute(attribute, cell, delimiter)
+    const value = parseAttribute(attribute, cell, format)
     if (value === null) return rowError(`import.invalid_${attribute.type}` as CustomerKey, key)
     customer.attributes = { ...customer.attributes, [attribute.name]: value }
   }

@@ -1,4 +1,5 @@
-// Converts the cells of an attribute column to the API's formats. An ambiguous value is rejected, never guessed.
+// Converts the cells of an attribute column to the API's formats. The column's other cells decide an
+// ambiguous value. If they cannot, it is rejected.
 import type { AttributeView } from '../../api/types.ts'
 import { toHalfWidth } from '../../ui/import/table.ts'
 
@@ -6,13 +7,37 @@ const YES = new Set(['true', 'yes', 'y', '1', 'wahr', 'ja', '是'])
 const NO = new Set(['false', 'no', 'n', '0', 'falsch', 'nein', '否'])
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ')
 
-/** Returns null if the cell is not valid for the attribute. `delimiter` is the file's delimiter. */
-export function parseAttribute({ type, options }: AttributeView, cell: string, delimiter: string): string | null {
+const NUMERIC_DATE = /^(\d\d?)([-/.])(\d\d?)\2(\d{4})(?:$|[ t]\d{1,2}:\d\d)/
+
+/** How a column writes dates and numbers. A field is undefined if no cell shows it, or if cells disagree. */
+export interface ColumnFormat {
+  /** The file's delimiter. */
+  delimiter: string
+  isDayFirst?: boolean | undefined
+  decimalMark?: string | undefined
+}
+
+export function detectFormat(cells: readonly string[], delimiter: string): ColumnFormat {
+  const [orders, marks] = [new Set<boolean>(), new Set<string>()]
+  for (const text of cells.map(fold)) {
+    const [, first, , second] = NUMERIC_DATE.exec(text) ?? []
+    if (Number(first) > 12 !== Number(second) > 12) orders.add(Number(first) > 12)
+    const [, short, grouped] = /\d([.,])(?:\d\d?|\d{4,})[)-]?$|[.,]\d{3}([.,])\d{3}[)-]?$/.exec(text) ?? []
+    if (short) marks.add(short)
+    else if (grouped && text.includes('.') && text.includes(',')) marks.add(grouped)
+    else if (grouped) marks.add(grouped === '.' ? ',' : '.')
+  }
+  const only = <Value>(values: Set<Value>) => (values.size === 1 ? [...values][0] : undefined)
+  return { delimiter, isDayFirst: only(orders), decimalMark: only(marks) }
+}
+
+/** Returns null if the cell is not valid for the attribute. */
+export function parseAttribute({ type, options }: AttributeView, cell: string, format: ColumnFormat): string | null {
   if (type === 'text') return cell
   const text = fold(cell)
   if (type === 'choice') return options.includes(cell) ? cell : (options.find(each => fold(each) === text) ?? null)
   if (type === 'boolean') return YES.has(text) ? 'true' : NO.has(text) ? 'false' : null
-  return type === 'date' ? parseDate(text) : parseNumber(text, delimiter)
+  return type === 'date' ? parseDate(text, format) : parseNumber(text, format)
 }
 
 const fold = (text: string) => toHalfWidth(text).toLowerCase()
@@ -25,7 +50,7 @@ export function expandExponent(text: string): string {
   return `${whole}${fraction.slice(0, places)}.${fraction.slice(places)}`.replace(/\.0*$/, '')
 }
 
-function parseNumber(cell: string, delimiter: string): string | null {
+function parseNumber(cell: string, { delimiter, decimalMark }: ColumnFormat): string | null {
   const text = expandExponent(cell)
     .replace('−', '-')
     // Accounting formats write negative numbers as (7.25) or 7.25-.
@@ -33,6 +58,7 @@ function parseNumber(cell: string, delimiter: string): string | null {
     .replace(/(\d)[ '’](?=\d{3}\b)/g, '$1')
   // In 1,234 and 1.234, the separator can mark thousands or decimals. Comma-delimited files do not use decimal commas.
   const [, mark] = /^[+-]?[1-9]\d{0,2}([.,])\d{3}$/.exec(text) ?? []
+  if (mark && decimalMark) return String(Number(text.replace(mark, mark === decimalMark ? '.' : '')))
   if (mark === ',' || (mark && delimiter !== ',')) return null
   let plain: string
   if (/^[+-]?(\d*|[1-9]\d{0,2}(,\d{3})+)(\.\d+)?$/.test(text)) plain = text.replaceAll(',', '')
@@ -42,7 +68,7 @@ function parseNumber(cell: string, delimiter: string): string | null {
   return Math.abs(number) <= Number.MAX_SAFE_INTEGER ? String(number) : null
 }
 
-function parseDate(cell: string): string | null {
+function parseDate(cell: string, { isDayFirst }: ColumnFormat): string | null {
   const text = cell.replace(/[ t]\d{1,2}:\d\d.*$/, '')
   const [, ...yearFirst] = /^(\d{4}) ?[-/.年] ?(\d\d?) ?[-/.月] ?(\d\d?) ?日?$/.exec(text) ?? []
   if (yearFirst.length > 0) return isoDate(yearFirst)
@@ -51,12 +77,14 @@ function parseDate(cell: string): string | null {
     const month = MONTHS.indexOf((named[2] ?? named[3] ?? '').slice(0, 3)) + 1
     return isoDate([named[5], month, named[1] ?? named[4]].map(String))
   }
-  const [, first = '', mark, second = '', year = ''] = /^(\d\d?)([-/.])(\d\d?)\2(\d{4})$/.exec(text) ?? []
+  const [, first = '', mark, second = '', year = ''] = NUMERIC_DATE.exec(text) ?? []
   if (!mark) return null
   const [dayFirst, monthFirst] = [isoDate([year, second, first]), isoDate([year, first, second])]
   // Only countries that put the day first write dates with periods.
   if (mark === '.' || dayFirst === monthFirst) return dayFirst
-  return dayFirst && monthFirst ? null : (dayFirst ?? monthFirst)
+  if (!dayFirst || !monthFirst) return dayFirst ?? monthFirst
+  if (isDayFirst === undefined) return null
+  return isDayFirst ? dayFirst : monthFirst
 }
 
 function isoDate(parts: readonly string[]): string | null {

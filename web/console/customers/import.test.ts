@@ -24,8 +24,8 @@ const attribute = (name: string, type: AttributeView['type'], title = '', option
 })
 const ATTRIBUTES = [attribute('plan', 'choice', 'Membership', ['Free', 'Pro']), attribute('balance', 'number')]
 
-async function read(text: string) {
-  const file = await readCustomers(text, ATTRIBUTES, key => key)
+async function read(text: string, mapping: [number, string | null][] = []) {
+  const file = await readCustomers(text, [...ATTRIBUTES, attribute('since', 'date')], key => key, new Map(mapping))
   return {
     customers: file.rows.map(({ customer }) => customer),
     rejected: file.rejected.map(({ row, text }) => `${row} ${text}`),
@@ -87,7 +87,48 @@ describe('reading a file', () => {
   })
 
   it('rejects a file without a column that identifies customers', async () => {
-    expect((await read('Name,plan\nAda,Pro')).rejected).toEqual(['null csv.no_header'])
+    expect((await read('Name,plan\nAda,Pro')).rejected).toEqual(['null import.no_identifier'])
+  })
+
+  it.each([
+    ['unknown headers', 'Kunden\n\nWer;Adresse\nAda;ada@home.example'],
+    ['a title like a column name', 'Customer\nWer;Adresse\nAda;ada@home.example'],
+    ['no header', 'Ada;ada@home.example'],
+    ['misleading headers', 'Email,Phone\nAda,ada@home.example'],
+  ])('maps the columns of a file with %s', async (_, text) => {
+    const mapped = await read(text, [
+      [0, 'name'],
+      [1, 'email'],
+    ])
+    expect(mapped).toEqual({ customers: [{ name: 'Ada', email: 'ada@home.example' }], rejected: [], ignored: [] })
+  })
+
+  it('keeps the rows above a value that looks like a column name', async () => {
+    const { customers } = await read('Type,Address\nLead,ada@home.example\nCustomer,bo@home.example', [[1, 'email']])
+    expect(customers).toEqual([{ email: 'ada@home.example' }, { email: 'bo@home.example' }])
+  })
+
+  it('reads a file with one column', async () => {
+    expect((await read('Email\nada@home.example')).customers).toEqual([{ email: 'ada@home.example' }])
+  })
+
+  it('leaves out a known column on request', async () => {
+    const mapped = await read('Name,Email\nAda,ada@home.example', [[0, null]])
+    expect(mapped).toMatchObject({ customers: [{ email: 'ada@home.example' }], ignored: ['Name'] })
+    expect(mapped.customers[0]).not.toHaveProperty('name')
+  })
+
+  it.each([
+    ['since', ['05/03/2024', '23/11/2023'], '2024-03-05'],
+    ['since', ['05/03/2024', '11/23/2023 9:30'], '2024-05-03'],
+    ['since', ['05/03/2024', '23/11/2023', '11/23/2023'], undefined],
+    ['balance', ['1.234', '7,25'], '1234'],
+    ['balance', ['1.234', '7.25'], '1.234'],
+    ['balance', ['1,234', '1,000,000'], '1234'],
+    ['balance', ['1,234', '7,25', '7.25'], undefined],
+  ])('decides the format of %s once for the column %j', async (name, cells, value) => {
+    const { customers } = await read([`User ID;${name}`, ...cells.map((cell, at) => `u${at};${cell}`)].join('\n'))
+    expect(customers.find(({ user }) => user === 'u0')?.attributes?.[name]).toBe(value)
   })
 
   it.each([
@@ -116,7 +157,7 @@ describe('reading a file', () => {
     ['boolean', '否', ',', 'false'],
     ['boolean', 'maybe', ',', null],
   ] as const)('reads the %s %s in a file with "%s" as %s', (type, cell, delimiter, value) => {
-    expect(parseAttribute(attribute('a', type), cell, delimiter)).toBe(value)
+    expect(parseAttribute(attribute('a', type), cell, { delimiter })).toBe(value)
   })
 })
 

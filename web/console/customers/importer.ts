@@ -1,6 +1,7 @@
 // Sends the rows of a file in batches. Importing a row twice changes nothing, so a batch can be retried and resumed.
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
+import type { AttributeView } from '../../api/types.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { type Problem, toProblem } from '../visitor/use-action.ts'
 import type { ImportRow, Rejection } from './import-rows.ts'
@@ -24,12 +25,15 @@ export class Importer extends Observable<ImportState> {
   state: ImportState = { status: 'ready', processed: 0, rejected: [], problem: null }
   #api: Pick<SiteApi, 'write'>
   #rows: readonly ImportRow[]
+  #attributes: readonly AttributeView[]
   #canceler = new AbortController()
 
-  constructor(api: Pick<SiteApi, 'write'>, rows: readonly ImportRow[]) {
+  /** `attributes` are created before the first row. */
+  constructor(api: Pick<SiteApi, 'write'>, rows: readonly ImportRow[], attributes: readonly AttributeView[] = []) {
     super()
     this.#api = api
     this.#rows = rows
+    this.#attributes = attributes
   }
 
   get isRunning(): boolean {
@@ -42,6 +46,9 @@ export class Importer extends Observable<ImportState> {
     this.#canceler = new AbortController()
     this.#set({ status: 'running', problem: null })
     try {
+      for (const { name, type, title } of this.#attributes) {
+        await this.#api.write('PUT', `attributes/visitor/${encodeURIComponent(name)}`, { type, title })
+      }
       while (this.state.processed < this.#rows.length) {
         const batch = this.#nextBatch()
         const batchRejections = await this.#import(batch)

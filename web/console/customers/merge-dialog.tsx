@@ -10,7 +10,7 @@ import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { useAction } from '../visitor/use-action.ts'
 import { type Customer, customerName } from './customer.ts'
 import { useCustomers } from './use-customers.ts'
-import { useCustomerWords } from './words.ts'
+import { type CustomerKey, useCustomerWords } from './words.ts'
 
 const CANDIDATES_MAX = 10
 
@@ -26,20 +26,8 @@ function mergeBlocker({ identified, user, state }: Customer) {
 
 /** Finds a second customer, previews the merge with the customer of `session`, and asks for a confirmation. */
 export function MergeDialog({ session, onClose }: { session: string; onClose: () => void }) {
-  const [pair, setPair] = useState<Pair | null>(null)
-  return pair ? (
-    <MergePreview pair={pair} onSwap={() => setPair([pair[1], pair[0]])} onClose={onClose} />
-  ) : (
-    <CandidatePicker session={session} onPick={setPair} onClose={onClose} />
-  )
-}
-
-function CandidatePicker({ session, onPick, onClose }: { session: string; onPick(pair: Pair): void; onClose(): void }) {
-  const t = useCustomerWords()
   const { api } = useScreen().desk
-  const [query, setQuery] = useState('')
-  const { customers, status, isPartial } = useCustomers(query, null, CANDIDATES_MAX)
-  const { run, problem } = useAction()
+  const [pair, setPair] = useState<Pair | null>(null)
   const load = async (id: string): Promise<Candidate> => {
     const customer = await api.get<Customer>(`customers/${id}`)
     const { attributes } = await api.get<ConversationView>(`conversations/${customer.session}`)
@@ -47,8 +35,29 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
   }
   const pick = async (picked: Customer) => {
     const [current, other] = await Promise.all([load(session), load(picked.session)])
-    onPick(mergeBlocker(other) && !mergeBlocker(current) ? [current, other] : [other, current])
+    setPair(mergeBlocker(other) && !mergeBlocker(current) ? [current, other] : [other, current])
   }
+  return pair ? (
+    <MergePreview pair={pair} onSwap={() => setPair([pair[1], pair[0]])} onClose={onClose} />
+  ) : (
+    <CandidatePicker label="merge.search" session={session} onPick={pick} onClose={onClose} />
+  )
+}
+
+interface PickerProps {
+  label: CustomerKey
+  /** The customer who is left out. */
+  session: string
+  onPick(customer: Customer): Promise<unknown>
+  onClose(): void
+}
+
+/** Searches for another customer. */
+export function CandidatePicker({ label, session, onPick, onClose }: PickerProps) {
+  const t = useCustomerWords()
+  const [query, setQuery] = useState('')
+  const { customers, status, isPartial } = useCustomers(query, null, CANDIDATES_MAX)
+  const { run, problem } = useAction()
   const options = customers
     .filter(customer => customer.session !== session)
     .map(customer => ({
@@ -56,14 +65,14 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       text: customerName(customer, t),
       icon: person,
       hint: sanitizeName(customer.email ?? customer.phone ?? ''),
-      pick: () => void run(() => pick(customer)),
+      pick: () => void run(() => onPick(customer)),
     }))
   const empty = ({ loading: 'customers.searching', done: 'empty.no_results', failed: 'empty.load_failed' } as const)[
     status
   ]
   return (
     <Picker
-      label={t('merge.search')}
+      label={t(label)}
       icon={search}
       groups={[{ options }]}
       query={query}

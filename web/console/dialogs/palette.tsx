@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { search, users } from '../../ui/console-icons.ts'
@@ -103,12 +104,18 @@ export function CommandPalette() {
   }
   // On a phone the keyboard would cover the conversation.
   const open = (session: string) => (isPhone() ? screen.select(session) : screen.selectAndFocus(session))
+  // The latest conversation may be in any of the customer's sessions.
+  const openLatest = (session: string) =>
+    screen.desk.api.get<SiteResponse<'CustomerTimeline'>>(`customers/${session}/timeline?limit=1`).then(
+      ({ sessions }) => open(sessions[0]?.session ?? session),
+      () => open(session),
+    )
   const customers: Option[] = visitors.map(({ session, visitor, name, email, phone, conversations, at_ms }) => ({
     key: `visitor ${session}`,
     text: visitorName({ session, name: name ?? email ?? phone }, session, t),
     avatar: <Avatar name={name} id={visitor} size={20} />,
     hint: [email ?? phone, timeFormats(t.locale).ago(at_ms, t('now'))].filter(Boolean).join(' · '),
-    pick: () => (conversations > 0 ? open(session) : screen.openPage('customers', session)),
+    pick: () => (conversations > 0 ? void openLatest(session) : screen.openPage('customers', session)),
   }))
   const numbered: Option[] = (ticket ? [ticket] : []).map(({ session, number, subject }) => ({
     key: `ticket ${session}`,

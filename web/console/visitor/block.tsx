@@ -3,6 +3,7 @@ import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
 import { FormDialog, ProblemAlert } from './form-dialog.tsx'
 import { useAction } from './use-action.ts'
+import type { Customer } from './use-customer.ts'
 import { useVisitorWords } from './words.ts'
 
 const DAY_S = 86_400
@@ -25,14 +26,21 @@ export function BlockedTag({ until }: { until: BlockEnd }) {
   )
 }
 
-/** Blocks a visitor after a confirmation, or unblocks them. */
-export function BlockButton({ session, name, until }: { session: string; name: string; until: BlockEnd }) {
+interface Props {
+  session: string
+  name: string
+  until: BlockEnd
+  onChanged(customer: Customer): void
+}
+
+/** Blocks a customer on all channels after a confirmation, or unblocks them. */
+export function BlockButton({ session, name, until, onChanged }: Props) {
   const t = useVisitorWords()
   const { desk } = useScreen()
   const [isConfirming, setConfirming] = useState(false)
   const { run, problem } = useAction()
   const write = async (method: 'PUT' | 'DELETE', body?: object) => {
-    await desk.api.write(method, `conversations/${session}/block`, body)
+    onChanged(await desk.api.write(method, `customers/${session}/block`, body))
     await desk.conversation(session).refresh()
   }
   return (

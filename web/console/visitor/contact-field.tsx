@@ -6,18 +6,20 @@ import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type ContactName, INPUT_MODES, normalizeContact, VALUE_BYTES_MAX } from './contact.ts'
 import { useAction } from './use-action.ts'
+import type { Customer } from './use-customer.ts'
 import { useVisitorWords } from './words.ts'
 
 interface Props {
   session: string
   field: ContactName
   value: string | null
+  onSaved(customer: Customer): void
   /** How the value is shown. */
   children: ComponentChildren
 }
 
 /** A name, email address or phone number that is edited in place. Enter or leaving the field saves, Escape cancels. */
-export function ContactField({ session, field, value, children }: Props) {
+export function ContactField({ session, field, value, onSaved, children }: Props) {
   const t = useVisitorWords()
   const { desk } = useScreen()
   const canEdit = useDesk().me.role !== 'viewer'
@@ -47,7 +49,7 @@ export function ContactField({ session, field, value, children }: Props) {
     if (isClosing.current) return
     const text = normalizeContact(field, input.value)
     const write = async () => {
-      await desk.api.write('PUT', `customers/${session}`, { [field]: text })
+      onSaved(await desk.api.write('PUT', `customers/${session}`, { [field]: text }))
       await desk.conversation(session).refresh()
     }
     if (text === (value ?? '') || (await run(write))) close()

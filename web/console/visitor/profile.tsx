@@ -6,11 +6,13 @@ import { shield } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { sanitizeName } from '../../ui/text.ts'
-import { factOf, nameOf } from '../desk/inbox-row.ts'
+import { factOf } from '../desk/inbox-row.ts'
 import { isSupervisor } from '../permissions.ts'
 import { useDesk } from '../use-screen.ts'
 import { BlockButton, BlockedTag } from './block.tsx'
+import type { ContactName } from './contact.ts'
 import { ContactField } from './contact-field.tsx'
+import { useCustomer } from './use-customer.ts'
 import { useVisitorWords } from './words.ts'
 
 export type ProfileView = ConversationView &
@@ -25,28 +27,36 @@ interface Props {
   corner?: ComponentChildren
   tags?: ComponentChildren
   actions: ComponentChildren
+  /** The customer's details are loaded again when this changes. */
+  revision?: unknown
 }
 
-/** A visitor's contact details and status, at the top of the visitor panel and of a customer's page. */
-export function Profile({ view, isOnline, corner, tags, actions }: Props) {
+/** A customer's contact details and status, at the top of the visitor panel and of a customer's page. */
+export function Profile({ view, isOnline, corner, tags, actions, revision }: Props) {
   const t = useVisitorWords()
   const canBlock = useIsSupervisor()
   const { session } = view
-  const name = visitorName({ session, name: nameOf(view) }, session, t)
+  const [customer, setCustomer] = useCustomer(view, revision)
+  // Edits go to the customer's first session, so a linked session shows that one's details.
+  const isLinked = customer !== null && customer.session !== session
+  const detail = (field: ContactName) => (isLinked ? null : factOf(view, field)) ?? customer?.[field] ?? null
+  const knownName = detail('name') ?? detail('email')
+  const name = visitorName({ session, name: knownName }, session, t)
+  const blockedUntil = view.blocked_until_ms ?? (isLinked ? customer.blocked_until_ms : null)
   return (
     <section>
       <div class="identity">
-        <Avatar name={nameOf(view) ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={isOnline} />
+        <Avatar name={knownName ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={isOnline} />
         <div class="identity-text">
-          <ContactField session={session} field="name" value={factOf(view, 'name')}>
+          <ContactField session={session} field="name" value={detail('name')} onSaved={setCustomer}>
             <h2 class="truncate" dir="auto">
               {name}
             </h2>
           </ContactField>
           {(['email', 'phone'] as const).map(field => {
-            const value = factOf(view, field)
+            const value = detail(field)
             return (
-              <ContactField key={field} session={session} field={field} value={value}>
+              <ContactField key={field} session={session} field={field} value={value} onSaved={setCustomer}>
                 <p class="muted truncate" dir="auto" title={value ?? ''}>
                   {sanitizeName(value ?? '')}
                 </p>
@@ -65,12 +75,12 @@ export function Profile({ view, isOnline, corner, tags, actions }: Props) {
         ) : (
           <span class="tag">{t('visitor.unverified')}</span>
         )}
-        <BlockedTag until={view.blocked_until_ms} />
+        <BlockedTag until={blockedUntil} />
         {tags}
       </div>
       <div class="profile-actions">
         {actions}
-        {canBlock && <BlockButton session={session} name={name} until={view.blocked_until_ms} />}
+        {canBlock && <BlockButton session={session} name={name} until={blockedUntil} onChanged={setCustomer} />}
       </div>
     </section>
   )

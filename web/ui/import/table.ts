@@ -31,7 +31,20 @@ export interface Table<Key extends string = string> {
   headers: ReadonlyMap<Key, string>
   /** The header cells that match no column. */
   ignored: readonly string[]
+  /** Every column of the file that has a header or a value. */
+  fileColumns: readonly FileColumn<Key>[]
 }
+
+export interface FileColumn<Key extends string = string> {
+  index: number
+  /** The header cell, or the column's number if it has none. */
+  title: string
+  example: string
+  key: Key | null
+}
+
+/** The user's choices, by column index, which override the header names. Null leaves a column out. */
+export type Mapping<Key extends string = string> = ReadonlyMap<number, Key | null>
 
 /** The first cell of a totals row. */
 const TOTALS = new Set([
@@ -62,27 +75,31 @@ export const normalizeHeader = (text: string) =>
     .toLowerCase()
     .replace(/[^\p{L}\p{N}]/gu, '')
 
+/** With a `mapping`, even an empty one, the file needs no known header. */
 export async function readTable<Key extends string>(
   text: string,
   columns: readonly Column<Key>[],
+  mapping?: Mapping<Key>,
 ): Promise<Table<Key>> {
   const { parse } = (await import('papaparse')).default
   // Row numbers and multi-line cells must not depend on the system that saved the file.
   const normalized = text.replace(/\r\n?/g, '\n')
   const split = (delimiter: string, preview = 0) => parse<string[]>(normalized, { delimiter, newline: '\n', preview })
-  const header = DELIMITERS.map(delimiter => ({
-    delimiter,
-    ...findHeader(split(delimiter, HEADER_ROW_MAX).data, columns),
-  })).reduce((a, b) => (b.positions.size > a.positions.size ? b : a))
-  const usedColumns = new Set(header.positions.values())
-  const layout = {
-    delimiter: header.delimiter,
-    headers: new Map(
-      Array.from(header.positions, ([key, columnIndex]) => [key, header.cells[columnIndex]?.trim() ?? '']),
-    ),
-    ignored: header.cells.map(cell => cell.trim()).filter((cell, columnIndex) => cell && !usedColumns.has(columnIndex)),
+  const starts = DELIMITERS.map(delimiter => ({ delimiter, rows: split(delimiter, HEADER_ROW_MAX).data }))
+  const named = starts
+    .map(start => ({ ...start, ...findHeader(start.rows, columns) }))
+    .reduce((a, b) => (b.positions.size > a.positions.size ? b : a))
+  const guessed = guessHeader(starts)
+  // A title or a value such as "Customer" can look like a column name.
+  const isDoubtful = named.at < 0 || (named.positions.size === 1 && (isData(named.cells) || filled(named.cells) === 1))
+  const header =
+    mapping && isDoubtful ? { ...guessed, positions: findHeader([guessed.cells], columns).positions } : named
+  for (const [index, key] of mapping ?? []) {
+    for (const [other, at] of header.positions) if (at === index) header.positions.delete(other)
+    if (key !== null) header.positions.set(key, index)
   }
-  if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
+  const layout = describeColumns(header)
+  if (header.cells.length === 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
 
   const { data, errors } = split(header.delimiter)
   const width = header.cells.length
@@ -110,6 +127,50 @@ export async function readTable<Key extends string>(
   }
   if (rows.length === 0 && faults.length === 0) faults.push({ row: null, text: 'csv.empty' })
   return { rows, faults, ...layout }
+}
+
+interface Start {
+  delimiter: string
+  /** The first rows of the file. */
+  rows: readonly (readonly string[])[]
+}
+
+interface Header<Key> extends Start {
+  at: number
+  cells: readonly string[]
+  positions: ReadonlyMap<Key, number>
+}
+
+function describeColumns<Key extends string>({ delimiter, rows, at, cells, positions }: Header<Key>) {
+  const keys = new Map(Array.from(positions, ([key, index]) => [index, key]))
+  const fileColumns = cells.flatMap((cell, index) => {
+    const example =
+      rows
+        .slice(at + 1)
+        .map(row => row[index]?.trim())
+        .find(Boolean) ?? ''
+    return cell.trim() || example
+      ? { index, title: cell.trim() || `#${index + 1}`, example, key: keys.get(index) ?? null }
+      : []
+  })
+  const headers = new Map(Array.from(positions, ([key, index]) => [key, cells[index]?.trim() || `#${index + 1}`]))
+  const ignored = fileColumns.filter(({ key }) => key === null).map(({ title }) => title)
+  return { delimiter, headers, ignored, fileColumns }
+}
+
+const filled = (cells: readonly string[]) => cells.filter(cell => cell.trim()).length
+const isData = (cells: readonly string[]) => cells.some(cell => /\S@\S|^[\d\s()+-]{5,}$/.test(toHalfWidth(cell)))
+
+/** Finds the table in a file without known column names. A first row with an address or a number is data. */
+function guessHeader(starts: readonly Start[]) {
+  const splitRows = ({ rows }: Start) => rows.filter(cells => cells.length > 1).length
+  const start = starts.reduce((a, b) => (splitRows(b) > splitRows(a) ? b : a))
+  const most = Math.max(0, ...start.rows.map(filled))
+  // Title rows have one cell.
+  const first = start.rows.findIndex(cells => filled(cells) >= Math.min(2, most || 1) || isData(cells))
+  const cells = start.rows[first] ?? []
+  if (!isData(cells)) return { ...start, at: first, cells }
+  return { ...start, at: first - 1, cells: Array<string>(Math.max(...start.rows.map(row => row.length))).fill('') }
 }
 
 /** Finds the first row that names the most columns, including all required ones, and their positions. */

@@ -135,8 +135,6 @@ export const adminSystemsEn = {
   'erase.export': 'Export',
   'erase.submit': 'Erase',
   'erase.confirm': 'Erase all data for {name}?',
-  'erase.warning':
-    'Any open conversation will end. Their messages, files, and details will be permanently erased from all servers.',
 
   'blocklist.description': 'Block visitors by IP range, and block messages that contain specific words.',
   'blocklist.add': 'Add to blocklist',

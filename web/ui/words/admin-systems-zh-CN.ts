@@ -123,7 +123,6 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'erase.export': '导出',
   'erase.submit': '删除',
   'erase.confirm': '确定删除“{name}”的全部数据吗？',
-  'erase.warning': '进行中的对话将结束，该访客的消息、文件和资料将从所有服务器上永久删除',
 
   'blocklist.description': '屏蔽来自指定 IP 段的访客，以及包含指定关键词的消息',
   'blocklist.add': '加入黑名单',

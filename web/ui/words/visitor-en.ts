@@ -23,7 +23,7 @@ export const visitorEn = {
   'block.submit': 'Block',
   'block.unblock': 'Unblock',
   'block.confirm': 'Block {name}?',
-  'block.warning': "They won't be able to send messages or files. You can unblock them at any time.",
+  'block.warning': "They won't be able to send messages or files on any channel. You can unblock them at any time.",
   'block.duration': 'Duration',
   'block.days': { one: '1 day', other: '{n} days' },
   'block.forever': 'Until unblocked',

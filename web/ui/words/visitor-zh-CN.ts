@@ -23,7 +23,7 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'block.submit': '拉黑',
   'block.unblock': '解除拉黑',
   'block.confirm': '拉黑{name}？',
-  'block.warning': '拉黑后，对方将无法发送消息和文件。你可以随时解除',
+  'block.warning': '拉黑后，对方在所有渠道都无法发送消息和文件。你可以随时解除',
   'block.duration': '时长',
   'block.days': '{n} 天',
   'block.forever': '直到手动解除',

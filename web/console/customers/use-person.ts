@@ -1,0 +1,47 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { Ticket } from '../desk/tickets.ts'
+import { useScreen } from '../use-screen.ts'
+import type { CustomerProfile } from './customer.ts'
+
+const PAGE_SESSIONS = 10
+
+export interface Timeline {
+  sessions: readonly (SiteResponse<'TimelineEntry'> & { ticket: Ticket | undefined })[]
+  next: string | null
+}
+
+async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, earlier?: Timeline): Promise<Timeline> {
+  const query = new URLSearchParams({ limit: String(PAGE_SESSIONS), ...(earlier?.next && { after: earlier.next }) })
+  const { sessions, next } = await api.get<SiteResponse<'CustomerTimeline'>>(`customers/${session}/timeline?${query}`)
+  const ids = sessions.map(each => each.session).join(',')
+  // The timeline is complete without numbers and subjects.
+  const found = ids ? await api.get<{ tickets: Ticket[] }>(`tickets?sessions=${ids}`).catch(() => null) : null
+  const page = sessions.map(each => ({ ...each, ticket: found?.tickets.find(one => one.session === each.session) }))
+  return { sessions: [...(earlier?.sessions ?? []), ...page], next }
+}
+
+/** Loads a customer's identities and timeline, and loads them again when `revision` changes. */
+export function usePerson(session: string, revision: string) {
+  const { api } = useScreen().desk
+  const [person, setPerson] = useState<{ profile: CustomerProfile; timeline: Timeline } | null>(null)
+  const [hasFailed, setFailed] = useState(false)
+  useEffect(() => {
+    let isWanted = true
+    setFailed(false)
+    Promise.all([api.get<CustomerProfile>(`customers/${session}/profile`), fetchTimeline(api, session)]).then(
+      ([profile, timeline]) => isWanted && setPerson({ profile, timeline }),
+      () => isWanted && setFailed(true),
+    )
+    return () => {
+      isWanted = false
+    }
+  }, [session, revision])
+  const loadMore = () =>
+    fetchTimeline(api, session, person?.timeline).then(
+      timeline => setPerson(current => (current && current === person ? { ...current, timeline } : current)),
+      () => setFailed(true),
+    )
+  return { profile: person?.profile, timeline: person?.timeline, hasFailed, loadMore }
+}

@@ -1,0 +1,8 @@
+import type { Word } from '../words.ts'
+import type { erasureEn } from './erasure-en.ts'
+
+export const erasureZhCN: Record<keyof typeof erasureEn, Word> = {
+  'erasure.warning': '该客户在所有渠道的资料、文件和 {n} 个对话将被永久删除。',
+  'erasure.open': '{n} 个进行中的对话将结束。',
+  'erasure.other_threads': '该客户在其他客户的邮件对话中所写的内容会保留。',
+}
