@@ -259,6 +259,10 @@ channel-samples: build-tests ## post other projects' message samples and a slow 
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
 
+.PHONY: proxy-test
+proxy-test: build-tests ## send the channels' requests through tinyproxy to mocks (needs Debian's tinyproxy-bin)
+	@scripts/tinyproxy.sh env $(NEXTEST) --run-ignored only -E 'test(/channels::proxy::/)'
+
 .PHONY: acme-test
 acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)

@@ -65,6 +65,15 @@ impl Account {
         self.settings.allows_timed_keys && matches!(self.platform.spec().name, "wecom" | "feishu")
     }
 
+    /// Whether requests go to the platform's own API, whose address no user controls.
+    pub fn has_built_in_host(&self) -> bool {
+        let spec = self.platform.spec();
+        match self.settings.base_url.trim_end_matches('/') {
+            "" => !spec.base_url.is_empty(),
+            own => own == spec.base_url || (spec.name, own) == ("feishu", "https://open.larksuite.com"),
+        }
+    }
+
     /// The URL of an API path, which starts with a slash.
     pub fn url(&self, path: &str) -> String {
         let own = self.settings.base_url.trim_end_matches('/');

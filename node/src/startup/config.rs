@@ -120,6 +120,12 @@ pub struct Config {
     /// An HTTP proxy that channels can use, so that a platform's allowlist needs only the proxy's address. Example: http://10.0.0.9:3128.
     #[arg(long, env = "EVERDESK_CHANNEL_PROXY", hide_env_values = true, help_heading = "Network", value_name = "URL")]
     pub channel_proxy: Option<Secret>,
+    /// An HTTP proxy for all HTTP requests to services outside the cluster. Example: http://10.0.0.9:3128.
+    #[arg(long, env = "EVERDESK_OUTBOUND_PROXY", hide_env_values = true, help_heading = "Network", value_name = "URL")]
+    pub outbound_proxy: Option<Secret>,
+    /// Domains and networks that bypass --outbound-proxy. A network matches only URLs with an IP address.
+    #[arg(long, env = "EVERDESK_OUTBOUND_NO_PROXY", help_heading = "Network", value_name = "HOST", value_delimiter = ',')]
+    pub outbound_no_proxy: Vec<String>,
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,
@@ -165,6 +171,14 @@ const ZONE_BYTES_MAX: usize = 64;
 pub struct ConfigError(String);
 
 impl Config {
+    /// The proxy for all outbound HTTP, if one is set.
+    /// # Errors
+    /// Its URL or the list of hosts that bypass it is invalid.
+    pub fn parse_outbound_proxy(&self) -> anyhow::Result<Option<node_base::util::egress::OutboundProxy>> {
+        let parse = |url: &Secret| node_base::util::egress::OutboundProxy::new(url.expose(), &self.outbound_no_proxy);
+        self.outbound_proxy.as_ref().map(parse).transpose().map_err(anyhow::Error::msg)
+    }
+
     /// Checks the settings.
     /// # Errors
     /// Names the first invalid setting.

@@ -43,7 +43,7 @@ export const adminChannelsEn = {
   'channel_account.base_url_hint':
     "Replaces the platform's API address, for example with your own relay. Usually empty.",
   'channel_account.proxy': 'Use the proxy',
-  'channel_account.proxy_hint': "Sends requests from one IP address. Can't be combined with a base URL.",
+  'channel_account.proxy_hint': "Sends requests from one IP address. Can't be combined with a base URL, except Lark's.",
   'channel_account.failures': 'Undelivered messages',
   'channel_account.failed_count': '{n} not delivered',
   'channel_account.left_out': 'Messages that were left out',

@@ -41,7 +41,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.base_url': 'API 地址',
   'channel_account.base_url_hint': '替换平台的 API 地址，例如改用自己的转发服务。通常留空。',
   'channel_account.proxy': '使用代理',
-  'channel_account.proxy_hint': '通过固定 IP 地址发送请求，不能与 API 地址同时使用。',
+  'channel_account.proxy_hint': '通过固定 IP 地址发送请求，不能与 API 地址同时使用（Lark 的地址除外）。',
   'channel_account.failures': '未送达的消息',
   'channel_account.failed_count': '{n} 条未送达',
   'channel_account.left_out': '未接收的消息',

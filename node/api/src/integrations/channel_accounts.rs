@@ -355,8 +355,7 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
         return Err(Problem::refused("oauth is available after the upgrade is finalized"));
     }
     // The proxy resolves names itself, so this node cannot check where a request would go.
-    if *use_proxy && (!app.outbound.has_proxy() || !base_url.is_empty() || account.platform.spec().base_url.is_empty())
-    {
+    if *use_proxy && (!app.outbound.has_proxy() || !account.has_built_in_host()) {
         return Err(Problem::refused("use_proxy requires --channel-proxy, and works only with the platform's own API"));
     }
     if !base_url.is_empty() {

@@ -1,29 +1,36 @@
 //! Sends HTTP requests to addresses that users chose, such as webhooks and the push services of browsers.
 //! Invariant: it connects only to validated addresses, even if a name resolves differently later or a receiver
-//! redirects.
+//! redirects. For requests through the operator's proxy, see `proxy`.
+
+mod proxy;
+mod redirects;
+
+pub use proxy::{OutboundProxy, with_outbound_proxy};
+pub use redirects::Redirects;
 
 use crate::isolation;
 use actix_web::http::header::HttpDate;
 use host::FetchError;
 use ipnet::IpNet;
+use redirects::{REDIRECTS_MAX, keeps_origin};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
-use reqwest::redirect::{Attempt, Policy};
+use reqwest::redirect::Policy;
 use reqwest::{Body, Client, StatusCode, Url};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, LazyLock};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 use url::Host;
 
 /// The connect timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The connect timeout with a proxy, which includes its own connection to the receiver.
+const PROXY_CONNECT_TIMEOUT: Duration = Duration::from_secs(6);
 /// The timeout for a complete response. It is the shortest that Standard Webhooks allows.
 pub const EGRESS_TIMEOUT: Duration = Duration::from_secs(15);
 /// At most this many bytes of a response are read, so that the connection can be reused. The content is ignored.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// The maximum number of redirects to follow.
-const REDIRECTS_MAX: usize = 3;
 /// The maximum number of idle connections per receiver.
 const IDLE_MAX: usize = 8;
 /// The longest pause that a receiver may ask for.
@@ -207,6 +214,9 @@ impl Resolve for GuardedResolver {
 pub struct Egress {
     client: Client,
     allowed: Arc<Allowed>,
+    redirects: Redirects,
+    /// The operator's proxy, with the client for the hosts that do not bypass it.
+    proxied: Option<(Arc<OutboundProxy>, Client)>,
 }
 
 /// Why a request failed, and whether and when to retry it.
@@ -222,16 +232,6 @@ pub struct Failed {
     pub status: Option<u16>,
     /// The start of the response body, as the receiver sent it.
     pub body: String,
-}
-
-/// Which redirects a client follows. It returns any other as the response.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub enum Redirects {
-    Never,
-    /// A redirect repeats the headers and the body, so a request with a secret must stay on its origin.
-    #[default]
-    SameOrigin,
-    AnyOrigin,
 }
 
 /// The HTTP clients for user-supplied URLs. A site with its own allowed networks has its own client.
@@ -272,10 +272,26 @@ impl Egress {
     /// # Errors
     /// The machine's root certificates cannot be read.
     pub fn new(allowed: Arc<Allowed>, redirects: Redirects) -> Result<Egress, String> {
-        let for_redirects = allowed.clone();
-        let policy = Policy::custom(move |attempt| check_redirect(&for_redirects, redirects, attempt));
-        let client = client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(policy).build();
-        Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
+        Egress::with_proxy(allowed, redirects, OutboundProxy::installed())
+    }
+
+    fn with_proxy(
+        allowed: Arc<Allowed>,
+        redirects: Redirects,
+        proxy: Option<Arc<OutboundProxy>>,
+    ) -> Result<Egress, String> {
+        let build = |builder: reqwest::ClientBuilder| builder.build().map_err(|error| reason(&error));
+        // A policy cannot wait for DNS, so with a proxy `execute` follows the redirects.
+        let policy = if proxy.is_some() { Policy::none() } else { redirects.policy(allowed.clone()) };
+        let client = build(client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(policy))?;
+        let proxied = match proxy {
+            Some(proxy) => {
+                let builder = client_builder().connect_timeout(PROXY_CONNECT_TIMEOUT).redirect(Policy::none());
+                Some((proxy.clone(), build(proxy.apply(builder))?))
+            }
+            None => None,
+        };
+        Ok(Egress { client, allowed, redirects, proxied })
     }
 
     /// Creates a client that sends everything to an HTTP proxy. The proxy resolves names, so use it only for URLs that
@@ -283,11 +299,9 @@ impl Egress {
     /// # Errors
     /// The proxy's URL is invalid.
     pub fn through_proxy(url: &str) -> Result<Egress, String> {
-        let url = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-        let proxy =
-            url.and_then(|url| reqwest::Proxy::all(url).ok()).ok_or("must be a URL such as http://10.0.0.9:3128")?;
-        let client = client_builder().proxy(proxy).redirect(Policy::none()).build();
-        Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed: Arc::default() })
+        let proxy = reqwest::Proxy::all(proxy::parse_url(url)?).map_err(|error| reason(&error))?;
+        let client = client_builder().proxy(proxy).redirect(Policy::none()).build().map_err(|error| reason(&error))?;
+        Ok(Egress { client, allowed: Arc::default(), redirects: Redirects::Never, proxied: None })
     }
 
     /// Checks that this URL may be called and uses HTTPS.
@@ -303,7 +317,33 @@ impl Egress {
     pub async fn send(&self, request: reqwest::Request) -> Result<reqwest::Response, FetchError> {
         self.allowed.check(request.url()).map_err(|why| FetchError::Refused(why.to_owned()))?;
         isolation::check().map_err(|why| FetchError::Failed(why.to_owned()))?;
-        self.client.execute(request).await.map_err(|error| FetchError::Failed(reason(&error)))
+        self.execute(request).await
+    }
+
+    /// The request's URL must have passed `Allowed::check`.
+    async fn execute(&self, mut request: reqwest::Request) -> Result<reqwest::Response, FetchError> {
+        let failed = |error: reqwest::Error| FetchError::Failed(reason(&error));
+        let Some((operator_proxy, proxied)) = &self.proxied else {
+            return self.client.execute(request).await.map_err(failed);
+        };
+        // The timeout covers all redirects.
+        let (deadline, mut previous) = (Instant::now() + *request.timeout().unwrap_or(&EGRESS_TIMEOUT), Vec::new());
+        loop {
+            let is_direct = operator_proxy.is_direct(request.url());
+            if !is_direct {
+                Box::pin(proxy::check_name(&self.allowed, request.url())).await?;
+            }
+            previous.push(request.url().clone());
+            *request.timeout_mut() = Some(deadline.saturating_duration_since(Instant::now()));
+            let (client, copy) = (if is_direct { &self.client } else { proxied }, request.try_clone());
+            let response = client.execute(request).await.map_err(failed)?;
+            let Some(copy) = copy else { return Ok(response) };
+            match self.redirects.next_request(&self.allowed, &previous, copy, &response) {
+                Ok(Some(next)) => request = next,
+                Ok(None) => return Ok(response),
+                Err(why) => return Err(FetchError::Failed(why.to_owned())),
+            }
+        }
     }
 
     /// Posts a body. Only a success status counts as delivered.
@@ -312,8 +352,12 @@ impl Egress {
     pub async fn post(&self, url: Url, headers: HeaderMap, body: impl Into<Body>) -> Result<(), Failed> {
         let failed = |why: String| Failed { why, ..Failed::default() };
         self.allowed.check(&url).and_then(|()| isolation::check()).map_err(|why| failed(why.to_owned()))?;
-        let sent = self.client.post(url).headers(headers).body(body).send().await;
-        let mut answer = sent.map_err(|error| failed(reason(&error)))?;
+        let request = self.client.post(url).headers(headers).body(body).build();
+        let request = request.map_err(|error| failed(reason(&error)))?;
+        let mut answer = Box::pin(self.execute(request)).await.map_err(|error| match error {
+            FetchError::Refused(why) | FetchError::Failed(why) => failed(why),
+            FetchError::Paused(wait) => Failed { wait, ..failed("the receiver has failed repeatedly".into()) },
+        })?;
         let status = answer.status();
         let wait = retry_after_of(status, answer.headers(), SystemTime::now());
         let (mut read, mut start) = (0, Vec::new());
@@ -338,8 +382,8 @@ impl Egress {
     }
 }
 
-/// Creates a client for an address that the operator chose. It uses the system's proxy, and follows redirects only
-/// within an origin.
+/// Creates a client for an address that the operator chose. It uses the outbound proxy or else the system's, and
+/// follows redirects only within an origin.
 /// # Errors
 /// The machine's root certificates cannot be read.
 pub fn same_origin_client() -> Result<Client, String> {
@@ -349,7 +393,7 @@ pub fn same_origin_client() -> Result<Client, String> {
         let stays = attempt.previous().last().is_some_and(|from| keeps_origin(from, attempt.url()));
         if stays && attempt.previous().len() <= REDIRECTS_MAX { attempt.follow() } else { attempt.stop() }
     });
-    Client::builder().redirect(policy).build().map_err(|error| reason(&error))
+    with_outbound_proxy(Client::builder()).redirect(policy).build().map_err(|error| reason(&error))
 }
 
 fn client_builder() -> reqwest::ClientBuilder {
@@ -399,36 +443,6 @@ pub async fn is_private(url: &str) -> bool {
         None => Vec::new(),
     };
     !addresses.is_empty() && addresses.into_iter().all(|address| !is_public(plain(address)))
-}
-
-/// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.
-fn check_redirect(allowed: &Allowed, redirects: Redirects, attempt: Attempt<'_>) -> reqwest::redirect::Action {
-    let keeps_method = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
-    let is_in_scope = match redirects {
-        Redirects::Never => false,
-        Redirects::SameOrigin => attempt.previous().last().is_some_and(|from| keeps_origin(from, attempt.url())),
-        Redirects::AnyOrigin => true,
-    };
-    if !keeps_method || !is_in_scope {
-        return attempt.stop();
-    }
-    if attempt.previous().len() > REDIRECTS_MAX {
-        return attempt.error("too many redirects");
-    }
-    let was_https = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
-    if was_https && attempt.url().scheme() != "https" {
-        return attempt.error("a redirect from https to http is not followed");
-    }
-    match allowed.check(attempt.url()) {
-        Ok(()) => attempt.follow(),
-        Err(why) => attempt.error(why),
-    }
-}
-
-/// An upgrade from HTTP to HTTPS on the default ports also counts.
-fn keeps_origin(from: &Url, to: &Url) -> bool {
-    let is_upgrade = to.scheme() == "https" && from.host() == to.host() && from.port().or(to.port()).is_none();
-    is_upgrade || from.origin() == to.origin()
 }
 
 /// The retry delay that a busy receiver requests in `Retry-After`, as seconds or a date. Source: RFC 9110, section

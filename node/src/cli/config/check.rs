@@ -26,6 +26,7 @@ pub fn check(config: &Config, matches: &ArgMatches, file: Option<&ConfigFile>) -
     crate::startup::open_geo(config.geo_file.as_deref())?;
     node_backup::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
     config.https.check_files().map_err(anyhow::Error::msg)?;
+    config.parse_outbound_proxy()?;
     if let Some(proxy) = &config.channel_proxy {
         Egress::through_proxy(proxy.expose()).map_err(|error| anyhow!("--channel-proxy {error}"))?;
     }

@@ -14,6 +14,10 @@ mod drill;
 mod faults;
 /// Quotas, files, bots, routing, reports, search and erasure.
 mod features;
+/// WhatsApp templates and ratings.
+mod outreach;
+/// The proxy for all outbound HTTP.
+mod proxy;
 /// Callbacks that are refused, secrets, the proxy flag and the format version.
 mod refusals;
 /// Copies, promotion, and the IDs of replies after a restore.

@@ -20,7 +20,7 @@ impl CaClient {
     pub fn new(roots: Option<&Path>) -> anyhow::Result<CaClient> {
         // An error means that the crypto provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = reqwest::Client::builder()
+        let mut builder = node_base::util::egress::with_outbound_proxy(reqwest::Client::builder())
             .https_only(true)
             .redirect(reqwest::redirect::Policy::none())
             .timeout(REQUEST_TIMEOUT);
