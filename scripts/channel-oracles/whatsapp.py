@@ -7,6 +7,7 @@ from typing import Any
 
 import httpx
 from pywa import WhatsApp, errors, types
+from pywa.types import templates as parts
 from recording import NOW_S, REFERENCE, Json, callback, request, write
 
 ACCOUNT = {"phone_number_id": "1001", "access_token": "test-access", "app_secret": "test-secret", "verify_token": "test-verify"}
@@ -102,6 +103,33 @@ def sent(name: str, send: Callable[..., Any], *arguments: Any, **options: Any) -
     return {"name": name, "calls": list(calls)}
 
 
+def template_recordings() -> tuple[list[Json], list[Json]]:
+    """Two templates as pywa defines them, and the calls that list and send them."""
+    english, link = parts.TemplateLanguage.ENGLISH_US, "https://shop.example/a.png"
+    header, body = parts.HeaderText("Order {{1}}", "1"), parts.BodyText("{{2}} for {{1}}, dear {{1}}.", "a", "b")
+    track = parts.URLButton(text="Track", url="https://shop.example/{{1}}", example="1")
+    buttons = parts.Buttons(buttons=[parts.QuickReplyButton(text="Thanks"), track])
+    shipped = parts.Template(name="shipped", language=english, category=parts.TemplateCategory.UTILITY, components=[header, body, buttons])
+    named = parts.BodyText("Hi {{name}}", name="a")
+    reminder = parts.Template(name="reminder", language=english, category=parts.TemplateCategory.MARKETING, components=[named])
+    defined = [json.loads(template.to_json()) for template in (shipped, reminder)]
+    # pywa would have to upload an example of the image.
+    defined[1]["components"].insert(0, {"type": "HEADER", "format": "IMAGE"})
+    values = {
+        "shipped": [header.params("42"), body.params("Mia", "Note: {{1}}"), track.params(url_variable="x7", index=1)],
+        "reminder": [parts.HeaderImage.params(image=link), named.params(name="Mia")],
+    }
+    requests = [sent(name, CLIENT.send_template, WA_ID, name, english, params) for name, params in values.items()]
+    for component in (one for entry in requests for one in entry["calls"][-1]["body"]["template"]["components"]):
+        # pywa writes these in capitals, and Meta's reference does not.
+        component.update({field: component[field].lower() for field in ("type", "sub_type") if field in component})
+    calls.clear()
+    for page in ({"limit": 100}, {"limit": 100, "after": "QV=="}):
+        fields = ("name", "language", "category", "components")
+        CLIENT.api.get_templates("2002", fields, {"status": "APPROVED", "name": "e"}, pagination=page)
+    return defined, [*requests, {"name": "list templates", "calls": list(calls)}]
+
+
 def error(code: int) -> Json:
     kind = type(errors.WhatsAppError.from_dict({"code": code, "message": "m"}))
     return {"code": code, "class": kind.__name__, "group": kind.__mro__[1].__name__}
@@ -140,7 +168,9 @@ def main() -> None:
     accepted = [case for case in cases if is_accepted(case)]
     buttons = [types.Button(title, str(number)) for number, title in enumerate(("Yes", "No"), 1)]
     rows = [types.SectionRow(title, str(number)) for number, title in enumerate("ABCD", 1)]
+    templates, template_requests = template_recordings()
     recording = {
+        "templates": templates,
         "callbacks": [{**case, "parsed": parse(case)} for case in accepted],
         "rejected": [case for case in cases if case not in accepted],
         "requests": [
@@ -149,6 +179,7 @@ def main() -> None:
             sent("buttons", CLIENT.send_message, USER_ID, "OK?", buttons=buttons),
             sent("list", CLIENT.send_message, USER_ID, "Which?", buttons=types.SectionList("Options", [types.Section("", rows)])),
             sent("template", CLIENT.send_template, USER_ID, "follow_up", types.templates.TemplateLanguage.ENGLISH_US),
+            *template_requests,
             sent("image/png", CLIENT.send_image, USER_ID, b"bytes", mime_type="image/png"),
             sent("caption", CLIENT.send_image, USER_ID, b"bytes", caption="A map", mime_type="image/png"),
             sent("audio/ogg", CLIENT.send_audio, USER_ID, b"bytes", mime_type="audio/ogg"),

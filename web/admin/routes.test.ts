@@ -96,6 +96,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ...['* /v1/filtered-emails*', 'GET /v1/emails/*'],
     'GET /v1/tickets',
     'GET /v1/channel-names',
+    '* /v1/whatsapp-numbers*',
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems read the event stream': ['GET /v1/events'],

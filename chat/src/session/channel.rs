@@ -22,7 +22,7 @@ use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
     CONTEXT_SINCE, ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend,
-    FailureReason, QueuedSend, ReplyAddress,
+    FailureReason, QueuedSend, RATING_CHOICES, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
@@ -157,6 +157,8 @@ fn is_outbound(body: &EventBody) -> bool {
         EventBody::Message { from: Party::Visitor, .. } => false,
         EventBody::Message { from, device, .. } => !(*from == Party::System && *device == DEVICE),
         EventBody::Act { act, .. } => matches!(act, Act::Ask { .. } | Act::Invite { .. }),
+        // A close is sent as the account's rating request.
+        EventBody::Closed { .. } => true,
         // A handoff is sent as the account's handoff text.
         body => matches!(body, EventBody::Queued { by: Party::Bot(_), .. }),
     }
@@ -173,7 +175,8 @@ impl Session {
         let site = self.site;
         let Some(link) = self.link.change() else { return work.event(site, id, event) };
         work.event(site, id, event.clone());
-        if matches!(event.body, EventBody::Message { from: Party::Visitor, .. }) {
+        let is_rating = matches!(event.body, EventBody::Act { from: Party::Visitor, act: Act::Rate { .. }, .. });
+        if is_rating || matches!(event.body, EventBody::Message { from: Party::Visitor, .. }) {
             (link.inbound_ms, link.quota_used, link.choices) = (event.ts_ms, 0, Vec::new());
         } else if is_outbound(&event.body) {
             link.queue.push(QueuedSend { seq: event.seq, attempt: 0, parts_sent: 0, since_ms: event.ts_ms });
@@ -244,7 +247,8 @@ impl Session {
     }
 
     fn numbered_choice(&self, text: &str) -> Option<&str> {
-        let choices = &self.link.get()?.choices;
+        // A number that did not become a rating stays a number.
+        let choices = &self.link.get().filter(|link| link.choices != RATING_CHOICES)?.choices;
         choices.get(text.trim().parse::<usize>().ok()?.checked_sub(1)?).map(String::as_str)
     }
 

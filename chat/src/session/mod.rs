@@ -4,6 +4,7 @@
 pub(crate) mod actions;
 pub(crate) mod bot;
 pub(crate) mod channel;
+mod channel_rating;
 pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod earlier_erasures;
@@ -296,7 +297,7 @@ impl Shard {
         let conversation = open.number;
         let event = session.log.append(work.clock_ms, EventBody::Closed { by, conversation, reason });
         let seq = event.seq;
-        work.event(session.site, id, event);
+        session.publish_close(id, work, &mut self.timers, event);
         session.end_bot(id, work, &mut self.timers, has_reply);
         if !is_with_bot {
             work.mail(Mail::ConversationClosed { site: session.site, session: id, conversation, agent: open.agent });

@@ -14,7 +14,7 @@ use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
     ChannelChange, ChannelLink, DEVICE, DEVICE_LEFT_OUT, DEVICE_WITHOUT_BOTS, DeliveryState, Download, FailedSend,
-    FailureReason, QueuedSend, ReplyAddress,
+    FailureReason, QueuedSend, RATING_CHOICES, ReplyAddress,
 };
 use proto::model::desk::Channel;
 use proto::model::thread::{EmailThread, Filtered};
@@ -331,4 +331,42 @@ fn a_platforms_message_is_stored_without_an_invalid_quote() {
         let quote = |body| if let EventBody::Message { reply_to, .. } = body { Some(reply_to) } else { None };
         assert_eq!(bodies(&world).into_iter().rev().find_map(quote), Some(expected));
     }
+}
+
+/// The conversation was closed at this version, and the platform accepted everything in the queue with these choices.
+fn closed_world(version: u16, choices: &[&str]) -> World {
+    let mut world = world();
+    world.apply(Command::SetShardVersion { version });
+    world.apply(accept(&world, 1, &[]));
+    world.apply(close(1, Party::System));
+    assert_eq!(link_of(&world).unwrap().queue.len(), usize::from(version >= 5));
+    if version >= 5 {
+        world.apply(accept(&world, 1, choices));
+    }
+    world
+}
+
+/// What each of these messages of the visitor is stored as.
+fn answers(mut world: World, texts: &[&str]) -> Vec<String> {
+    let before = bodies(&world).len();
+    for (number, text) in texts.iter().enumerate() {
+        let send = from_platform(Party::Visitor, &format!("a{number}"), text);
+        world.apply(send.clone());
+        world.apply(send);
+    }
+    let describe = |body| match body {
+        EventBody::Act { act: Act::Rate { score, .. }, .. } => Some(format!("rated {score}")),
+        EventBody::Message { text, .. } => Some(text.as_str().to_owned()),
+        _ => None,
+    };
+    bodies(&world).into_iter().skip(before).filter_map(describe).collect()
+}
+
+#[test]
+fn only_the_answer_to_a_rating_request_becomes_a_rating() {
+    let asked = || closed_world(5, &RATING_CHOICES);
+    assert_eq!(answers(asked(), &["4", "★★☆☆☆", "5", "★★★★★"]), ["rated 4", "rated 2", "5", "★★★★★"]);
+    assert_eq!(answers(asked(), &["6", "1"]), ["6", "1"]);
+    assert_eq!(answers(closed_world(5, &[]), &["★★★★★"]), ["★★★★★"]);
+    assert_eq!(answers(closed_world(4, &[]), &["4"]), ["4"]);
 }

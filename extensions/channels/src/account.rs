@@ -29,6 +29,9 @@ pub struct Settings {
     pub welcome_text: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub menu: Vec<MenuItem>,
+    /// Sent with the scores when a conversation closes. If it is empty, no rating is requested.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub rating_text: String,
     /// When the account was added, in milliseconds since 1970.
     pub created_ms: u64,
     /// Set if the account was added at format version 5 or later. Older ones keep the keys of their queued messages.

@@ -86,6 +86,23 @@ impl<'a> Client<'a> {
 
     /// # Errors
     /// As for `send`.
+    pub async fn send_filled_template(
+        &self,
+        to: &str,
+        content: &serde_json::Value,
+        reference: &str,
+    ) -> Result<String, Failure> {
+        self.call(|| self.account.platform.send_filled_template(self, to, content, reference)).await
+    }
+
+    /// # Errors
+    /// As for `send`.
+    pub async fn templates(&self, name: &str) -> Result<Vec<crate::templates::Template>, Failure> {
+        self.call(|| self.account.platform.templates(self, name)).await
+    }
+
+    /// # Errors
+    /// As for `send`.
     pub async fn download(&self, media: &Media) -> Result<File, Failure> {
         self.call(|| self.account.platform.download(self, media)).await
     }

@@ -118,6 +118,10 @@ pub enum Content {
         /// Replaces the text in an end-to-end encrypted conversation.
         notice: Notice,
     },
+    /// The sender had this ID until now.
+    Successor {
+        previous: String,
+    },
     Receipt {
         target: Reference,
         is_read: bool,

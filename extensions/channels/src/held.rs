@@ -62,6 +62,7 @@ pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEven
         | Content::Recall { .. }
         | Content::Echo(_)
         | Content::Note { .. }
+        | Content::Successor { .. }
         | Content::Receipt { .. }
         | Content::Failed { .. } => return Ok(false),
     };

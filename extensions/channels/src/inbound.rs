@@ -10,6 +10,7 @@ use crate::held::{hold, keep_holding};
 use crate::message::{all_cids, hand_off, send_text, send_with_handoff, surplus_cid};
 pub(crate) use crate::message::{derive_cid, part_cid, propose, text_cid};
 use crate::recall::recall;
+use crate::successor;
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference, window};
 use chat::admission::DEVICE_QUEUED;
@@ -123,6 +124,7 @@ pub(crate) async fn store_event(
         Content::Skipped(_)
         | Content::Recall { .. }
         | Content::Note { .. }
+        | Content::Successor { .. }
         | Content::Receipt { .. }
         | Content::Failed { .. } => {
             return match Box::pin(try_store(host, client, event, None)).await {
@@ -272,7 +274,13 @@ async fn try_store(
         }
         Content::Receipt { target, is_read } => {
             let receipt = ChannelChange::Receipt { seq: target.seq, is_read };
-            change(host, account, target.session.unwrap_or(session), receipt).await.map(|_| Outcome::Applied)
+            let target = target.session.unwrap_or(session);
+            change(host, account, target, receipt).await?;
+            Box::pin(successor::join(host, (account, &from), target, true)).await.map(|()| Outcome::Applied)
+        }
+        Content::Successor { previous } => {
+            let parent = visitor_of(account, &previous).session;
+            Box::pin(successor::join(host, (account, &from), parent, false)).await.map(|()| Outcome::Applied)
         }
         Content::Failed { target: Reference { session: named, seq, attempt }, reason, detail } => {
             let (session, detail) = (named.unwrap_or(session), one_line(&detail, 300));

@@ -18,7 +18,12 @@ mod left_out;
 mod message;
 /// From a conversation to a platform.
 pub mod outbound;
+/// Rating requests.
+pub mod rating;
 mod recall;
+mod successor;
+/// Approved messages with variables.
+pub mod templates;
 pub mod window;
 
 mod check;

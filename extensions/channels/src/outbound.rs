@@ -3,7 +3,7 @@
 //! Invariant: a message always gives the same parts with the same keys, so that a new leader continues where the old
 //! one stopped.
 
-use crate::{Account, Spec};
+use crate::{Account, Spec, rating, templates};
 use chat::ChannelWork;
 use knowledge::markdown::{Mode, to_plain_with};
 use proto::ids::SessionId;
@@ -127,6 +127,8 @@ pub enum Piece {
     },
     /// The account's approved message, which may be sent outside the reply window.
     Template,
+    /// The content of a template message whose variables an agent has filled in.
+    FilledTemplate(serde_json::Value),
 }
 
 /// The message that sends the account's template, if it has one. Platforms charge for templates, so the cid is the
@@ -150,6 +152,9 @@ pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
     let Some(event) = event else { return Step::Fail(FailureReason::Expired, "the message is in the archive") };
     if matches!(&event.body, EventBody::Message { from: Party::System, device, .. } if *device == TEMPLATE_DEVICE) {
         return Step::Send { piece: Piece::Template, completes: 1, numbered: Vec::new() };
+    }
+    if let Some(step) = templates::step(event) {
+        return step;
     }
     let (pieces, numbered) = split_into_pieces(account, event);
     let rest = pieces.get(queued.parts_sent as usize..).unwrap_or_default();
@@ -200,7 +205,8 @@ pub fn add_quote(account: &Account, piece: &mut Piece, quoted: &Event) {
 /// Adds the following texts to the last part that the quota allows.
 fn merge_remaining_texts(account: &Account, work: &ChannelWork, mut text: String, mut numbered: Vec<String>) -> Step {
     let (spec, mut completes) = (account.platform.spec(), 1);
-    for event in work.messages[1..].iter().map_while(|(_, event)| event.as_ref()) {
+    let following = work.messages[1..].iter().map_while(|(_, event)| event.as_deref());
+    for event in following.take_while(|event| !rating::is_request(event)) {
         let (pieces, choices) = split_into_pieces(account, event);
         let longer = match &pieces[..] {
             [] => text.clone(),
@@ -222,6 +228,9 @@ pub fn content_of<'a>(account: &Account, event: &'a Event) -> (String, &'a [Stri
         EventBody::Act { from, act: Act::Ask { text, choices }, .. } => (*from, text, choices),
         EventBody::Act { from, act: Act::Invite { text, .. }, .. } => (*from, text, &[]),
         EventBody::Queued { .. } => (Party::System, &account.settings.handoff_text, &[]),
+        EventBody::Closed { .. } if !account.settings.rating_text.is_empty() => {
+            (Party::System, &account.settings.rating_text, &rating::CHOICES[..])
+        }
         _ => return (String::new(), &[], &[]),
     };
     let text = match from {
@@ -236,13 +245,17 @@ pub fn content_of<'a>(account: &Account, event: &'a Event) -> (String, &'a [Stri
 fn split_into_pieces(account: &Account, event: &Event) -> (Vec<Piece>, Vec<String>) {
     let (spec, (mut text, choices, files)) = (account.platform.spec(), content_of(account, event));
     let has_buttons = !choices.is_empty() && (spec.has_buttons)(&text, choices);
-    let numbered = if has_buttons { &[] } else { choices };
+    let mut numbered = if has_buttons { &[] } else { choices };
     for (number, choice) in (1..).zip(numbered) {
         text += &format!("\n{number}. {choice}");
     }
     let mut pieces: Vec<Piece> = split(spec, &text).map(|text| Piece::Text { text, choices: Vec::new() }).collect();
     if let (true, Some(Piece::Text { choices: buttons, .. })) = (has_buttons, pieces.last_mut()) {
         *buttons = choices.to_vec();
+    }
+    // The session recognizes a rating by these, even if they are buttons.
+    if rating::is_request(event) {
+        numbered = choices;
     }
     pieces.extend(files.iter().cloned().map(Piece::File));
     (pieces, numbered.to_vec())

@@ -163,3 +163,52 @@ fn a_reply_starts_with_its_quote_if_that_fits() {
         assert_eq!(piece, Piece::Text { text: expected, choices: Vec::new() });
     }
 }
+
+#[test]
+fn a_rating_is_requested_only_if_it_is_wanted_and_allowed() {
+    let closed = |inbound_ms, quota_used| {
+        let body = EventBody::Closed { by: Party::System, conversation: 1, reason: "private".into() };
+        let mut work = work(quota_used, 0, Vec::new());
+        let queued = QueuedSend { seq: 1, attempt: 0, parts_sent: 0, since_ms: 9 };
+        work.messages.push((queued, Some(Arc::new(Event { seq: 1, ts_ms: 9, body }))));
+        work.link.inbound_ms = inbound_ms;
+        work
+    };
+    let mut account = Fixture::new("wechat", &[]).account;
+    assert!(rating::must_skip(Some(&account), &closed(5, 0), 9) && rating::must_skip(None, &closed(5, 0), 9));
+    assert!(!rating::must_skip(None, &work(0, 0, vec![reply("hi")]), 9));
+    account.settings.rating_text = "How was it?".into();
+    for (inbound_ms, quota_used, now_ms) in [(0, 0, 9), (10, 0, 10), (5, 5, 9), (5, 0, 3 * DAY_MS)] {
+        assert!(rating::must_skip(Some(&account), &closed(inbound_ms, quota_used), now_ms));
+    }
+    for platform in crate::platforms::ALL {
+        account.platform = platform;
+        assert!(!rating::must_skip(Some(&account), &closed(5, 4), 9));
+        let Step::Send { piece: Piece::Text { text, choices }, completes: 1, numbered } =
+            next_step(&account, &closed(5, 4), 9)
+        else {
+            panic!("{} sends no request", platform.spec().name)
+        };
+        assert!(text.starts_with("How was it?") && (choices == numbered) != text.ends_with("5. ★★★★★"), "{text}");
+        assert_eq!(numbered, proto::model::channel::RATING_CHOICES);
+    }
+}
+
+#[test]
+fn a_prompt_with_the_most_and_longest_choices_is_one_message_everywhere() {
+    use proto::client::limits::{CHOICE_BYTES_MAX, CHOICES_MAX};
+    for platform in crate::platforms::ALL.map(|platform| platform.spec().name) {
+        for length in [8, CHOICE_BYTES_MAX] {
+            let choices: Vec<String> = (0..CHOICES_MAX).map(|number| number.to_string().repeat(length)).collect();
+            let (act, from) = (Act::Ask { text: "Which one?".into(), choices: choices.clone() }, Party::System);
+            // Only one message of the quota is left.
+            let ask = work(4, 0, vec![EventBody::Act { from, device: "d".into(), n: 0, cid: "c".into(), act }]);
+            let Step::Send { piece: Piece::Text { choices: buttons, .. }, completes: 1, numbered } =
+                step(platform, &ask, 0)
+            else {
+                panic!("{platform} needs several messages")
+            };
+            assert_eq!([buttons, numbered].concat(), choices, "{platform}");
+        }
+    }
+}

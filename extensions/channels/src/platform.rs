@@ -38,6 +38,22 @@ pub trait Platform: Sync {
         Box::pin(async { Err(Failure::Refused(FailureReason::Unsupported, "this platform has no templates".into())) })
     }
 
+    /// Sends the content of a `Piece::FilledTemplate`.
+    fn send_filled_template<'a>(
+        &'a self,
+        _client: &'a Client<'_>,
+        _to: &'a str,
+        _content: &'a serde_json::Value,
+        _reference: &'a str,
+    ) -> Call<'a, String> {
+        Box::pin(async { Err(Failure::Refused(FailureReason::Unsupported, "this platform has no templates".into())) })
+    }
+
+    /// Lists the approved templates whose names contain `name`, which may be empty.
+    fn templates<'a>(&'a self, _client: &'a Client<'_>, _name: &'a str) -> Call<'a, Vec<crate::templates::Template>> {
+        Box::pin(async { Err(Failure::Refused(FailureReason::Unsupported, "this platform has no templates".into())) })
+    }
+
     /// Copies a visitor's file.
     fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File>;
 

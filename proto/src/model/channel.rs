@@ -224,3 +224,8 @@ pub enum FailureReason {
     Expired,
     Other,
 }
+
+/// The format version from which a closed conversation asks for a rating on its channel.
+pub const RATINGS_SINCE: u16 = 5;
+/// The choices of that request, for the scores 1 to 5. Replicas compare messages with them, so they never change.
+pub const RATING_CHOICES: [&str; 5] = ["★☆☆☆☆", "★★☆☆☆", "★★★☆☆", "★★★★☆", "★★★★★"];

@@ -309,6 +309,7 @@ export interface components {
             readonly name: string;
             readonly on: boolean;
             readonly platform: components["schemas"]["ChannelName"];
+            readonly rating_text: string;
             readonly received_ms?: number | null;
             readonly refused_callbacks?: components["schemas"]["ChannelRefusals"] | null;
             readonly secrets: readonly string[];
@@ -326,6 +327,7 @@ export interface components {
             readonly menu?: readonly components["schemas"]["ChannelMenuItem"][] | null;
             readonly on?: boolean | null;
             readonly platform?: components["schemas"]["ChannelName"] | null;
+            readonly rating_text?: string | null;
             readonly use_proxy?: boolean | null;
             readonly welcome_text?: string | null;
         };
@@ -2046,6 +2048,33 @@ export interface components {
             readonly has_secret: boolean;
             readonly name: string;
             readonly webhook: string;
+        };
+        readonly WhatsappNumbers: {
+            readonly numbers: readonly string[];
+        };
+        readonly WhatsappRecipientBody: {
+            readonly phone: string;
+        };
+        readonly WhatsappSession: {
+            readonly session: string;
+        };
+        readonly WhatsappTemplate: {
+            readonly category: string;
+            readonly language: string;
+            readonly name: string;
+            readonly supported: boolean;
+            readonly text: string;
+            readonly variables: readonly string[];
+        };
+        readonly WhatsappTemplateBody: {
+            readonly language: string;
+            readonly name: string;
+            readonly variables?: {
+                readonly [key: string]: string;
+            };
+        };
+        readonly WhatsappTemplates: {
+            readonly templates: readonly components["schemas"]["WhatsappTemplate"][];
         };
         readonly When: {
             readonly attributes?: Record<string, unknown>;

@@ -6,6 +6,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import { factOf } from '../desk/inbox-row.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { countParts, windowState } from './limits.ts'
+import { TemplateDialog, useWhatsappNumbers } from './whatsapp.ts'
 import { useChannelWords } from './words.ts'
 
 const TICK_MS = 15_000
@@ -22,6 +23,7 @@ export function ReplyWindow({
 }) {
   const t = useChannelWords()
   const [, rerender] = useState(0)
+  const [isPicking, setPicking] = useState(false)
   useEffect(() => {
     const timer = setInterval(() => rerender(count => count + 1), TICK_MS)
     return () => clearInterval(timer)
@@ -36,6 +38,8 @@ export function ReplyWindow({
     : time && t('reply_window.until', { time })
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
+    <>
+    {isPicking && <TemplateDialog numbers={[link.account]} session={conversation.session} onClose={() => setPicking(false)} />}
     <div class="reply-window" role="status">
       {conversation.state.view?.channel === 'email' && (
         <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
@@ -44,10 +48,11 @@ export function ReplyWindow({
         <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`reply_window.${state}`) : left}</p>
       )}
       {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
-        <TemplateButton conversation={conversation} />
+        <TemplateButton conversation={conversation} account={link.account} onPick={() => setPicking(true)} />
       )}
       {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'reply_window.too_long' : 'reply_window.split')}</p>}
     </div>
+</>
   )
 }
 
@@ -66,8 +71,9 @@ function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; sh
   )
 }
 
-function TemplateButton({ conversation }: { conversation: Conversation }) {
+function TemplateButton({ conversation, account, onPick }: { conversation: Conversation; account: string; onPick(): void }) {
   const t = useChannelWords()
+  const hasPicker = useWhatsappNumbers().includes(account)
   const [result, setResult] = useState<'sent' | 'missing' | 'failed' | null>(null)
   const send = () =>
     conversation.sendTemplate().then(
@@ -76,6 +82,11 @@ function TemplateButton({ conversation }: { conversation: Conversation }) {
     )
   return (
     <p>
+      {hasPicker && (
+        <button type="button" class="btn small" onClick={onPick}>
+          {t('template.choose')}
+        </button>
+      )}{' '}
       <button type="button" class="btn small" onClick={() => void send()}>
         {t('template.send')}
       </button>{' '}

@@ -4,6 +4,7 @@ import { person } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { memo } from '../../ui/memo.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { TemplateDialog, useWhatsappNumbers } from '../channel/whatsapp.ts'
 import { formatTimestamp } from '../format-time.ts'
 import { useDesk } from '../use-screen.ts'
 import { BlockedTag } from '../visitor/block.tsx'
@@ -26,8 +27,9 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
   /** The cursors of the pages after the first, up to the one that is shown. */
   const [cursors, setCursors] = useState<readonly string[]>([])
   const [revision, setRevision] = useState(0)
-  const [dialog, setDialog] = useState<'add' | 'import' | 'export' | 'email' | null>(null)
+  const [dialog, setDialog] = useState<'add' | 'import' | 'export' | 'email' | 'whatsapp' | null>(null)
   const mailboxes = useMailboxes()
+  const numbers = useWhatsappNumbers()
   const results = useCustomers(query, cursors[cursors.length - 1] ?? null, PAGE_SIZE, revision)
   const scroller = useRef<HTMLDivElement>(null)
   const reload = () => setRevision(before => before + 1)
@@ -67,6 +69,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
         {isSupervisor && dialogButton('import', t('import.button'))}
         {isSupervisor && dialogButton('export', t('export.submit'))}
         {mailboxes.length > 0 && dialogButton('email', t('email.new'))}
+        {numbers.length > 0 && dialogButton('whatsapp', t('customers.new_whatsapp'))}
         {canAdd && dialogButton('add', t('customers.add'))}
       </div>
       <div role="status">{results.isPartial && <p class="banner warn">{t('customers.partial')}</p>}</div>
@@ -84,6 +87,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
       <Pager results={results} cursors={cursors} onChange={goTo} />
       {dialog === 'add' && <AddDialog onAdded={onSelect} onClose={close} />}
       {dialog === 'email' && <EmailDialog mailboxes={mailboxes} onClose={close} />}
+      {dialog === 'whatsapp' && <TemplateDialog numbers={numbers} onClose={close} />}
       {dialog === 'export' && <ExportDialog query={query.trim()} onClose={close} />}
       {dialog === 'import' && (
         <ImportDialog

@@ -13,6 +13,7 @@ export const channelsEn = {
   'reply_window.used': 'No messages left. You can reply when the visitor writes again. Notes still work.',
   'reply_window.split': 'This text is too long for one message and will be split.',
   'reply_window.too_long': 'This text needs more messages than are left. Shorten it before sending.',
+  'template.choose': 'Choose a template',
   'template.send': 'Send follow-up template',
   'template.sent': 'The template can be sent once a day. See the conversation for its status.',
   'template.missing': 'This channel has no template. Ask an admin to add one in Channels.',

@@ -12,6 +12,7 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'reply_window.used': '回复条数已用完。访客再次发来消息后才能回复，你仍可添加备注。',
   'reply_window.split': '内容超过单条消息的长度上限，将拆分发送。',
   'reply_window.too_long': '内容拆分后将超过剩余条数，请缩短后再发送。',
+  'template.choose': '选择模板',
   'template.send': '发送跟进模板',
   'template.sent': '模板每天可发送一次，发送状态见对话。',
   'template.missing': '此渠道未设置模板，请让管理员在“渠道”中添加。',

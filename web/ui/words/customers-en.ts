@@ -18,6 +18,7 @@ export const customersEn = {
   'customers.no_conversations': 'No conversations yet.',
   'customers.open': 'Open in inbox',
   'customers.merged': 'From a merged customer',
+  'customers.new_whatsapp': 'New WhatsApp message',
   'email.new': 'New email',
   'email.write': 'Write email',
   'email.to': 'To',

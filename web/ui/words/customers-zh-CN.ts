@@ -17,6 +17,7 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'customers.no_conversations': '暂无对话',
   'customers.open': '打开对话',
   'customers.merged': '来自已合并的客户',
+  'customers.new_whatsapp': '新 WhatsApp 消息',
   'email.new': '新邮件',
   'email.write': '撰写邮件',
   'email.to': '收件人',

@@ -130,6 +130,8 @@ impl Resources {
             "conversations assist" => json!({ "task": "summary" }),
             "filtered release" => json!({}),
             "conversations resend" => json!({ "seq": 1 }),
+            "whatsapp open" => json!({ "phone": "+15550100199" }),
+            "conversations fill-template" => json!({ "name": "shipped", "language": "en" }),
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),
             "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver.url(), "code_verifier": "b" }),

@@ -56,6 +56,10 @@ impl Batch {
             Batch { queued_send, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true, cc };
         let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + BATCH_MS);
         for event in due.map_while(|(_, event)| event.as_deref()) {
+            // `rating::must_skip` sees only the first message.
+            if batch.completes > 0 && crate::rating::is_request(event) {
+                break;
+            }
             let content @ (_, choices, files) = &content_of(account, event);
             if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX
                 || has_cc && is_reply(event) != is_for_all

@@ -3,6 +3,7 @@
 
 mod check;
 mod events;
+mod templates;
 
 use crate::wire::{self, text};
 use crate::{Account, Body, Call, Client, Failure, Field, Inbound, Media, OutboundFile, Part, Platform};
@@ -26,6 +27,7 @@ static SPEC: Spec = Spec {
         Field::secret("access_token"),
         Field::secret("app_secret"),
         Field::secret("verify_token"),
+        Field::setting("waba_id").optional(),
         Field::setting("template_name").optional(),
         Field::setting("template_language").optional(),
     ],
@@ -106,6 +108,20 @@ impl Platform for Whatsapp {
             ("template", json!({ "name": name, "language": { "code": code } })),
             reference,
         ))
+    }
+
+    fn send_filled_template<'a>(
+        &'a self,
+        client: &'a Client<'_>,
+        to: &'a str,
+        content: &'a Value,
+        reference: &'a str,
+    ) -> Call<'a, String> {
+        Box::pin(send_message(client, to, ("template", content.clone()), reference))
+    }
+
+    fn templates<'a>(&'a self, client: &'a Client<'_>, name: &'a str) -> Call<'a, Vec<crate::templates::Template>> {
+        Box::pin(templates::list(client, name))
     }
 
     fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File> {

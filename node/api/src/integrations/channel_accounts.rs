@@ -65,6 +65,9 @@ pub struct ChannelAccountBody {
     welcome_text: Option<String>,
     /// For WeChat, up to 3 buttons with 5 items each. WeChat shows the menu after you publish it.
     menu: Option<Vec<ChannelMenuItem>>,
+    /// Sent with the scores 1 to 5 when a conversation closes. If it is empty, no rating is requested.
+    #[schema(max_length = 1024)]
+    rating_text: Option<String>,
     /// The platform's settings and secrets, by name. An empty text removes one.
     #[serde(default)]
     #[schema(schema_with = fields_schema)]
@@ -92,6 +95,7 @@ pub struct ChannelAccount {
     away_text: String,
     welcome_text: String,
     menu: Vec<ChannelMenuItem>,
+    rating_text: String,
     /// The settings that are not secret.
     fields: BTreeMap<String, String>,
     /// The names of the secrets that are set.
@@ -302,6 +306,7 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         (&mut settings.away_text, body.away_text),
         (&mut settings.display_name, body.display_name),
         (&mut settings.welcome_text, body.welcome_text),
+        (&mut settings.rating_text, body.rating_text),
     ] {
         *stored = given.as_deref().unwrap_or(stored).trim().to_owned();
     }
@@ -354,6 +359,13 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     if Provider::of(account).is_some() && app.cluster.version() < OAUTH_SINCE {
         return Err(Problem::refused("oauth is available after the upgrade is finalized"));
     }
+    match account.settings.rating_text.len() {
+        1.. if app.cluster.version() < proto::model::channel::RATINGS_SINCE => {
+            return Err(Problem::refused("rating_text is available after the upgrade is finalized"));
+        }
+        0..=TEXT_BYTES_MAX => {}
+        _ => return Err(Problem::refused(format!("rating_text must be at most {TEXT_BYTES_MAX} bytes"))),
+    }
     // The proxy resolves names itself, so this node cannot check where a request would go.
     if *use_proxy && (!app.outbound.has_proxy() || !account.has_built_in_host()) {
         return Err(Problem::refused("use_proxy requires --channel-proxy, and works only with the platform's own API"));
@@ -384,6 +396,7 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         display_name: account.settings.display_name.clone(),
         welcome_text: account.settings.welcome_text.clone(),
         menu: account.settings.menu.iter().cloned().map(ChannelMenuItem::of).collect(),
+        rating_text: account.settings.rating_text.clone(),
         fields,
         secrets: account.secrets.keys().cloned().collect(),
         callback_path: callback_path(app, account)?,

@@ -3,6 +3,7 @@
 pub(crate) mod channel_accounts;
 pub(crate) mod channel_outreach;
 pub(crate) mod channel_setup;
+pub(crate) mod channel_templates;
 pub(crate) mod keys;
 pub(crate) mod mail;
 pub(crate) mod mail_replies;

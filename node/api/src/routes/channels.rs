@@ -4,6 +4,7 @@ use crate::integrations::channel_accounts::{ChannelAccount, ChannelAccountBody, 
 use crate::integrations::{
     channel_accounts as accounts, channel_outreach as outreach, channel_setup as setup, mailbox_oauth,
 };
+use crate::integrations::channel_templates as templates;
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -83,5 +84,31 @@ pub fn channel_setup_routes() -> Vec<Route<Access>> {
         })
         .audited()
         .answers::<accounts::ChannelTest>(200),
+    ]
+}
+
+pub fn template_routes() -> Vec<Route<Access>> {
+    let reply = Access::new(Agent, Scope::WriteConversations);
+    let (all, sessions) = ("/v1/whatsapp-numbers/{name}/templates", "/v1/whatsapp-numbers/{name}/sessions");
+    vec![
+        Route::get("/v1/whatsapp-numbers", reply, "whatsapp list", "List the WhatsApp channels with templates", || {
+            web::get().to(templates::numbers)
+        })
+        .answers::<templates::WhatsappNumbers>(200),
+        Route::get(all, reply, "whatsapp templates", "List approved WhatsApp templates", || web::get().to(templates::list))
+            .answers::<templates::WhatsappTemplates>(200),
+        Route::post(sessions, reply, "whatsapp open", "Open a session for a phone number", || web::post().to(templates::open))
+            .unaudited()
+            .takes::<templates::WhatsappRecipientBody>()
+            .answers::<templates::WhatsappSession>(200),
+        Route::post(
+            "/v1/conversations/{session}/templates",
+            reply,
+            "conversations fill-template",
+            "Send a WhatsApp template with variables",
+            || web::post().to(templates::send),
+        )
+        .unaudited()
+        .takes::<templates::WhatsappTemplateBody>(),
     ]
 }

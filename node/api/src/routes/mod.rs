@@ -60,6 +60,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(bots::assist_routes());
     table.extend(channels::channel_routes());
     table.extend(channels::channel_setup_routes());
+    table.extend(channels::template_routes());
     table.extend(crate::conversations::emails::routes());
     table.extend(plugins::plugin_routes());
     table.extend(experiments::experiment_routes());

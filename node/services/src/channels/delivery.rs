@@ -73,6 +73,12 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
     }
 }
 
+/// Removes the first message from the queue without sending it.
+fn skipped(work: &ChannelWork) -> ChannelChange {
+    let (queued_send, choices) = (work.messages[0].0, work.link.choices.clone());
+    ChannelChange::Sent { queued_send, completes: 1, platform_id: None, choices }
+}
+
 struct Worker {
     app: Data<App>,
     shard: Arc<Shard>,
@@ -156,6 +162,7 @@ impl Worker {
     async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
         let queued_send = work.messages[0].0;
         let result = match account {
+            _ if channels::rating::must_skip(account.map(|live| &**live), work, now_ms()) => Ok(Some(skipped(work))),
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
                 Box::pin(email::send(&self.app, account, self.session, work)).await
@@ -195,14 +202,7 @@ impl Worker {
         let (mut piece, completes, choices) = match next_step(account, work, now_ms()) {
             Step::Send { piece, completes, numbered } => (piece, completes, numbered),
             Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
-            Step::Skip => {
-                return Ok(ChannelChange::Sent {
-                    queued_send,
-                    completes: 1,
-                    platform_id: None,
-                    choices: work.link.choices.clone(),
-                });
-            }
+            Step::Skip => return Ok(skipped(work)),
         };
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
         if let Some(seq) = quoted_seq(account.platform.spec(), work)
@@ -215,7 +215,7 @@ impl Worker {
         let empty = new_part(self.session, &queued_send, Body::Text { text: String::new(), choices: Vec::new() });
         let _turn = match piece {
             Piece::File(_) | Piece::Captioned { .. } => self.transfers.turn(account, &empty.key).await,
-            Piece::Text { .. } | Piece::Template => account.calls.acquire().await.ok(),
+            Piece::Text { .. } | Piece::Template | Piece::FilledTemplate(_) => account.calls.acquire().await.ok(),
         };
         if self.shard.serving() != Some(self.epoch) {
             return Err(Failure::retry("the shard has a new leader"));
@@ -229,6 +229,7 @@ impl Worker {
             Piece::Captioned { text, file } => {
                 Box::pin(self.transfers.upload((&host, account), to, Part { caption: text, ..empty }, &file)).await?
             }
+            Piece::FilledTemplate(content) => client.send_filled_template(to, &content, &empty.reference()).await?,
             Piece::Template => client.send_template(to, &empty.reference()).await?,
         };
         id.truncate(id.floor_char_boundary(256));

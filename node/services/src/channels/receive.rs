@@ -119,7 +119,8 @@ async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: Session
     let ShardReply::Hours { closed: Some(opens_ms) } = hours else { return Ok(()) };
     let view = sessions::of(app, session).await?;
     // The sender of an unverified email may be forged.
-    if view.bot.is_some() || view.agent.is_some() || !view.identified {
+    // A rating opens no conversation, so nobody is waiting.
+    if view.conversation.is_none() || view.bot.is_some() || view.agent.is_some() || !view.identified {
         return Ok(());
     }
     let (from, device, cid) = (Party::System, "away".into(), format!("{}-{opens_ms}", view.conversations).into());

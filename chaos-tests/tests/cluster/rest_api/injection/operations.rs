@@ -71,7 +71,7 @@ const QUERIES: [&str; 17] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 53] = [
+const CLOSED: [&str; 58] = [
     "bots_set body texts[].language",
     "sources_set body url",
     "plugins_set body events[]",
@@ -87,6 +87,11 @@ const CLOSED: [&str; 53] = [
     "connectors_set body url",
     "conversations_mail_transcript body to",
     "mailboxes_open body to",
+    "whatsapp_open body phone",
+    "conversations_fill_template body language",
+    "conversations_fill_template body name",
+    "conversations_fill_template body variables{name}",
+    "conversations_fill_template body variables{value}",
     "conversations_send body attachments[]",
     "conversations_set_attributes body conversation{name}",
     "conversations_set_attributes body visitor{name}",
@@ -375,8 +380,11 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "channels_set" => vec![
             json!({ "platform": "wechat", "on": false, "base_url": at.llm_url, "handoff_text": "One moment", "away_text": "Closed",
                 "display_name": "Shop", "welcome_text": "Hello", "menu": [{ "group": "Help", "name": "Contact", "content": "Hi" }],
+                "rating_text": "How was it?",
                 "fields": { "app_secret": "s3cret" } }),
         ],
+        "whatsapp_open" => vec![json!({ "phone": "+15550100199" })],
+        "conversations_fill_template" => vec![json!({ "name": "shipped", "language": "en", "variables": { "1": "Mia" } })],
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
         "channels_authorize" => vec![json!({ "code": "a", "redirect_uri": at.llm_url, "code_verifier": "b" })],
         "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],

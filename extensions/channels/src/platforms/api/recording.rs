@@ -109,6 +109,7 @@ fn summary(InboundEvent { id, from, at_ms, content, .. }: &InboundEvent) -> Valu
         Content::Edit { target, text } => json!({ "of": target, "text": text }),
         Content::Recall { target } => json!({ "of": target }),
         Content::Receipt { is_read, .. } => json!({ "status": if *is_read { "read" } else { "delivered" } }),
+        Content::Successor { previous } => json!({ "previous": previous }),
         Content::Failed { .. } => json!({ "status": "failed" }),
         Content::Unsupported(_) | Content::Remark(_) | Content::Skipped(_) | Content::Note { .. } => json!({}),
     };

@@ -36,6 +36,7 @@ pub(super) fn parse(body: &Value, phone_number_id: &str) -> Vec<InboundEvent> {
                 };
                 let from = sender(contacts.iter().find(is_same).unwrap_or(&Value::Null), user_id, &phone);
                 let at_ms = text(&item["timestamp"]).parse::<u64>().unwrap_or(0).saturating_mul(1_000);
+                events.extend(successor(item, id, at_ms));
                 let context = if name == "messages" { parse_context(item) } else { Context::default() };
                 events.push(InboundEvent { id: id.into(), from, at_ms, content, context });
             }
@@ -54,6 +55,22 @@ fn sender(contact: &Value, user_id: String, phone: &str) -> Sender {
     ];
     let user = [user_id, text(&contact["user_id"]), wa_id.to_owned()].into_iter().find(|id| !id.is_empty());
     Sender { facts, ..Sender::new(user.unwrap_or_default()) }
+}
+
+/// The user's new identity, if this is the notice of a changed number.
+fn successor(item: &Value, id: &str, at_ms: u64) -> Option<InboundEvent> {
+    let system = &item["system"];
+    let previous = [&system["previous_user_id"], &item["from_user_id"], &item["from"]];
+    let previous = previous.into_iter().find_map(Value::as_str)?.to_owned();
+    let from = sender(&Value::Null, text(&system["user_id"]), &text(&system["wa_id"]));
+    let is_new = !from.user.is_empty() && from.user != previous;
+    is_new.then(|| InboundEvent {
+        id: id.into(),
+        from,
+        at_ms,
+        content: Content::Successor { previous },
+        ..InboundEvent::in_group()
+    })
 }
 
 fn parse_message(message: &Value) -> Content {

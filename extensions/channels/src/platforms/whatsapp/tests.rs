@@ -284,3 +284,25 @@ fn users_in_one_webhook_are_not_mixed_up() {
     });
     assert_eq!([&events[0].from.user, &events[1].from.user], ["1555", "1666"]);
 }
+
+#[test]
+fn a_changed_number_gets_a_session_only_for_a_known_customer() {
+    let system = json!({ "type": "user_changed_user_id", "user_id": "BR.2", "previous_user_id": USER });
+    let notice = json!({ "id": "m", "from_user_id": "BR.2", "type": "system", "system": system });
+    let event = changed("text", |value| value["messages"] = json!([notice])).remove(0);
+    assert_eq!(event.content, Content::Successor { previous: USER.into() });
+    let fixture = recording().fixture();
+    store(&fixture, [event.clone()]);
+    assert!(fixture.host.state().links.is_empty());
+    store(&fixture, [recording().event("text"), event]);
+    assert_eq!(fixture.host.state().links.last().unwrap().1.address, "BR.2");
+}
+
+#[test]
+fn a_receipt_for_a_phone_number_opens_the_users_own_session_once() {
+    let fixture = recording().fixture();
+    fixture.host.state().links.push((SESSION, Default::default()));
+    store(&fixture, ["delivered", "read"].map(|name| recording().event(name)));
+    let addresses: Vec<String> = fixture.host.state().links.iter().map(|(_, to)| to.address.clone()).collect();
+    assert_eq!(addresses, ["", USER]);
+}

@@ -1,0 +1,69 @@
+//! Asks for a rating on a messaging platform when a conversation closes, and recognizes the answer.
+//! Invariant: a message becomes a rating only if the visitor was asked and no conversation is open.
+
+use crate::apply::Work;
+use crate::outcome::ApplyError;
+use crate::session::Session;
+use crate::session::actions::Author;
+use crate::session::message::SendContent;
+use crate::state::rows::Rows;
+use crate::state::timers::TimerQueue;
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::channel::{RATING_CHOICES, RATINGS_SINCE};
+use std::sync::Arc;
+
+/// For how long after the close a bare number counts as a score, in milliseconds.
+const NUMBER_ANSWERS_MS: u64 = 86_400_000;
+/// How many of the newest events are searched for the close.
+const SCAN_MAX: usize = 32;
+
+impl Session {
+    /// Publishes a close. On a platform it stands for the account's rating request, which the leader may skip.
+    pub(crate) fn publish_close(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
+        let has_room = self.link.get().is_some_and(|link| link.queue.len() < crate::limits::CHANNEL_QUEUE_MAX);
+        if has_room && work.version >= RATINGS_SINCE && self.check_visitor(Party::Visitor, work.clock_ms).is_none() {
+            self.publish(id, work, timers, event);
+        } else {
+            work.event(self.site, id, event);
+        }
+    }
+
+    /// Turns the answer to a rating request into a rating. Its buttons stay usable, so a second tap changes the score.
+    pub(crate) fn with_rating(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        author: Author,
+        content: SendContent,
+    ) -> Result<SendContent, ApplyError> {
+        let (Some(link), SendContent::Message { text, attachments, .. }) = (self.link.get(), &content) else {
+            return Ok(content);
+        };
+        let is_answer = author.party == Party::Visitor && attachments.is_empty() && self.open.is_none();
+        if !is_answer || author.version < RATINGS_SINCE {
+            return Ok(content);
+        }
+        let (conversation, is_asked) = (self.conversations, link.choices == RATING_CHOICES);
+        let is_rated = self.rating.as_ref().is_some_and(|rating| rating.conversation == conversation);
+        let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text.trim()).map(|(score, _)| score);
+        let score = match (tapped, text.trim().parse::<u8>()) {
+            (Some(score), _) if is_asked || is_rated => score,
+            (_, Ok(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
+            _ => return Ok(content),
+        };
+        Ok(SendContent::Act(Act::Rate { conversation, score, comment: String::new() }))
+    }
+
+    fn has_closed_recently(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<bool, ApplyError> {
+        for seq in (self.log.archived.last() + 1..=self.log.head()).rev().take(SCAN_MAX) {
+            if let Some(event) = self.log.find(rows, id, seq)?
+                && matches!(event.body, EventBody::Closed { .. })
+            {
+                return Ok(now_ms < event.ts_ms.saturating_add(NUMBER_ANSWERS_MS));
+            }
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,29 @@
+//! Decides whether a closed conversation asks for a rating.
+//! Invariant: a request that is not wanted or not allowed is skipped, and never shown as an undelivered message.
+
+use crate::Account;
+use crate::outbound::send_limits;
+use chat::ChannelWork;
+use proto::log::command::{Event, EventBody};
+use proto::model::channel::{ChannelLink, RATING_CHOICES};
+use std::sync::LazyLock;
+
+pub(crate) static CHOICES: LazyLock<[String; 5]> = LazyLock::new(|| RATING_CHOICES.map(String::from));
+
+pub(crate) fn is_request(event: &Event) -> bool {
+    matches!(event.body, EventBody::Closed { .. })
+}
+
+/// Whether the first queued message is a rating request that must not be sent. `account` is `None` if it is off.
+pub fn must_skip(account: Option<&Account>, work: &ChannelWork, now_ms: u64) -> bool {
+    let request = work.messages.first().and_then(|(_, event)| event.as_deref()).filter(|event| is_request(event));
+    request.is_some_and(|request| !account.is_some_and(|account| is_due(account, &work.link, request, now_ms)))
+}
+
+fn is_due(account: &Account, link: &ChannelLink, request: &Event, now_ms: u64) -> bool {
+    let (until_ms, left) = send_limits(account.platform.spec(), link);
+    // The visitor has written before the close and not since, and the conversation is not imported history.
+    let is_current = (account.settings.created_ms.max(1)..=request.ts_ms).contains(&link.inbound_ms);
+    let is_allowed = until_ms.is_none_or(|until_ms| now_ms < until_ms) && left != Some(0);
+    !account.settings.rating_text.is_empty() && is_current && is_allowed
+}
