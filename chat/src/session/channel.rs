@@ -22,7 +22,7 @@ use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
     CONTEXT_SINCE, ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend,
-    FailureReason, QueuedSend, RATING_CHOICES, ReplyAddress,
+    FailureReason, QueuedSend, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
@@ -220,6 +220,9 @@ impl Session {
         {
             *reply_to = None;
         }
+        if self.awaits_rating(author) {
+            return self.with_rating(rows, id, author, content);
+        }
         Ok(self.with_choice(author.party, content))
     }
 
@@ -247,8 +250,7 @@ impl Session {
     }
 
     fn numbered_choice(&self, text: &str) -> Option<&str> {
-        // A number that did not become a rating stays a number.
-        let choices = &self.link.get().filter(|link| link.choices != RATING_CHOICES)?.choices;
+        let choices = &self.link.get()?.choices;
         choices.get(text.trim().parse::<usize>().ok()?.checked_sub(1)?).map(String::as_str)
     }
 

@@ -30,7 +30,15 @@ impl Session {
         }
     }
 
-    /// Turns the answer to a rating request into a rating. Its buttons stay usable, so a second tap changes the score.
+    /// Whether the author was asked to rate the closed conversation. The buttons stay usable, so a second tap changes
+    /// the score.
+    pub(crate) fn awaits_rating(&self, author: Author) -> bool {
+        let Some(link) = self.link.get().filter(|_| author.version >= RATINGS_SINCE) else { return false };
+        let is_rated = self.rating.as_ref().is_some_and(|rating| rating.conversation == self.conversations);
+        author.party == Party::Visitor && self.open.is_none() && (is_rated || link.choices == RATING_CHOICES)
+    }
+
+    /// Turns the answer to a rating request into a rating. Any other message stays as it is.
     pub(crate) fn with_rating(
         &self,
         rows: &dyn Rows,
@@ -38,22 +46,18 @@ impl Session {
         author: Author,
         content: SendContent,
     ) -> Result<SendContent, ApplyError> {
-        let (Some(link), SendContent::Message { text, attachments, .. }) = (self.link.get(), &content) else {
-            return Ok(content);
+        let text = match &content {
+            SendContent::Message { text, attachments, .. } if attachments.is_empty() => text.trim(),
+            _ => return Ok(content),
         };
-        let is_answer = author.party == Party::Visitor && attachments.is_empty() && self.open.is_none();
-        if !is_answer || author.version < RATINGS_SINCE {
-            return Ok(content);
-        }
-        let (conversation, is_asked) = (self.conversations, link.choices == RATING_CHOICES);
-        let is_rated = self.rating.as_ref().is_some_and(|rating| rating.conversation == conversation);
-        let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text.trim()).map(|(score, _)| score);
-        let score = match (tapped, text.trim().parse::<u8>()) {
-            (Some(score), _) if is_asked || is_rated => score,
+        let is_asked = self.link.get().is_some_and(|link| link.choices == RATING_CHOICES);
+        let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text).map(|(score, _)| score);
+        let score = match (tapped, text.parse::<u8>()) {
+            (Some(score), _) => score,
             (_, Ok(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
             _ => return Ok(content),
         };
-        Ok(SendContent::Act(Act::Rate { conversation, score, comment: String::new() }))
+        Ok(SendContent::Act(Act::Rate { conversation: self.conversations, score, comment: String::new() }))
     }
 
     fn has_closed_recently(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<bool, ApplyError> {

@@ -272,12 +272,7 @@ async fn try_store(
                 .await
                 .map(|_| Outcome::Applied)
         }
-        Content::Receipt { target, is_read } => {
-            let receipt = ChannelChange::Receipt { seq: target.seq, is_read };
-            let target = target.session.unwrap_or(session);
-            change(host, account, target, receipt).await?;
-            Box::pin(successor::join(host, (account, &from), target, true)).await.map(|()| Outcome::Applied)
-        }
+        Content::Receipt { target, is_read } => Box::pin(store_receipt(host, account, &from, target, is_read)).await,
         Content::Successor { previous } => {
             let parent = visitor_of(account, &previous).session;
             Box::pin(successor::join(host, (account, &from), parent, false)).await.map(|()| Outcome::Applied)
@@ -289,6 +284,18 @@ async fn try_store(
             Ok(Outcome::Undelivered { session, seq, detail })
         }
     }
+}
+
+async fn store_receipt(
+    host: &impl Host,
+    account: &Account,
+    from: &Sender,
+    target: Reference,
+    is_read: bool,
+) -> Result<Outcome, Error> {
+    let session = target.session.unwrap_or_else(|| visitor_of(account, &from.user).session);
+    change(host, account, session, ChannelChange::Receipt { seq: target.seq, is_read }).await?;
+    successor::join(host, (account, from), session, true).await.map(|()| Outcome::Applied)
 }
 
 /// The identity of a visitor's message, and the seq that it quotes.

@@ -124,7 +124,13 @@ pub struct Config {
     #[arg(long, env = "EVERDESK_OUTBOUND_PROXY", hide_env_values = true, help_heading = "Network", value_name = "URL")]
     pub outbound_proxy: Option<Secret>,
     /// Domains and networks that bypass --outbound-proxy. A network matches only URLs with an IP address.
-    #[arg(long, env = "EVERDESK_OUTBOUND_NO_PROXY", help_heading = "Network", value_name = "HOST", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "EVERDESK_OUTBOUND_NO_PROXY",
+        help_heading = "Network",
+        value_name = "HOST",
+        value_delimiter = ','
+    )]
     pub outbound_no_proxy: Vec<String>,
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]

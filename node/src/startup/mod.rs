@@ -65,9 +65,7 @@ const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(1);
 /// The node cannot start. The message is one line.
 pub fn run(config: Config) -> anyhow::Result<()> {
     config.validate()?;
-    if let Some(proxy) = config.parse_outbound_proxy()? {
-        proxy.install();
-    }
+    node_base::util::egress::OutboundProxy::install(config.parse_outbound_proxy()?);
     #[cfg(feature = "failpoints")]
     proto::testing::failpoints::arm_from_environment().map_err(anyhow::Error::msg)?;
     node_base::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;

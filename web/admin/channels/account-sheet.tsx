@@ -173,7 +173,7 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
   return (
     <>
       <Collapsible title={t('channel_account.texts')}>
-        {([...(hasWelcome ? ['welcome' as const] : []), 'handoff', 'away'] as const).map(kind => (
+        {([...(hasWelcome ? ['welcome' as const] : []), 'handoff', 'away', 'rating'] as const).map(kind => (
           <TextField
             key={kind}
             label={t(`channel_account.${kind}`)}

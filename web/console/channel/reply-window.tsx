@@ -39,20 +39,22 @@ export function ReplyWindow({
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
     <>
-    {isPicking && <TemplateDialog numbers={[link.account]} session={conversation.session} onClose={() => setPicking(false)} />}
-    <div class="reply-window" role="status">
-      {conversation.state.view?.channel === 'email' && (
-        <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
+      {isPicking && (
+        <TemplateDialog numbers={[link.account]} session={conversation.session} onClose={() => setPicking(false)} />
       )}
-      {(isOver || left) && (
-        <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`reply_window.${state}`) : left}</p>
-      )}
-      {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
-        <TemplateButton conversation={conversation} account={link.account} onPick={() => setPicking(true)} />
-      )}
-      {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'reply_window.too_long' : 'reply_window.split')}</p>}
-    </div>
-</>
+      <div class="reply-window" role="status">
+        {conversation.state.view?.channel === 'email' && (
+          <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
+        )}
+        {(isOver || left) && (
+          <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`reply_window.${state}`) : left}</p>
+        )}
+        {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
+          <TemplateButton conversation={conversation} account={link.account} onPick={() => setPicking(true)} />
+        )}
+        {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'reply_window.too_long' : 'reply_window.split')}</p>}
+      </div>
+    </>
   )
 }
 
@@ -71,7 +73,15 @@ function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; sh
   )
 }
 
-function TemplateButton({ conversation, account, onPick }: { conversation: Conversation; account: string; onPick(): void }) {
+function TemplateButton({
+  conversation,
+  account,
+  onPick,
+}: {
+  conversation: Conversation
+  account: string
+  onPick(): void
+}) {
   const t = useChannelWords()
   const hasPicker = useWhatsappNumbers().includes(account)
   const [result, setResult] = useState<'sent' | 'missing' | 'failed' | null>(null)

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { withWords } from '../../ui/page-words.ts'
 import { randomId } from '../../protocol/outbox.ts'
+import { withWords } from '../../ui/page-words.ts'
 import { templatesEn } from '../../ui/words/templates-en.ts'
 import { templatesZhCN } from '../../ui/words/templates-zh-CN.ts'
 import { useScreen } from '../use-screen.ts'
@@ -96,7 +96,7 @@ export function TemplateDialog({ numbers, session, onClose }: Props) {
               <span>{t(name.startsWith('media.') ? 'picker.link' : 'picker.value', { name })}</span>
               <input
                 class="input"
-                type={name.startsWith('media.') ? 'url' : 'text'}
+                inputMode={name.startsWith('media.') ? 'url' : 'text'}
                 required
                 maxLength={VALUE_MAX}
                 dir="auto"

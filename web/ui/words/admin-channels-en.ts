@@ -36,6 +36,8 @@ export const adminChannelsEn = {
   'channel_account.texts': 'Automatic messages',
   'channel_account.handoff': 'Handoff message',
   'channel_account.handoff_hint': 'An extra message after a bot hands off, such as how soon you usually reply.',
+  'channel_account.rating': 'Rating request',
+  'channel_account.rating_hint': 'Sent with five star ratings when a conversation closes. Leave empty to ask for none.',
   'channel_account.away': 'Away message',
   'channel_account.away_hint': 'Sent to customers who write outside business hours.',
   'channel_account.advanced': 'Advanced',

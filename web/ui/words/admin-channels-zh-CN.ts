@@ -35,6 +35,8 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.texts': '自动消息',
   'channel_account.handoff': '转人工提示',
   'channel_account.handoff_hint': '机器人转人工后额外发送的消息，例如预计的回复时间。',
+  'channel_account.rating': '评价邀请',
+  'channel_account.rating_hint': '对话结束时与五个星级选项一同发送。留空则不邀请评价。',
   'channel_account.away': '非工作时间提示',
   'channel_account.away_hint': '客户在非工作时间发来消息时发送。',
   'channel_account.advanced': '高级设置',

@@ -23,7 +23,6 @@ static SPEC: Spec = Spec {
     base_url: "https://graph.facebook.com",
     fields: &[
         Field::setting("phone_number_id"),
-        Field::setting("waba_id").optional(),
         Field::secret("access_token"),
         Field::secret("app_secret"),
         Field::secret("verify_token"),

@@ -105,7 +105,8 @@ pub async fn open(
 ) -> Answer<WhatsappSession> {
     let account = sender(&app, site, &path.name).await.ok_or_else(no_such_number)?;
     let digits = international_digits(&body.phone);
-    let digits = digits.ok_or_else(|| Problem::refused("enter the number with its country code, such as +15550100199"))?;
+    let digits =
+        digits.ok_or_else(|| Problem::refused("enter the number with its country code, such as +15550100199"))?;
     let session = chat::session_of(site, inbound::derive_visitor_id(&account, &digits));
     let link = match sessions::of(&app, session).await {
         Err(problem) if problem.status == 404 => None,

@@ -95,12 +95,16 @@ pub fn template_routes() -> Vec<Route<Access>> {
             web::get().to(templates::numbers)
         })
         .answers::<templates::WhatsappNumbers>(200),
-        Route::get(all, reply, "whatsapp templates", "List approved WhatsApp templates", || web::get().to(templates::list))
-            .answers::<templates::WhatsappTemplates>(200),
-        Route::post(sessions, reply, "whatsapp open", "Open a session for a phone number", || web::post().to(templates::open))
-            .unaudited()
-            .takes::<templates::WhatsappRecipientBody>()
-            .answers::<templates::WhatsappSession>(200),
+        Route::get(all, reply, "whatsapp templates", "List approved WhatsApp templates", || {
+            web::get().to(templates::list)
+        })
+        .answers::<templates::WhatsappTemplates>(200),
+        Route::post(sessions, reply, "whatsapp open", "Open a session for a phone number", || {
+            web::post().to(templates::open)
+        })
+        .unaudited()
+        .takes::<templates::WhatsappRecipientBody>()
+        .answers::<templates::WhatsappSession>(200),
         Route::post(
             "/v1/conversations/{session}/templates",
             reply,

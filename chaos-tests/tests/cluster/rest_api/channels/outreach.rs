@@ -40,7 +40,9 @@ async fn check_writing_first(inbox: &Inbox) -> anyhow::Result<()> {
         ensure!(response.status == status, "{}", response.text());
     }
     let is_sent = |request: &String| {
-        [r#""to":"+15550100199""#, r#""parameter_name":"name""#, r#""text":"Mia""#].iter().all(|part| request.contains(part))
+        [r#""to":"+15550100199""#, r#""parameter_name":"name""#, r#""text":"Mia""#]
+            .iter()
+            .all(|part| request.contains(part))
     };
     mock.wait("the template", |state| state.requests.iter().any(is_sent)).await
 }

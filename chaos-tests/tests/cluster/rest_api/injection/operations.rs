@@ -384,7 +384,9 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "fields": { "app_secret": "s3cret" } }),
         ],
         "whatsapp_open" => vec![json!({ "phone": "+15550100199" })],
-        "conversations_fill_template" => vec![json!({ "name": "shipped", "language": "en", "variables": { "1": "Mia" } })],
+        "conversations_fill_template" => {
+            vec![json!({ "name": "shipped", "language": "en", "variables": { "1": "Mia" } })]
+        }
         "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
         "channels_authorize" => vec![json!({ "code": "a", "redirect_uri": at.llm_url, "code_verifier": "b" })],
         "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],

@@ -13,11 +13,13 @@ pub(super) async fn list(client: &Client<'_>, name: &str) -> Result<Vec<Template
     if waba_id.is_empty() {
         return Err(Failure::Setup("waba_id is not set: an admin must enter it in the channel's settings".into()));
     }
-    let parameter = |key: &str, value: &str| if value.is_empty() { String::new() } else { format!("&{key}={}", encode(value)) };
+    let parameter =
+        |key: &str, value: &str| if value.is_empty() { String::new() } else { format!("&{key}={}", encode(value)) };
     let (fields, name) = (parameter("fields", "name,language,category,components"), parameter("name", name));
     let (mut templates, mut after) = (Vec::new(), String::new());
     for _ in 0..PAGES_MAX {
-        let path = format!("/{GRAPH_VERSION}/{waba_id}/message_templates?limit=100{after}{fields}&status=APPROVED{name}");
+        let path =
+            format!("/{GRAPH_VERSION}/{waba_id}/message_templates?limit=100{after}{fields}&status=APPROVED{name}");
         let response = client.fetch(wire::get(&client.account.url(&path), bearer(client))?).await?;
         if wire::json(&response)?["error"]["code"] == 100 {
             return Err(Failure::Setup("waba_id is wrong, or the token lacks whatsapp_business_management".into()));

@@ -50,9 +50,11 @@ impl OutboundProxy {
         Ok(proxy)
     }
 
-    /// Makes this the proxy of every client that the process creates from now on.
-    pub fn install(self) {
-        CONFIGURED.get_or_init(|| Arc::new(self));
+    /// Sets the proxy of every client that the process creates from now on.
+    pub fn install(proxy: Option<OutboundProxy>) {
+        if let Some(proxy) = proxy {
+            CONFIGURED.get_or_init(|| Arc::new(proxy));
+        }
     }
 
     pub(super) fn installed() -> Option<Arc<OutboundProxy>> {
