@@ -64,7 +64,16 @@ export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
 /** The body of a request that saves an account. A secret that is absent is kept, and an empty one is removed. */
 export type Draft = Pick<
   Account,
-  'platform' | 'on' | 'base_url' | 'use_proxy' | 'handoff_text' | 'away_text' | 'rating_text' | 'display_name' | 'welcome_text' | 'menu'
+  | 'platform'
+  | 'on'
+  | 'base_url'
+  | 'use_proxy'
+  | 'handoff_text'
+  | 'away_text'
+  | 'rating_text'
+  | 'display_name'
+  | 'welcome_text'
+  | 'menu'
 > & {
   fields: Readonly<Record<string, string | undefined>>
 }
@@ -91,9 +100,32 @@ export function newDraft(platform: Platform): Draft {
 }
 
 export function draftOf(account: Account): Draft {
-  const { platform, on, base_url, use_proxy, handoff_text, away_text, rating_text, display_name, welcome_text, menu, fields } =
-    account
-  return { platform, on, base_url, use_proxy, handoff_text, away_text, rating_text, display_name, welcome_text, menu, fields }
+  const {
+    platform,
+    on,
+    base_url,
+    use_proxy,
+    handoff_text,
+    away_text,
+    rating_text,
+    display_name,
+    welcome_text,
+    menu,
+    fields,
+  } = account
+  return {
+    platform,
+    on,
+    base_url,
+    use_proxy,
+    handoff_text,
+    away_text,
+    rating_text,
+    display_name,
+    welcome_text,
+    menu,
+    fields,
+  }
 }
 
 /** If the server address changes, all secrets must be re-entered: the node never sends stored ones to a new server. */

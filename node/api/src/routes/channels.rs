@@ -1,10 +1,10 @@
 //! The routes for messaging channels.
 
 use crate::integrations::channel_accounts::{ChannelAccount, ChannelAccountBody, ChannelTestBody};
+use crate::integrations::channel_templates as templates;
 use crate::integrations::{
     channel_accounts as accounts, channel_outreach as outreach, channel_setup as setup, mailbox_oauth,
 };
-use crate::integrations::channel_templates as templates;
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;

@@ -84,7 +84,7 @@ async fn the_name_in_a_redirect_is_checked_too() {
     let proxy = Mock::start(&format!("307 X\r\nLocation: {}", receiver.url("http://localhost"))).await;
     let first = receiver.url("http://127.0.0.1");
     assert_eq!(post(&proxy.egress(&LOOPBACK, &[]), first.clone()).await, Err(NEEDS_HTTPS.to_owned()));
-    assert_eq!(post(&proxy.egress(&LOOPBACK, &["localhost"]), first).await, Ok(()));
+    assert_eq!(post(&proxy.egress(&["127.0.0.1"], &["localhost"]), first).await, Ok(()));
     assert_eq!((proxy.request_lines().len(), receiver.request_lines()), (2, vec!["POST /".to_owned()]));
 }
 
