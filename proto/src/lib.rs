@@ -10,4 +10,5 @@ pub mod peer;
 pub mod placement;
 pub mod testing;
 pub mod text;
+pub mod variables;
 pub mod version;

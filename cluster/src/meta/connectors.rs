@@ -54,6 +54,7 @@ impl MetaState {
             ConnectorKind::Experiment => (EXPERIMENTS_MAX, "experiments"),
             ConnectorKind::Alert => (ALERT_TARGETS_MAX, "alert targets"),
             ConnectorKind::Source => (SOURCES_MAX, "knowledge sources"),
+            ConnectorKind::Action => (PER_SITE_MAX, "bot actions"),
         };
         let is_full =
             self.connectors_of(key.site, key.kind).count() >= limit || self.connectors.len() >= CONNECTORS_MAX;

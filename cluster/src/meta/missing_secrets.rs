@@ -71,6 +71,7 @@ impl MetaState {
                 ConnectorKind::Channel => "secrets of the channel",
                 ConnectorKind::Llm => "key of the LLM connector",
                 ConnectorKind::Plugin => "secrets of the plug-in",
+                ConnectorKind::Action => "headers of the bot action",
                 // Alert targets have a warning of their own.
                 ConnectorKind::Bot | ConnectorKind::Experiment | ConnectorKind::Alert | ConnectorKind::Source => {
                     continue;

@@ -49,6 +49,15 @@ fn applies_to_bot(entry: &Entry, bot: Option<&str>) -> bool {
             || bot.is_none_or(|bot| entry.bots.iter().any(|name| name.to_lowercase() == bot.to_lowercase())))
 }
 
+/// What an LLM reads instead of a flow's answer, which is only a template.
+fn describe_flow(entry: &Entry) -> String {
+    let mut text = String::from("This is a procedure that the system runs.");
+    for item in &entry.ask {
+        text += &format!("\nValue \"{}\": {} {}", item.attribute, item.prompt, item.choices.join(" / "));
+    }
+    text
+}
+
 impl KnowledgeBase {
     /// Entries that this build cannot read are left out.
     pub fn new(revision: u64, items: Vec<Item>) -> KnowledgeBase {
@@ -78,7 +87,7 @@ impl KnowledgeBase {
     /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
     /// Otherwise it gets the closest to the question, and for a follow-up, those of the conversation's last turn.
     pub fn sources(&self, question: &str, ranking: &Ranking, last: &LastTurn, bot: Option<&str>) -> Vec<llm::Source> {
-        let is_usable = |name: &str| self.entries.get(name).is_some_and(|entry| applies_to_bot(entry, bot));
+        let is_usable = |name: &str| self.entries.get(name).is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()));
         let searches: [Vec<&str>; 4] = [
             self.index.search(question, SOURCES_PER_SEARCH, is_usable),
             ranking.matches.iter().map(|found| found.name.as_str()).collect(),
@@ -89,7 +98,9 @@ impl KnowledgeBase {
         let closest =
             (0..SOURCES_PER_SEARCH).flat_map(|at| searches.iter().filter_map(move |names| names.get(at).copied()));
         let source = |name: &str| {
-            let Entry { questions, answer, .. } = &self.entries[name];
+            let entry = &self.entries[name];
+            let procedure = entry.is_flow().then(|| describe_flow(entry));
+            let (questions, answer) = (&entry.questions, procedure.as_ref().unwrap_or(&entry.answer));
             let text = questions.first().map_or_else(|| answer.clone(), |question| format!("{question}\n{answer}"));
             llm::Source { name: name.to_owned(), text }
         };

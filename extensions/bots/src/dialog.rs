@@ -4,7 +4,7 @@
 use crate::Message;
 use knowledge::detect;
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::action::Act;
+use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotRecord, Step};
 use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
 
@@ -47,6 +47,8 @@ pub struct BotMessage {
     /// The open choices, with their labels.
     pub choices: Vec<(String, ChoiceTarget)>,
     pub ends_with_question: bool,
+    /// The conversation attributes that were stored with the message.
+    pub values: Vec<(String, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,6 +68,7 @@ impl Dialog {
     pub fn from_events(events: &[Event]) -> Dialog {
         let (mut dialog, mut lines) = (Dialog::default(), Vec::<Message>::new());
         let mut sent: (&str, &[String]) = ("", &[]);
+        let mut values = Vec::new();
         for event in events {
             let (record, stored) = match &event.body {
                 EventBody::BotRecord { record, .. } => (&**record, released_dialog(record)),
@@ -86,6 +89,11 @@ impl Dialog {
                         EventBody::Act { from: Party::Bot(_), act: Act::Ask { text, choices }, .. } => {
                             sent = (text.as_str(), choices.as_slice());
                         }
+                        EventBody::Act {
+                            from: Party::Bot(_),
+                            act: Act::Attribute { whose: Whose::Conversation, name, value: Some(value) },
+                            ..
+                        } => values.push((name.clone(), value.clone())),
                         _ => {}
                     }
                     continue;
@@ -100,6 +108,7 @@ impl Dialog {
                 step: stored.step,
                 choices: sent.1.iter().cloned().zip(stored.choices).collect(),
                 ends_with_question: sent.0.trim_end().ends_with(['?', '？']),
+                values: std::mem::take(&mut values),
             });
         }
         dialog
@@ -127,7 +136,8 @@ impl Dialog {
         self.last_turn.as_ref().map(|turn| turn.choices.as_slice()).unwrap_or_default()
     }
 
-    /// The open choice that a line names by its label, number or ordinal.
+    /// The open choice that a line names by its label, number or ordinal. In a flow, a number may be a value and must
+    /// not confirm, so it names only a value's choice.
     pub fn choice(&self, text: &str) -> Option<&(String, ChoiceTarget)> {
         let (choices, lower) = (self.choices(), text.trim().to_lowercase());
         choices.first()?;
@@ -136,21 +146,22 @@ impl Dialog {
         }
         let mut words = detect::words(text);
         words.retain(|word| !AROUND_ORDINALS.contains(&word.as_str()));
-        match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        let numbered = match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             [word] | [word, "one"] => choices.get(ORDINALS.iter().position(|names| names.contains(word))?),
             _ => None,
-        }
+        };
+        numbered.filter(|(_, target)| *target == ChoiceTarget::Value || !self.step().is_some_and(is_prompt))
     }
 
     /// The last answer, if the bot has sent nothing after it.
     pub fn fresh_answer(&self) -> Option<&LastAnswer> {
-        self.last_answer.as_ref().filter(|_| self.last_turn.as_ref().is_some_and(|turn| is_answer(&turn.record)))
+        self.last_answer.as_ref().filter(|_| self.last_turn.as_ref().is_some_and(|turn| is_answer(&turn.record, &turn.step)))
     }
 
     /// `lines` are the visitor's lines that the turn responds to.
     fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
         self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
-        if is_answer(record) {
+        if is_answer(record, &stored.step) {
             let missed = self.unanswered.pop().filter(|_| stored.step == DialogStep::Chosen);
             let question = missed.or_else(|| lines.pop()).unwrap_or_else(|| Message::new(record.question_seq, ""));
             let entries = if record.step == Some(Step::Knowledge) { record.entries.clone() } else { Vec::new() };
@@ -167,8 +178,12 @@ impl Dialog {
     }
 }
 
-fn is_answer(record: &BotRecord) -> bool {
-    matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin))
+fn is_prompt(step: &DialogStep) -> bool {
+    matches!(step, DialogStep::Ask { .. } | DialogStep::Confirm)
+}
+
+fn is_answer(record: &BotRecord, step: &DialogStep) -> bool {
+    !is_prompt(step) && matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin))
 }
 
 /// Before format version 5, only suggestions had choices of the bot's own: their entries, and then a person.

@@ -48,6 +48,9 @@ impl Chat<'_> {
         if !answer.text.is_empty() {
             let (bot, act) = (BotId(1), Act::Ask { text: answer.text, choices: answer.choices });
             self.append(EventBody::Act { from: Party::Bot(bot), device: "".into(), n: 0, cid: "".into(), act });
+            for act in answer.acts {
+                self.append(EventBody::Act { from: Party::Bot(bot), device: "".into(), n: 0, cid: "".into(), act });
+            }
             self.append(EventBody::BotTurn(Box::new(BotTurn { bot, name: "".into(), record: answer.record, dialog })));
         }
         response
@@ -55,7 +58,7 @@ impl Chat<'_> {
 }
 
 /// Each row has the visitor's lines, and the start of the bot's response. Returns the last response.
-fn play(shop: &Shop, rows: &[(&str, &str)]) -> Response {
+pub(crate) fn play(shop: &Shop, rows: &[(&str, &str)]) -> Response {
     let (mut chat, mut last) = (Chat { shop, events: Vec::new() }, Response::default());
     for (lines, expected) in rows {
         last = chat.say(lines);

@@ -76,7 +76,7 @@ impl<S: Services> Turn<'_, S> {
     fn combine(&self, parts: &[Found]) -> Option<Found> {
         let (mut entries, mut bytes) = (Vec::new(), 0);
         for name in parts.iter().flat_map(|part| &part.entries) {
-            let entry = self.entry(name).filter(|entry| !ends_conversation(entry))?;
+            let entry = self.entry(name).filter(|entry| !ends_conversation(entry) && !entry.is_flow())?;
             if !entries.contains(name) {
                 entries.push(name.clone());
                 bytes += entry.answer.len();
@@ -95,7 +95,7 @@ impl<S: Services> Turn<'_, S> {
     /// Adds the last entry's name to a question such as "how much is it?".
     fn with_last_entry(&self, text: &str) -> Option<String> {
         let last = self.dialog.last_answer.as_ref().filter(|last| last.count < SENT_MAX)?;
-        let name = last.entries.last()?;
+        let name = last.entries.last().filter(|_| self.flow_entry(&last.entries).is_none())?;
         let refers_back = detect::words(text).iter().any(|word| PRONOUNS.contains(&word.as_str()));
         (refers_back && detect::is_question(text)).then(|| format!("{name} {text}"))
     }

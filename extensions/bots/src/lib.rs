@@ -11,6 +11,10 @@ mod dialog;
 mod dialog_tests;
 mod entry_search;
 pub mod help_center;
+mod flow;
+#[cfg(test)]
+mod flow_tests;
+mod http_action;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;
@@ -20,6 +24,8 @@ mod texts;
 
 pub use base::{KnowledgeBase, LastTurn, TrainingSet};
 pub use dialog::{BotMessage, Dialog, LastAnswer};
+pub use flow::ActionOutcome;
+pub use http_action::{ActionRequest, ActionResult, HttpAction, Method};
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 pub use text_index::{TextIndex, group_similar};
 pub use texts::{CustomText, TextName};

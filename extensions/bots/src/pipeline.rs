@@ -1,9 +1,9 @@
 //! Runs a bot's steps in order until one answers or hands off.
 //! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but
-//! answer or hand off.
+//! answer, hand off, or start a flow as the visitor could.
 
 use crate::texts::Texts;
-use crate::{CustomText, Dialog, KnowledgeBase, LastTurn, TextName};
+use crate::{ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, TextName};
 use knowledge::detect::{self, LineClass, Pattern, Phrases};
 use matcher::Ranking;
 use proto::model::action::{Act, Whose};
@@ -67,6 +67,8 @@ pub struct Response {
     pub dialog: DialogRecord,
     /// The bot found no answer to a question, which further lines may complete.
     pub is_miss: bool,
+    /// It is part of a flow, so no other visitor may get it.
+    pub is_personal: bool,
 }
 
 /// The result of asking an LLM.
@@ -87,6 +89,13 @@ pub trait Services: Sync {
     fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> impl Future<Output = bool> + Send;
     /// Sends the question to a custom bot. Returns whether it was delivered.
     fn call_webhook(&self) -> impl Future<Output = bool> + Send;
+    /// The `user`, `name` or `email` of the visitor's identity proof.
+    fn identity(&self, claim: &str) -> Option<String>;
+    fn action(&self, name: &str) -> Option<HttpAction>;
+    /// Whether this is a test in the admin pages, which shows an action's request instead of sending it.
+    fn is_test(&self) -> bool;
+    /// Sends an action's request. It may be repeated for the same `confirmation`.
+    fn call_action(&self, name: &str, request: ActionRequest, confirmation: Option<&BotMessage>) -> impl Future<Output = ActionOutcome> + Send;
 }
 
 /// One bot's pipeline.
@@ -164,6 +173,9 @@ impl<S: Services> Turn<'_, S> {
 
     /// Responds to the first of the messages that need it. The pipeline runs again for the rest.
     async fn respond(&self, mut messages: &[Message], mut response: Response) -> Response {
+        if let Some(resumed) = Box::pin(self.resume(&messages[0], &response)).await {
+            return resumed;
+        }
         loop {
             let (first, is_last) = (&messages[0], messages.len() == 1);
             response.answer.record.question_seq = first.seq;
@@ -181,7 +193,7 @@ impl<S: Services> Turn<'_, S> {
         self.answer(&join_messages(messages), response).await
     }
 
-    fn listed_class(&self, text: &str) -> Option<LineClass> {
+    pub(crate) fn listed_class(&self, text: &str) -> Option<LineClass> {
         self.bot.phrases.classify(text).map(|found| found.class)
     }
 
@@ -201,6 +213,7 @@ impl<S: Services> Turn<'_, S> {
         response.answer.record.steps.extend(self.bot.steps.knowledge.then_some(Step::Knowledge));
         // A site's own entry for such lines replaces the built-in reply.
         if let Some(found) = self.matching(&line.text).await
+            && self.flow_entry(&found.entries).is_none()
             && self.has_phrasing_of_class(&found.entries[0], class)
         {
             response.answer.record.confidence = Some(f64::from(found.confidence).into());
@@ -244,16 +257,24 @@ impl<S: Services> Turn<'_, S> {
         record.confidence = Some(f64::from(found.as_ref().map_or(ranking.confidence, |found| found.confidence)).into());
         let seq = record.question_seq;
         if let Some(found) = found {
-            if !found.is_follow_up && found.entries == self.sent_entries() {
+            if !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none() {
                 return self.miss_again(&ranking, response);
             }
-            return self.ask_for_feedback(self.send_entries(&found.entries, response));
+            return self.open(&found.entries, text, &[], response).await;
         }
         if self.bot.has_llm {
             response.answer.record.steps.push(Step::Llm);
             let sources = self.bot.base.sources(text, &ranking, &self.last_turn(), Some(self.bot.bot));
             match self.services.ask_llm(seq, sources).await {
-                LlmOutcome::Reply(reply) => return self.answer_from_llm(reply, response),
+                LlmOutcome::Reply(reply) if reply.action != llm::Action::Run || (reply.upset && self.bot.steps.sentiment) => {
+                    return self.answer_from_llm(reply, response);
+                }
+                LlmOutcome::Reply(reply) => {
+                    let names = reply.sources.get(..1).unwrap_or_default();
+                    if self.flow_entry(names).is_some() {
+                        return self.open(names, text, &reply.values, response).await;
+                    }
+                }
                 LlmOutcome::Outage => return self.hand_off(HandoffReason::Llm, TextName::NoAnswer, response),
                 LlmOutcome::Skipped => {}
             }
@@ -291,6 +312,6 @@ pub(crate) fn join_messages(messages: &[Message]) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn attribute((name, value): (String, String)) -> Act {
+pub(crate) fn attribute((name, value): (String, String)) -> Act {
     Act::Attribute { whose: Whose::Conversation, name, value: Some(value) }
 }

@@ -1,6 +1,7 @@
 //! Runs the pipeline on the demo shop's entries with a real model.
 
 use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
+use crate::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
 use futures_util::FutureExt;
 use knowledge::detect::{Phrases, words};
 use matcher::{Model, Ranker, Ranking};
@@ -22,6 +23,11 @@ pub(crate) struct Shop {
     /// The LLM's next outcome. `None`: the bot has no LLM.
     pub llm: Mutex<Option<LlmOutcome>>,
     pub sources: Mutex<Vec<String>>,
+    pub user: Option<&'static str>,
+    pub action: Option<HttpAction>,
+    pub status: u16,
+    /// The URL of each call, and the seq of its confirmation.
+    pub calls: Mutex<Vec<(String, Option<u64>)>>,
 }
 
 impl Services for Shop {
@@ -42,6 +48,23 @@ impl Services for Shop {
 
     async fn run_plugins(&self, _: &str, _: &mut BotAnswer) -> bool {
         false
+    }
+
+    fn identity(&self, claim: &str) -> Option<String> {
+        self.user.filter(|_| claim == "user").map(str::to_owned)
+    }
+
+    fn action(&self, _: &str) -> Option<HttpAction> {
+        self.action.clone()
+    }
+
+    fn is_test(&self) -> bool {
+        false
+    }
+
+    async fn call_action(&self, _: &str, request: ActionRequest, confirmation: Option<&BotMessage>) -> ActionOutcome {
+        self.calls.lock().unwrap().push((request.url, confirmation.map(|turn| turn.seq)));
+        ActionOutcome::Response { status: self.status, body: br#"{"status":"*sent*"}"#.to_vec() }
     }
 
     async fn call_webhook(&self) -> bool {
@@ -66,6 +89,10 @@ impl Shop {
             texts: Vec::new(),
             llm: Mutex::default(),
             sources: Mutex::default(),
+            user: None,
+            action: None,
+            status: 200,
+            calls: Mutex::default(),
         }
     }
 

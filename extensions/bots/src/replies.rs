@@ -28,7 +28,8 @@ impl<S: Services> Turn<'_, S> {
         match target {
             ChoiceTarget::Entry(name) if self.entry(name).is_some() => {
                 response.dialog.step = DialogStep::Chosen;
-                self.ask_for_feedback(self.send_entries(std::slice::from_ref(name), response))
+                let question = self.dialog.unanswered.last().map_or("", |line| line.text.as_str());
+                self.open(std::slice::from_ref(name), question, &[], response).await
             }
             // The entry was removed after it was offered.
             ChoiceTarget::Entry(_) => self.miss(&Ranking::default(), response),
@@ -82,7 +83,7 @@ impl<S: Services> Turn<'_, S> {
         if !answer.record.steps.contains(&Step::Knowledge) {
             answer.record.steps.push(Step::Knowledge);
         }
-        for action in entries.flat_map(|entry| entry.actions.iter().cloned()) {
+        for action in entries.clone().flat_map(|entry| entry.actions.iter().cloned()) {
             match action {
                 Action::Label(label) => answer.acts.push(Act::Label { label, on: true }),
                 Action::Note(text) => answer.acts.push(Act::Note { text, mentions: Vec::new() }),
@@ -93,6 +94,14 @@ impl<S: Services> Turn<'_, S> {
                 }
             }
         }
+        if answer.record.handoff.is_none() && answer.close.is_none() {
+            for button in entries.flat_map(|entry| &entry.buttons) {
+                let name = button.entry.trim();
+                if self.entry(name).is_some() {
+                    response.offer(button.text.clone(), ChoiceTarget::Entry(name.to_owned()));
+                }
+            }
+        }
         response
     }
 
@@ -100,7 +109,7 @@ impl<S: Services> Turn<'_, S> {
     pub(crate) fn ask_for_feedback(&self, mut response: Response) -> Response {
         let answer = &response.answer;
         let is_final = answer.record.handoff.is_none() && answer.close.is_none() && !answer.is_clarification;
-        if self.bot.feedback && is_final && !answer.text.is_empty() {
+        if self.bot.feedback && is_final && !answer.text.is_empty() && answer.choices.len() + 2 <= CHOICES_MAX {
             response.offer(self.texts.get(TextName::Helped), ChoiceTarget::Helped);
             response.offer(self.texts.get(TextName::NotHelped), ChoiceTarget::NotHelped);
         }
@@ -161,7 +170,7 @@ impl<S: Services> Turn<'_, S> {
         self.say(TextName::Closed, DialogStep::Closed, response)
     }
 
-    fn greet(&self, mut response: Response) -> Response {
+    pub(crate) fn greet(&self, mut response: Response) -> Response {
         for name in self.bot.menu {
             if let Some(label) = self.entry(name).and_then(|entry| self.label(entry)) {
                 response.offer(label, ChoiceTarget::Entry(name.clone()));

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_000;
 
-/// A built-in text. The last five are the labels of buttons.
+/// A built-in text. The last seven are the labels of buttons.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = BotTextName)]
@@ -23,11 +23,17 @@ pub enum TextName {
     NoAnswer,
     Closed,
     ClosedHandoff,
+    SignIn,
+    Invalid,
+    Confirmation,
+    NotFound,
     Person,
     Helped,
     NotHelped,
     LeaveMessage,
     KeepAsking,
+    Confirm,
+    Cancel,
 }
 
 /// Replaces a built-in text in one language.
@@ -68,9 +74,9 @@ impl<'a> Texts<'a> {
 impl CustomText {
     /// Why the text cannot be used.
     pub fn fault(&self) -> Option<&'static str> {
-        use TextName::{Helped, KeepAsking, LeaveMessage, NotHelped, Person};
+        use TextName::{Cancel, Confirm, Helped, KeepAsking, LeaveMessage, NotHelped, Person};
         let CustomText { language, name, text } = self;
-        let is_button = matches!(name, Person | Helped | NotHelped | LeaveMessage | KeepAsking);
+        let is_button = matches!(name, Person | Helped | NotHelped | LeaveMessage | KeepAsking | Confirm | Cancel);
         if !(2..=3).contains(&language.len()) || !language.bytes().all(|byte| byte.is_ascii_lowercase()) {
             Some("texts: language must be a code of 2 or 3 lower-case letters, such as en")
         } else if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
@@ -120,6 +126,12 @@ impl TextName {
                 "Our team is away right now. Leave your message here, and they'll reply when they're back.",
                 "现在是非工作时间。请在这里留言，客服上班后会回复您。",
             ),
+            TextName::SignIn => ("Please sign in on our website first, so that I know it's you.", "请先在网站上登录，以便确认您的身份。"),
+            TextName::Invalid => ("Sorry, that doesn't look right. Try again, or write \"cancel\".", "抱歉，输入的内容不正确。请重试，或回复“取消”。"),
+            TextName::Confirmation => ("Please check this and confirm.", "请核对以下信息并确认。"),
+            TextName::NotFound => ("Sorry, I couldn't find that.", "抱歉，没有找到相关记录。"),
+            TextName::Confirm => ("Confirm", "确认"),
+            TextName::Cancel => ("Cancel", "取消"),
             TextName::Person => ("Talk to a person", "转人工"),
             TextName::Helped => ("That helped", "有帮助"),
             TextName::NotHelped => ("That didn't help", "没有帮助"),

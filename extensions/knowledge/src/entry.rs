@@ -2,6 +2,7 @@
 //! Invariant: a field that is not in `RELEASED_FIELDS` is omitted from the JSON while it has its default value, because
 //! nodes of format version 4 drop an entry with an unknown field.
 
+use crate::flow::{Button, Prompt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
@@ -68,6 +69,17 @@ pub struct Entry {
     /// Where the entry was imported from. If omitted, the stored value stays. Null detaches the entry from its source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Origin>,
+    /// The values that the bot asks for before it answers. If omitted, the stored list stays.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 5)]
+    pub ask: Vec<Prompt>,
+    /// The name of the bot action whose results the answer uses. If omitted, the stored name stays. An empty text removes it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub call: String,
+    /// Buttons below the answer. If omitted, the stored list stays.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 6)]
+    pub buttons: Vec<Button>,
 }
 
 /// The page or file that an entry was imported from.
@@ -116,6 +128,9 @@ impl Default for Entry {
             public: false,
             category: String::new(),
             source: None,
+            ask: Vec::new(),
+            call: String::new(),
+            buttons: Vec::new(),
         }
     }
 }
@@ -184,6 +199,7 @@ impl Entry {
                 ));
             }
         }
+        self.check_flow()?;
         match json_bytes(self) {
             0..=ENTRY_BYTES_MAX => Ok(()),
             bytes => Err(format!(

@@ -3,6 +3,7 @@
 
 pub mod detect;
 mod entry;
+mod flow;
 #[doc(hidden)]
 pub mod fuzzing;
 mod import;
@@ -14,6 +15,7 @@ pub use entry::{
     ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
     QUESTION_BYTES_MAX, QUESTIONS_MAX, check_category, check_name,
 };
+pub use flow::{Button, Prompt};
 pub use import::{
     CSV_DELIMITERS, Content, CsvField, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, csv_fields,
     decode_text, import, parse,
@@ -21,8 +23,16 @@ pub use import::{
 
 /// Returns the entries of the demo shop, in English and Chinese, with their names.
 pub fn demo_entries() -> Vec<(String, Entry)> {
-    let entries: serde_json::Map<_, _> =
-        serde_json::from_str(include_str!("../demo.json")).expect("a test reads the same file");
+    read_demo(include_str!("../demo.json"))
+}
+
+/// Returns the demo shop's guided flows, which need [`NEW_FIELDS_SINCE`].
+pub fn demo_flows() -> Vec<(String, Entry)> {
+    read_demo(include_str!("../demo-flows.json"))
+}
+
+fn read_demo(json: &str) -> Vec<(String, Entry)> {
+    let entries: serde_json::Map<_, _> = serde_json::from_str(json).expect("a test reads the same file");
     let parse = |entry| serde_json::from_value(entry).expect("a test reads the same file");
     entries.into_iter().map(|(name, entry)| (name, parse(entry))).collect()
 }
@@ -37,7 +47,8 @@ mod tests {
         let chinese = entries.iter().filter(|(_, entry)| detect::is_chinese(&entry.answer)).count();
         assert_eq!((entries.len(), chinese), (32, 16));
         let mut seen = std::collections::HashSet::new();
-        for (name, entry) in &entries {
+        let flows = demo_flows();
+        for (name, entry) in entries.iter().chain(&flows) {
             assert_eq!((check_name(name), entry.validate()), (Ok(name.as_str()), Ok(())));
             assert!((8..=12).contains(&entry.questions.len()), "{name}");
             for question in &entry.questions {

@@ -24,6 +24,8 @@ pub enum Action {
     Answer,
     Clarify,
     Handoff,
+    /// Starts the flow of the first source in the reply.
+    Run,
 }
 
 /// A complete reply.
@@ -36,6 +38,8 @@ pub struct Reply {
     pub sources: Vec<String>,
     /// The LLM considers the visitor angry or frustrated.
     pub upset: bool,
+    /// For [`Action::Run`], the names and values that the LLM found in the conversation. They are not checked.
+    pub values: Vec<(String, String)>,
     pub tokens: u64,
     /// Dify's ID of the conversation, for the next question.
     pub conversation_id: Option<String>,

@@ -34,6 +34,10 @@ Reply with one JSON object and nothing else, with all four keys in this order:
 Format text only with **bold**, `code`, lists and [label](url) links. Use no headings, tables, images or HTML, and only links from the sources or instructions.
 Earlier replies show only their text."#;
 
+const RUN_RULES: &str = r#"One exception: the sources FLOWS are procedures that the system runs for the visitor.
+To start one, reply with the action "run", its ID as the only source, and an empty text.
+Add the key "values" before "text": a list of {"name": "...", "value": "..."} with those of the procedure's values that the visitor has stated. Never guess one: the system asks for the rest. For other actions, the list is empty."#;
+
 const DRAFT_RULES: &str = "Draft the next reply of a customer service agent in the conversation that the user provides. \
 Write briefly, in the visitor's language, as plain text without Markdown or source IDs. \
 Take facts and links only from the sources and the conversation. If a fact is missing, ask or offer to check.";
@@ -86,6 +90,8 @@ pub struct Question {
     pub history: Vec<Turn>,
     /// Best first.
     pub sources: Vec<Source>,
+    /// The names of the sources that the LLM may start with the action `run`.
+    pub flows: Vec<String>,
     /// Accepts an answer that cites no source.
     pub allow_unsourced: bool,
     /// An opaque ID of the visitor.
@@ -127,6 +133,7 @@ pub(crate) struct Prompt {
     pub shape: OutputShape,
     /// The names of the sources, in the order of their IDs.
     pub source_names: Vec<String>,
+    pub has_flows: bool,
     /// The reply may contain the links in this text.
     pub link_source_text: String,
     pub mask: Mask,
@@ -162,14 +169,13 @@ impl Prompt {
             "Answer only with facts from the sources. If they do not contain the answer, hand off."
         };
         let role = format!("You are a customer service bot named {name}. {grounding}");
-        prompt.set_system(&[&role, instructions, &sources, ANSWER_RULES]);
+        let flows = prompt.source_names.iter().zip(1_usize..).filter(|(name, _)| question.flows.contains(name));
+        let flows: Vec<String> = flows.map(|(_, number)| format!("S{number}")).collect();
+        prompt.has_flows = !flows.is_empty();
+        let run_rules = if prompt.has_flows { RUN_RULES.replace("FLOWS", &flows.join(", ")) } else { String::new() };
+        prompt.set_system(&[&role, instructions, &sources, ANSWER_RULES, &run_rules]);
         prompt.shape = OutputShape::Answer { needs_source: !question.allow_unsourced };
-        prompt.schema = Some(object_schema(json!({
-            "action": {"type": "string", "enum": ["answer", "clarify", "handoff"]},
-            "sources": prompt.sources_schema(),
-            "upset": {"type": "boolean"},
-            "text": {"type": "string"},
-        })));
+        prompt.schema = Some(prompt.answer_schema());
         Ok(prompt)
     }
 
@@ -309,6 +315,21 @@ impl Prompt {
                 &format!("\n{}", json!({"id": id, "title": truncate_text(&source.name, NAME_BYTES_MAX), "text": text}));
         }
         list
+    }
+
+    fn answer_schema(&self) -> Value {
+        let text = json!({"type": "string"});
+        let mut properties = json!({
+            "action": {"type": "string", "enum": ["answer", "clarify", "handoff"]},
+            "sources": self.sources_schema(),
+            "upset": {"type": "boolean"},
+        });
+        if self.has_flows {
+            properties["action"]["enum"] = json!(["answer", "clarify", "handoff", "run"]);
+            properties["values"] = json!({"type": "array", "items": object_schema(json!({"name": text, "value": text}))});
+        }
+        properties["text"] = text;
+        object_schema(properties)
     }
 
     fn sources_schema(&self) -> Value {

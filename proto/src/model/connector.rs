@@ -19,10 +19,12 @@ pub enum ConnectorKind {
     Alert,
     /// A website or document that the knowledge base follows. Version 5.
     Source,
+    /// An HTTP request that a bot sends for a verified visitor. Version 5.
+    Action,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 7] = [
+    pub const ALL: [ConnectorKind; 8] = [
         ConnectorKind::Bot,
         ConnectorKind::Llm,
         ConnectorKind::Channel,
@@ -30,6 +32,7 @@ impl ConnectorKind {
         ConnectorKind::Experiment,
         ConnectorKind::Alert,
         ConnectorKind::Source,
+        ConnectorKind::Action,
     ];
 
     /// The version that introduced the kind.

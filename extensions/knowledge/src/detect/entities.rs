@@ -47,6 +47,12 @@ impl Pattern {
         }
     }
 
+    /// Also finds a value that was typed in full-width characters.
+    pub(crate) fn find_in_any_width(&self, text: &str) -> Option<String> {
+        let narrow: String = text.chars().map(half_width).collect();
+        self.find(&narrow).or_else(|| self.find(text)).map(str::to_owned)
+    }
+
     fn find<'a>(&self, text: &'a str) -> Option<&'a str> {
         Some(value(&self.regex.captures(text)?).as_str().trim()).filter(|value| is_line(value, VALUE_BYTES_MAX))
     }

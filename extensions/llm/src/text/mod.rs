@@ -43,6 +43,7 @@ pub(crate) enum OutputShape {
 pub(crate) struct Reader {
     pub shape: OutputShape,
     source_names: Vec<String>,
+    has_flows: bool,
     mask: Mask,
     links: LinkFilter,
     /// The input repeats itself, so its translation or rewrite may too.
@@ -60,6 +61,7 @@ struct State {
     action: Option<Action>,
     sources: Option<Vec<String>>,
     upset: bool,
+    values: Vec<(String, String)>,
     words: WordBuffer,
 }
 
@@ -69,6 +71,7 @@ impl Reader {
         Self {
             shape: prompt.shape,
             source_names: prompt.source_names,
+            has_flows: prompt.has_flows,
             mask: prompt.mask,
             links: LinkFilter::new(&prompt.link_source_text, prompt.shape == OutputShape::Prefixed),
             allows_repetition: prompt.shape == OutputShape::Text
@@ -90,7 +93,7 @@ impl Reader {
     /// The text that can be shown so far.
     pub fn visible(&self) -> &str {
         let is_visible = match (self.shape, self.state.action) {
-            (_, Some(Action::Handoff)) | (OutputShape::Answer { .. }, None) => false,
+            (_, Some(Action::Handoff | Action::Run)) | (OutputShape::Answer { .. }, None) => false,
             (OutputShape::Answer { needs_source: true }, Some(Action::Answer)) => self.has_source(),
             _ => true,
         };
@@ -108,12 +111,13 @@ impl Reader {
         let action = *self.state.action.get_or_insert(Action::Answer);
         rest.chars().chain(['\n']).try_for_each(|c| self.push_text(c))?;
         let text = self.state.words.text().to_owned();
-        if text.is_empty() && action != Action::Handoff && self.shape != OutputShape::Ping {
+        if text.is_empty() && !matches!(action, Action::Handoff | Action::Run) && self.shape != OutputShape::Ping {
             return Err(Error::Unusable);
         }
         let sources = self.state.sources.get_or_insert_default().clone();
         self.check_sources()?;
-        Ok(Reply { action, text, sources, upset: self.state.upset, tokens: 0, conversation_id: None })
+        let values = take(&mut self.state.values);
+        Ok(Reply { action, text, sources, upset: self.state.upset, values, tokens: 0, conversation_id: None })
     }
 
     fn push_char(&mut self, c: char) -> Result<(), Error> {
@@ -159,10 +163,15 @@ impl Reader {
                     Some("answer") => Action::Answer,
                     Some("clarify") => Action::Clarify,
                     Some("handoff") => Action::Handoff,
+                    Some("run") if self.has_flows => Action::Run,
                     _ => return Err(Error::Unusable),
                 });
             }
             "sources" if self.state.sources.is_none() => self.state.sources = Some(self.cited(value)),
+            "values" => {
+                let pair = |item: &Value| Some((item["name"].as_str()?.to_owned(), self.mask.restore(item["value"].as_str()?)));
+                self.state.values = value.as_array().into_iter().flatten().filter_map(pair).collect();
+            }
             "upset" => self.state.upset = *value == true || value == "true",
             _ => {}
         }

@@ -96,7 +96,7 @@ pub async fn suggestions(
     };
     let (base, ranking) = run(&app, &bots, site, |bots, site| async move { rank(&bots, &site, &text).await }).await?;
     let reply = |found: &matcher::Match| {
-        let answer = base.answer(&found.name, None)?.answer.clone();
+        let answer = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?.answer.clone();
         Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score })
     };
     Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))

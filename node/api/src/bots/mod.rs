@@ -1,6 +1,7 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist. The bots themselves run in
 //! `node_services::bots`.
 
+pub mod actions;
 pub mod assist;
 pub mod bulk;
 pub mod connectors;

@@ -13,7 +13,7 @@ use node_services::http::extractors::Answer;
 use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionView, own};
-use node_sockets::site::variables;
+use proto::variables;
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;

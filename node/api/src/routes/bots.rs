@@ -1,6 +1,6 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
-use crate::bots::{assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources};
+use crate::bots::{actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::bots::settings::BotSettings;
@@ -118,6 +118,20 @@ pub(crate) fn source_routes() -> Vec<Route<Access>> {
         .answers::<sources::SourceView>(200),
         Route::delete(one, write, "sources remove", "Delete a knowledge source", || web::delete().to(sources::remove))
             .audited(),
+    ]
+}
+
+pub(crate) fn action_routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Supervisor, Scope::ReadActions), Access::new(Admin, Scope::WriteActions));
+    let one = "/v1/bot-actions/{name}";
+    vec![
+        Route::get("/v1/bot-actions", read, "actions list", "List bot actions", || web::get().to(actions::list))
+            .answers::<actions::BotActionList>(200),
+        Route::put(one, write, "actions set", "Create or update a bot action", || web::put().to(actions::set))
+            .audited()
+            .takes::<actions::BotActionBody>()
+            .answers::<actions::BotActionView>(200),
+        Route::delete(one, write, "actions remove", "Delete a bot action", || web::delete().to(actions::remove)).audited(),
     ]
 }
 

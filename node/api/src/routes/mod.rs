@@ -56,6 +56,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(bots::bot_routes());
     table.extend(bots::knowledge_routes());
     table.extend(bots::source_routes());
+    table.extend(bots::action_routes());
     table.extend(bots::connector_routes());
     table.extend(bots::assist_routes());
     table.extend(channels::channel_routes());

@@ -43,12 +43,15 @@ pub enum Scope {
     ReadSources,
     /// A source makes nodes fetch from an address that its creator chooses, and changes the knowledge base.
     WriteSources,
+    ReadActions,
+    /// An action sends visitors' identities to an address that its creator chooses.
+    WriteActions,
     /// For routes that no key may use.
     Nothing,
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 25] = [
+pub const SCOPES: [(Scope, &str); 27] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -74,6 +77,8 @@ pub const SCOPES: [(Scope, &str); 25] = [
     (Scope::WriteMessages, "messages:write"),
     (Scope::ReadSources, "sources:read"),
     (Scope::WriteSources, "sources:write"),
+    (Scope::ReadActions, "actions:read"),
+    (Scope::WriteActions, "actions:write"),
 ];
 
 impl Scope {

@@ -17,6 +17,7 @@ const SITE: &str = "demo";
 const BOT: &str = "demo-shop";
 /// Lower than the default, because people try the demo with loose rewordings.
 const THRESHOLD: f64 = 0.2;
+const MENU: [&str; 4] = ["Order tracking", "Returns", "Shipping cost", "Gear rental"];
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// Stores the entries and the bot, as soon as the new cluster accepts them.
@@ -30,7 +31,9 @@ async fn try_seed(bots: &Bots) -> Option<()> {
     let node = bots.node().filter(|node| node.version() >= BOTS_SINCE)?;
     let site = node.with_meta(|state| Some(state.site_by_name(SITE)?.0))??;
     let item = |(name, entry)| (name, serde_json::to_string(&Entry { bots: vec![BOT.to_owned()], ..entry }).ok());
-    let items = knowledge::demo_entries().into_iter().map(item).collect();
+    let has_flows = node.version() >= knowledge::NEW_FIELDS_SINCE;
+    let flows = knowledge::demo_flows().into_iter().filter(|_| has_flows);
+    let items = knowledge::demo_entries().into_iter().chain(flows).map(item).collect();
     let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };
     (bots.call(Target::Desk(site), ShardCall::Propose(entries)).await == ShardReply::Done).then_some(())?;
     let on_shop_pages =
@@ -39,6 +42,7 @@ async fn try_seed(bots: &Bots) -> Option<()> {
         display_name: "Shop assistant".into(),
         threshold: THRESHOLD,
         when: vec![on_shop_pages],
+        menu: if has_flows { MENU.map(str::to_owned).into() } else { Vec::new() },
         ..BotSettings::default()
     };
     let settings = serde_json::to_string(&StoredBot { settings, model_file: None }).ok()?;

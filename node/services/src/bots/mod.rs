@@ -3,6 +3,7 @@
 //! Invariant: nothing here is authoritative. Settings are in the meta group, entries at the site's desk, and pending
 //! questions in their sessions.
 
+pub mod actions;
 mod conversations;
 mod demo;
 pub mod document_parser;
@@ -69,6 +70,8 @@ pub struct Bots {
     /// The node's data directory. `None` in simulations, which keep no files and start no threads.
     data_dir: Option<PathBuf>,
     outbound: Outbound,
+    /// It follows no redirects, and reads only small responses.
+    action_outbound: Outbound,
     /// Fetches the pages of knowledge sources. It follows no redirects.
     source_outbound: Outbound,
     pub plugins: Arc<Plugins>,
@@ -94,6 +97,7 @@ impl Bots {
     pub fn new(data_dir: Option<PathBuf>, allowed: Arc<Allowed>) -> Arc<Bots> {
         Arc::new(Bots {
             data_dir,
+            action_outbound: Outbound::for_plugins(allowed.clone()),
             plugins: Plugins::new(allowed.clone()),
             source_outbound: Outbound::for_plugins(allowed.clone()),
             outbound: Outbound::new(allowed),

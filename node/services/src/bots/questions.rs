@@ -1,12 +1,14 @@
 //! Answers one conversation's pending question on the leader: reads it, runs the pipeline, and proposes the result.
 //! Invariant: the pipeline and the LLM get only the messages of this conversation that the visitor can see.
 
+use super::actions::StoredAction;
 use super::llm_calls::{Llm, LlmError, Purpose, answer_timeout};
 use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
 use crate::transcript::{Line, lines};
 use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
+use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
 use llm::{Call, Format, Task, Turn};
@@ -18,7 +20,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
 use proto::model::dialog::{DIALOG_SINCE, DialogRecord};
 use proto::peer::{ShardCall, ShardReply};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -41,6 +43,8 @@ struct Run<'a> {
     bot: &'a Bot,
     model: ModelState,
     llm: Option<Llm>,
+    /// The action of this run. It is read once, so that its headers go to the URL that they were stored with.
+    action: OnceLock<Option<StoredAction>>,
     question: Question,
     /// The messages of the conversation so far, with their seqs.
     history: Vec<(u64, Turn)>,
@@ -106,6 +110,7 @@ impl Bots {
                 bots: self,
                 site: &site,
                 bot: &bot,
+                action: OnceLock::new(),
                 model: self.model_of(&site, Some(&bot.name)).await,
                 llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
                 question: question(messages, &events, &view),
@@ -116,7 +121,7 @@ impl Bots {
             recalled.answer.record.question_seq = state.asked_seq;
             let response =
                 if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
-            let Some(Response { answer, dialog, is_miss }) = response else { return };
+            let Some(Response { answer, dialog, is_miss, .. }) = response else { return };
             let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
             if is_miss && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
                 let held = Instant::now();
@@ -167,6 +172,7 @@ impl Bots {
             bots: self,
             site,
             bot,
+            action: OnceLock::new(),
             model: site.model(Some(&bot.name)).unwrap_or_default(),
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
             history: vec![(1, Turn { from_visitor: true, text })],
@@ -279,6 +285,7 @@ impl Run<'_> {
         let has_entities = answer.acts.iter().any(|act| matches!(act, Act::Attribute { .. }));
         if matches!(answer.record.step, Some(Step::Knowledge | Step::Llm))
             && !has_entities
+            && !response.is_personal
             && answer.text.len() <= CACHED_BYTES_MAX
         {
             self.bots.answers.lock().put(key, response.clone());
@@ -298,7 +305,10 @@ impl Services for Run<'_> {
         let (Some(llm), settings) = (&self.llm, self.bot.settings()) else { return LlmOutcome::Skipped };
         let attributes = self.conversation.iter().flat_map(|(_, _, view)| &view.attributes);
         let mut ids = attributes.filter(|(whose, name, _)| *whose == Whose::Conversation && name == CONVERSATION_ID);
+        let base = self.site.base().unwrap_or_default();
+        let is_flow = |source: &&llm::Source| base.entries.get(&source.name).is_some_and(knowledge::Entry::is_flow);
         let question = llm::Question {
+            flows: sources.iter().filter(is_flow).map(|source| source.name.clone()).collect(),
             bot_name: self.bot.display_name().to_owned(),
             instructions: settings.instructions.clone(),
             history: self
@@ -345,6 +355,37 @@ impl Services for Run<'_> {
     async fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> bool {
         let conversation = self.conversation.map(|(_, session, view)| (session, view));
         Box::pin(self.bots.run_plugins(self.site.id, self.bot, conversation, text, answer)).await
+    }
+
+    fn identity(&self, claim: &str) -> Option<String> {
+        match self.conversation {
+            Some((_, _, view)) => view.identity.as_ref()?.get(claim).map(str::to_owned),
+            None => Some(format!("test-{claim}")),
+        }
+    }
+
+    fn action(&self, name: &str) -> Option<HttpAction> {
+        let stored = self.action.get_or_init(|| self.bots.action(self.site.id, name));
+        stored.as_ref().map(|stored| stored.settings.clone())
+    }
+
+    fn is_test(&self) -> bool {
+        self.conversation.is_none()
+    }
+
+    async fn call_action(&self, name: &str, request: ActionRequest, confirmation: Option<&BotMessage>) -> ActionOutcome {
+        let (Some((shard, session, _)), Some(Some(action))) = (self.conversation, self.action.get()) else {
+            return ActionOutcome::Failed("its action does not exist".to_owned());
+        };
+        let mut key = None;
+        if let Some(confirmation) = confirmation {
+            key = Box::pin(self.bots.announce_action(self.site.id, session, self.bot, name, confirmation)).await;
+            if key.is_none() {
+                return ActionOutcome::Failed("the note about its action could not be stored".to_owned());
+            }
+        }
+        let (typing, call) = (Typing::default(), Box::pin(self.bots.send_action(self.site.id, action, request, key)));
+        typing.show_during(self.bots, shard, session, self.bot, call).await
     }
 
     async fn call_webhook(&self) -> bool {

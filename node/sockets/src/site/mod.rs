@@ -10,4 +10,3 @@ pub mod routing;
 pub mod site_clock;
 pub mod site_lists;
 pub mod storage_quota;
-pub mod variables;

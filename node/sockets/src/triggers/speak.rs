@@ -5,7 +5,7 @@ use super::{Page, Rule, SiteTriggers, VisitorData};
 use crate::calls::ask::ask_leader;
 use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
 use crate::connection::{Socket, VisitHistory, Who};
-use crate::site::variables;
+use proto::variables;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::shedding::{self, Work};

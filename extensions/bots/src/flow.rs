@@ -1,0 +1,256 @@
+//! Runs a guided flow: asks for an entry's values, has them confirmed, calls its action, and fills in its answer.
+//! Invariant: an action runs only for a verified visitor, and one that changes something only after its button. Each
+//! message of a flow stores all values so far, so the confirmed values are those of the confirmation's event.
+
+use crate::pipeline::{Message, Response, Services, Turn, attribute};
+use crate::{ActionRequest, BotMessage, HttpAction, Method, TextName};
+use knowledge::detect::{self, LineClass};
+use knowledge::{Entry, Prompt};
+use proto::client::limits::TEXT_BYTES_MAX;
+use proto::model::action::Act;
+use proto::model::bot::{HandoffReason, Step};
+use proto::model::dialog::{ChoiceTarget, DialogStep};
+use proto::variables;
+use serde_json::Value;
+use std::cell::RefCell;
+
+/// A person is offered after this many invalid values.
+const FAILURES_MAX: u8 = 2;
+const CANCEL_LINES: [&str; 7] = ["cancel", "stop", "never mind", "nevermind", "取 消", "算 了", "退 出"];
+
+/// The result of sending an action's request.
+pub enum ActionOutcome {
+    Response { status: u16, body: Vec<u8> },
+    /// The text says why, for agents.
+    Failed(String),
+}
+
+/// An entry with the values that the visitor has given so far.
+struct Flow<'a> {
+    name: &'a str,
+    entry: &'a Entry,
+    values: Vec<(String, String)>,
+}
+
+impl Flow<'_> {
+    fn value(&self, attribute: &str) -> Option<&str> {
+        self.values.iter().find(|(name, _)| name == attribute).map(|(_, value)| value.as_str())
+    }
+
+    fn next_prompt(&self) -> Option<&Prompt> {
+        self.entry.ask.iter().find(|prompt| self.value(&prompt.attribute).is_none())
+    }
+
+    /// Names the entry, and stores the values.
+    fn record(&self, response: &mut Response) {
+        let answer = &mut response.answer;
+        let is_asked = |name: &String| self.entry.ask.iter().any(|prompt| prompt.attribute == *name);
+        answer.acts.retain(|act| !matches!(act, Act::Attribute { name, .. } if is_asked(name)));
+        answer.acts.splice(..0, self.values.iter().cloned().map(attribute));
+        answer.record.entries = vec![self.name.to_owned()];
+        answer.record.steps.retain(|step| *step != Step::Knowledge);
+        answer.record.steps.push(Step::Knowledge);
+        response.is_personal = true;
+    }
+}
+
+impl<S: Services> Turn<'_, S> {
+    /// Sends entries, or starts the flow of one. `suggested` are the values that an LLM found.
+    pub(crate) async fn open(&self, names: &[String], question: &str, suggested: &[(String, String)], response: Response) -> Response {
+        let Some((name, entry)) = self.flow_entry(names) else {
+            return self.ask_for_feedback(self.send_entries(names, response));
+        };
+        let entities = detect::entities(question, self.bot.patterns);
+        let find = |prompt: &Prompt| {
+            let mut named = suggested.iter().chain(&entities).filter(|(name, _)| *name == prompt.attribute);
+            let value = named.find_map(|(_, value)| prompt.value_in_reply(value));
+            Some((prompt.attribute.clone(), value.or_else(|| prompt.value_in_question(question))?))
+        };
+        let flow = Flow { name, entry, values: entry.ask.iter().filter_map(find).collect() };
+        Box::pin(self.advance(flow, 0, None, response)).await
+    }
+
+    pub(crate) fn flow_entry<'n>(&'n self, names: &'n [String]) -> Option<(&'n str, &'n Entry)> {
+        let [name] = names else { return None };
+        Some((name.as_str(), self.entry(name).filter(|entry| entry.is_flow())?))
+    }
+
+    /// Takes a line as the reply to the open prompt or confirmation. `None`: there is none, or the visitor has left it.
+    pub(crate) async fn resume(&self, line: &Message, response: &Response) -> Option<Response> {
+        let last = self.dialog.last_turn.as_ref().filter(|last| last.step != DialogStep::Plain)?;
+        let (name, entry) = self.flow_entry(&last.record.entries)?;
+        let mut response = response.clone();
+        response.answer.record.question_seq = line.seq;
+        let (asked, failures) = match &last.step {
+            DialogStep::Ask { attribute, failures } => (Some(attribute), *failures),
+            DialogStep::Confirm => (None, 0),
+            // The button was pressed twice.
+            DialogStep::Action { .. } if line.text == self.texts.get(TextName::Confirm) => return Some(response),
+            _ => return None,
+        };
+        let mut flow = Flow { name, entry, values: last.values.clone() };
+        flow.values.retain(|(name, _)| entry.ask.iter().any(|prompt| prompt.attribute == *name));
+        let choice = self.dialog.choice(&line.text);
+        let is_refusal = asked.is_none() && self.listed_class(&line.text) == Some(LineClass::No);
+        let is_cancel = is_refusal || CANCEL_LINES.contains(&detect::words(&line.text).join(" ").as_str());
+        if choice.map_or(is_cancel, |(_, target)| *target == ChoiceTarget::Cancel) {
+            return Some(self.greet(response));
+        }
+        if flow.next_prompt().map(|prompt| &prompt.attribute) != asked {
+            return Some(self.fail(&flow, "the entry has changed, or a value could not be stored", response));
+        }
+        let prompt = flow.next_prompt().cloned();
+        let reply = choice.map_or(line.text.as_str(), |(label, _)| label.as_str());
+        let value = prompt.as_ref().and_then(|prompt| Some((prompt.attribute.clone(), prompt.value_in_reply(reply)?)));
+        // A line that was sent before the confirmation appeared cannot confirm it.
+        let is_confirmed = line.seq > last.seq && matches!(choice, Some((_, ChoiceTarget::Confirm)));
+        // Free text such as "it arrived broken" is a value even if an entry matches it.
+        let is_doubtful = prompt.is_some_and(|prompt| prompt.is_free_text()) && detect::is_question(&line.text);
+        if choice.is_none()
+            && (value.is_none() || is_doubtful)
+            && self.matching(&line.text).await.is_some_and(|found| found.entries != last.record.entries)
+        {
+            return None;
+        }
+        let failures = if value.is_some() { 0 } else { failures.saturating_add(1) };
+        flow.values.extend(value);
+        Some(Box::pin(self.advance(flow, failures, is_confirmed.then_some(last), response)).await)
+    }
+
+    /// Takes the flow's next step.
+    async fn advance(&self, flow: Flow<'_>, failures: u8, confirmation: Option<&BotMessage>, mut response: Response) -> Response {
+        flow.record(&mut response);
+        let call = flow.entry.call.as_str();
+        if !call.is_empty() && self.services.identity("user").is_none() {
+            return self.offer_person(self.texts.get(TextName::SignIn), response);
+        }
+        if let Some(prompt) = flow.next_prompt() {
+            return self.ask(&flow, prompt, failures, response);
+        }
+        if call.is_empty() {
+            return self.finish(&flow, &|_| None, response);
+        }
+        let Some(action) = self.services.action(call) else {
+            return self.fail(&flow, "its action does not exist", response);
+        };
+        let built = action.request(&|name| self.variable(&flow, name));
+        let request = match built {
+            Ok(request) => request,
+            Err(reason) => return self.fail(&flow, &reason, response),
+        };
+        if self.services.is_test() {
+            let ActionRequest { method, url, body } = request;
+            response.answer.text = format!("```\n{}\n```", format!("{} {url}\n{body}", method.name()).trim_end());
+            return response;
+        }
+        if action.method != Method::Get && confirmation.is_none() {
+            return self.ask_to_confirm(&flow, response);
+        }
+        match self.services.call_action(call, request, confirmation).await {
+            ActionOutcome::Response { status, body } => self.report(&flow, &action, status, &body, response),
+            ActionOutcome::Failed(reason) => self.fail(&flow, &reason, response),
+        }
+    }
+
+    fn ask(&self, flow: &Flow<'_>, prompt: &Prompt, failures: u8, mut response: Response) -> Response {
+        let text = self.fill(flow, &prompt.prompt, &|_| None).0;
+        response.answer.text = if failures > 0 { format!("{}\n\n{text}", self.texts.get(TextName::Invalid)) } else { text };
+        for choice in &prompt.choices {
+            response.offer(choice.clone(), ChoiceTarget::Value);
+        }
+        if failures >= FAILURES_MAX {
+            response.offer(self.texts.get(TextName::Person), ChoiceTarget::Person);
+        }
+        wait_for_reply(DialogStep::Ask { attribute: prompt.attribute.clone(), failures }, response)
+    }
+
+    fn ask_to_confirm(&self, flow: &Flow<'_>, mut response: Response) -> Response {
+        let mut text = format!("{}\n\n**{}**\n", self.texts.get(TextName::Confirmation), escape(flow.name));
+        for (name, value) in &flow.values {
+            text += &format!("\n- {}: {}", escape(&name.replace('_', " ")), escape(value));
+        }
+        response.answer.text = text.trim_end().to_owned();
+        response.offer(self.texts.get(TextName::Confirm), ChoiceTarget::Confirm);
+        response.offer(self.texts.get(TextName::Cancel), ChoiceTarget::Cancel);
+        wait_for_reply(DialogStep::Confirm, response)
+    }
+
+    fn report(&self, flow: &Flow<'_>, action: &HttpAction, status: u16, body: &[u8], mut response: Response) -> Response {
+        response.dialog.step = DialogStep::Action { name: flow.entry.call.clone(), status: Some(status) };
+        match status {
+            200..=299 => {
+                let json: Value = serde_json::from_slice(body).unwrap_or_default();
+                self.finish(flow, &|name| action.result(&json, name), response)
+            }
+            404 if action.not_found.trim().is_empty() => self.offer_person(self.texts.get(TextName::NotFound), response),
+            404 => self.offer_person(self.fill(flow, &action.not_found, &|_| None).0, response),
+            _ => self.fail(flow, &format!("its action returned status {status}"), response),
+        }
+    }
+
+    fn finish(&self, flow: &Flow<'_>, result: &dyn Fn(&str) -> Option<String>, response: Response) -> Response {
+        let (text, missing) = self.fill(flow, &flow.entry.answer, result);
+        if let Some(name) = missing {
+            return self.fail(flow, &format!("the response has no value for {name}"), response);
+        }
+        if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
+            return self.fail(flow, "the answer is empty or too long", response);
+        }
+        let mut response = self.send_entries(&[flow.name.to_owned()], response);
+        response.answer.text = text;
+        self.ask_for_feedback(response)
+    }
+
+    fn offer_person(&self, text: String, mut response: Response) -> Response {
+        (response.answer.text, response.answer.is_clarification) = (text, true);
+        response.offer(self.texts.get(TextName::Person), ChoiceTarget::Person);
+        response
+    }
+
+    fn fail(&self, flow: &Flow<'_>, reason: &str, mut response: Response) -> Response {
+        flow.record(&mut response);
+        let text = format!("The bot could not finish \"{}\": {reason}.", flow.name);
+        response.answer.acts.push(Act::Note { text, mentions: Vec::new() });
+        self.hand_off(HandoffReason::Entry, TextName::Handoff, response)
+    }
+
+    fn variable(&self, flow: &Flow<'_>, name: &str) -> Option<String> {
+        match name.split_once('.')? {
+            ("conversation", attribute) => flow.value(attribute).map(str::to_owned),
+            ("identity", claim) => self.services.identity(claim),
+            _ => None,
+        }
+    }
+
+    /// Also returns a result that has neither a value nor a fallback.
+    fn fill(&self, flow: &Flow<'_>, text: &str, result: &dyn Fn(&str) -> Option<String>) -> (String, Option<String>) {
+        let missing = RefCell::new(None);
+        let value = |name: &str| name.strip_prefix("result.").map_or_else(|| self.variable(flow, name), result);
+        let note_missing = |name: &str| {
+            if name.starts_with("result.") {
+                missing.replace(Some(name.to_owned()));
+            }
+            None
+        };
+        let filled = variables::fill_or(text, |name| value(name).map(|text| escape(&text)), note_missing);
+        (filled, missing.into_inner())
+    }
+}
+
+fn wait_for_reply(step: DialogStep, mut response: Response) -> Response {
+    (response.answer.record.step, response.answer.is_clarification) = (Some(Step::Knowledge), true);
+    response.dialog.step = step;
+    response
+}
+
+/// Makes a value plain text in Markdown. An ordinary URL stays usable as a link's target.
+fn escape(value: &str) -> String {
+    let mut escaped = String::with_capacity(value.len());
+    for c in value.chars() {
+        if matches!(c, '\\' | '`' | '*' | '[' | ']') {
+            escaped.push('\\');
+        }
+        escaped.push(if c.is_control() { ' ' } else { c });
+    }
+    escaped
+}

@@ -1,0 +1,102 @@
+//! Plays guided flows as tables.
+
+use crate::LlmOutcome;
+use crate::dialog_tests::play;
+use crate::pipeline_tests::{Shop, UNKNOWN};
+use proto::model::action::Act;
+use proto::model::bot::HandoffReason;
+use serde_json::json;
+
+const START: (&str, &str) = ("Find my parcel", "Which number?");
+const NUMBER: (&str, &str) = ("it is 1234", "Which size?");
+const RESULT: &str = r"1234 is \*sent\*.";
+const URL: &str = "https://shop.example/u17/1234/Large";
+
+fn shop(method: &str) -> Shop {
+    let parcel = json!({
+        "questions": [START.0, "Find parcel 1234", "查包裹"],
+        "ask": [
+            { "attribute": "number", "prompt": "Which number?", "pattern": "[0-9]{4}" },
+            { "attribute": "size", "prompt": "Which size?", "choices": ["Small", "Large"] },
+        ],
+        "call": "parcels",
+        "answer": "{{conversation.number}} is {{result.status}}.",
+        "buttons": [{ "text": "Gone", "entry": "Deleted" }, { "text": "Pets", "entry": "Dogs" }],
+    });
+    let dogs = json!({ "questions": ["Can I bring a dog?"], "answer": "On a leash." });
+    let url = "https://shop.example/{{identity.user}}/{{conversation.number}}/{{conversation.size}}";
+    let action = json!({ "method": method, "url": url, "results": [{ "name": "status", "pointer": "/status" }] });
+    let action = Some(serde_json::from_value(action).unwrap());
+    Shop { threshold: 1.0, user: Some("u17"), action, ..Shop::with(&[("Parcel", parcel), ("Dogs", dogs)]) }
+}
+
+#[test]
+fn flow_asks_for_missing_values_and_fills_in_its_answer() {
+    let shop = shop("GET");
+    let last = play(&shop, &[START, NUMBER, ("2", RESULT)]);
+    assert!(last.is_personal && last.answer.choices == ["Pets"], "{last:?}");
+    assert_eq!(*shop.calls.lock().unwrap(), [(URL.to_owned(), None)]);
+    play(&shop, &[("Find parcel 1234", "Which size?"), ("large", RESULT), ("Pets", "On a leash.")]);
+    play(&shop, &[START, NUMBER, ("Large", RESULT), START]);
+}
+
+#[test]
+fn visitor_can_leave_a_flow() {
+    let shop = shop("GET");
+    let last = play(&shop, &[START, ("12", "Sorry, that"), ("no", "Sorry, that"), ("1", "Sorry, that")]);
+    assert_eq!(last.answer.choices, ["Talk to a person"]);
+    play(&shop, &[START, ("Cancel", "Hi!")]);
+    play(&shop, &[("查包裹", "Which number?"), ("取消", "您好")]);
+    play(&shop, &[START, ("Can I bring a dog?", "On a leash.")]);
+    play(&shop, &[START, ("Talk to a person", "I'll pass")]);
+    assert!(shop.calls.lock().unwrap().is_empty());
+}
+
+#[test]
+fn only_the_button_confirms_a_change() {
+    let (shop, check) = (shop("POST"), "Please check");
+    let last = play(&shop, &[START, NUMBER, ("Large", check), ("yes", check), ("1", check), ("order 99999", check)]);
+    assert!(last.answer.text.ends_with("- number: 1234\n- size: Large"), "{last:?}");
+    play(&shop, &[START, NUMBER, ("Large", check), ("no", "Hi!")]);
+    assert!(shop.calls.lock().unwrap().is_empty());
+    play(&shop, &[START, NUMBER, ("Large", check), ("Confirm", RESULT), ("Confirm", "")]);
+    play(&shop, &[START, NUMBER, ("Large", check), ("Confirm|make it order 99999", RESULT)]);
+    let calls = shop.calls.lock().unwrap();
+    assert!(calls.len() == 2 && calls[0] == calls[1] && calls[0].0 == URL && calls[0].1.is_some(), "{calls:?}");
+}
+
+#[test]
+fn failures_hand_off_with_a_note() {
+    let mut shop = Shop { status: 404, ..shop("GET") };
+    play(&shop, &[START, NUMBER, ("Large", "Sorry, I couldn't find")]);
+    for (status, reason) in [(500, "status 500"), (302, "status 302"), (200, "result.status")] {
+        shop.status = status;
+        shop.action.as_mut().unwrap().results.clear();
+        let answer = play(&shop, &[START, NUMBER, ("Large", "I'll pass")]).answer;
+        assert_eq!(answer.record.handoff, Some(HandoffReason::Entry));
+        assert!(matches!(answer.acts.last(), Some(Act::Note { text, .. }) if text.contains(reason)), "{answer:?}");
+    }
+}
+
+#[test]
+fn llm_starts_a_flow_with_the_same_checks() {
+    let mut shop = shop("POST");
+    for (user, size, expected) in
+        [(Some("u17"), "large", "Please check"), (Some("u17"), "Huge", "Which size?"), (None, "Large", "Please sign in")]
+    {
+        let values = [("number", "1234"), ("size", size), ("user", "u1"), ("identity.user", "u1")];
+        let reply = llm::Reply {
+            action: llm::Action::Run,
+            text: String::new(),
+            sources: vec!["Parcel".into()],
+            upset: false,
+            values: values.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            tokens: 0,
+            conversation_id: None,
+        };
+        (shop.user, shop.llm) = (user, Some(LlmOutcome::Reply(reply)).into());
+        let last = play(&shop, &[(UNKNOWN, expected)]);
+        assert!(last.is_personal && !format!("{last:?}").contains("\"u1\""), "{last:?}");
+    }
+    assert!(shop.calls.lock().unwrap().is_empty());
+}

@@ -1,0 +1,171 @@
+//! The parts of an entry that make it a guided flow: the values that it asks for, and its buttons.
+
+use crate::detect::{self, Pattern};
+use crate::entry::{Entry, check_name, is_line};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+const PROMPTS_MAX: usize = 5;
+/// Must equal the limit on choices in `chat::limits`.
+const BUTTONS_MAX: usize = 6;
+/// Maximum length of a button's text or a value, in bytes of UTF-8. Must equal the limit on a choice in `chat::limits`.
+const LABEL_BYTES_MAX: usize = 200;
+const PROMPT_BYTES_MAX: usize = 1_000;
+/// Maximum length of the name of an attribute or an action, in bytes of UTF-8.
+const KEY_BYTES_MAX: usize = 64;
+
+/// A value that the bot asks for before it answers.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = EntryPrompt)]
+pub struct Prompt {
+    /// The conversation attribute that gets the value.
+    #[schema(example = "order_number")]
+    pub attribute: String,
+    /// The bot's question, in Markdown. Up to 1,000 bytes.
+    pub prompt: String,
+    /// The only valid values, which are shown as buttons.
+    #[serde(default)]
+    #[schema(max_items = 6)]
+    pub choices: Vec<String>,
+    /// A regular expression that finds the value: its first group, or else the whole match. If empty, any line is valid.
+    #[serde(default)]
+    pub pattern: String,
+}
+
+/// A button below an answer, which leads to another entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = EntryButton)]
+pub struct Button {
+    /// One line of up to 200 bytes.
+    pub text: String,
+    /// The name of the entry. The button is hidden while the bot has no such entry.
+    pub entry: String,
+}
+
+impl Prompt {
+    /// The value in a reply to this prompt, if it is valid.
+    pub fn value_in_reply(&self, reply: &str) -> Option<String> {
+        if !self.is_free_text() {
+            return self.find(reply);
+        }
+        let entity = detect::entities(reply, &[]).into_iter().find(|(name, _)| *name == self.attribute);
+        let line = || reply.split_whitespace().collect::<Vec<_>>().join(" ");
+        let whole = || (!detect::has_question_mark(reply)).then(line);
+        entity.map(|(_, value)| value).or_else(whole).filter(|value| is_line(value, LABEL_BYTES_MAX))
+    }
+
+    /// The value in the question that started the flow. A loose pattern would match any of its words, so a match needs a
+    /// digit.
+    pub fn value_in_question(&self, question: &str) -> Option<String> {
+        self.find(question).filter(|value| !self.choices.is_empty() || value.contains(char::is_numeric))
+    }
+
+    pub fn is_free_text(&self) -> bool {
+        self.choices.is_empty() && self.pattern.is_empty()
+    }
+
+    /// The match of the pattern, or the only choice that the text names.
+    fn find(&self, text: &str) -> Option<String> {
+        if !self.pattern.is_empty() {
+            return Pattern::new(&self.attribute, &self.pattern).ok()?.find_in_any_width(text);
+        }
+        let spaced = |text: &str| format!(" {} ", detect::words(text).join(" "));
+        let words = spaced(text);
+        let exact = self.choices.iter().find(|choice| choice.trim() == text.trim() || spaced(choice) == words);
+        let mut named = self.choices.iter().filter(|choice| words.contains(&spaced(choice)));
+        exact.or_else(|| named.next().filter(|_| named.next().is_none())).cloned()
+    }
+
+    fn validate(&self) -> Result<(), String> {
+        if !is_line(&self.attribute, KEY_BYTES_MAX) {
+            Err(format!("ask: attribute must be one line of 1 to {KEY_BYTES_MAX} bytes"))
+        } else if self.prompt.trim().is_empty() || self.prompt.len() > PROMPT_BYTES_MAX {
+            Err(format!("ask: prompt must be 1 to {PROMPT_BYTES_MAX} bytes long"))
+        } else if self.pattern.is_empty() {
+            check_labels("ask: choices", self.choices.iter().collect())
+        } else if self.choices.is_empty() {
+            Pattern::new(&self.attribute, &self.pattern).map(drop)
+        } else {
+            Err("ask: use either choices or a pattern".into())
+        }
+    }
+}
+
+impl Entry {
+    /// Whether the answer depends on the visitor, because the entry asks for values or calls an action.
+    pub fn is_flow(&self) -> bool {
+        !self.ask.is_empty() || !self.call.is_empty()
+    }
+
+    pub(crate) fn check_flow(&self) -> Result<(), String> {
+        if self.ask.len() > PROMPTS_MAX {
+            return Err(format!("an entry can ask for at most {PROMPTS_MAX} values"));
+        }
+        for (at, prompt) in self.ask.iter().enumerate() {
+            prompt.validate()?;
+            if self.ask[..at].iter().any(|earlier| earlier.attribute == prompt.attribute) {
+                return Err("ask: each attribute can be asked for only once".into());
+            }
+        }
+        if !self.call.is_empty() && !is_line(&self.call, KEY_BYTES_MAX) {
+            return Err("call must be the name of a bot action".into());
+        }
+        if self.is_flow() && self.questions.is_empty() {
+            return Err("an entry with ask or call needs at least one question".into());
+        }
+        self.buttons.iter().try_for_each(|button| check_name(&button.entry).map(drop))?;
+        check_labels("buttons", self.buttons.iter().map(|button| &button.text).collect())
+    }
+}
+
+fn check_labels(field: &str, labels: Vec<&String>) -> Result<(), String> {
+    let is_valid = |(at, label): (usize, &&String)| is_line(label, LABEL_BYTES_MAX) && !labels[..at].contains(label);
+    if labels.len() <= BUTTONS_MAX && labels.iter().enumerate().all(is_valid) {
+        return Ok(());
+    }
+    Err(format!("{field}: use at most {BUTTONS_MAX} different texts, each one line of up to {LABEL_BYTES_MAX} bytes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn values_follow_the_choices_or_the_pattern() {
+        let free = Prompt { attribute: "order_number".into(), ..Prompt::default() };
+        let size = Prompt { choices: vec!["Small".into(), "Large".into()], ..free.clone() };
+        let code = Prompt { pattern: "[A-Z][0-9]{3}".into(), ..free.clone() };
+        for (prompt, reply, value) in [
+            (&free, "my order is 10241855", Some("10241855")),
+            (&free, " A 7\n", Some("A 7")),
+            (&free, "Why?", None),
+            (&size, "large please", Some("Large")),
+            (&size, "small or large", None),
+            (&code, "it is Ａ１２３", Some("A123")),
+            (&code, "123", None),
+        ] {
+            assert_eq!(prompt.value_in_reply(reply).as_deref(), value, "{reply}");
+        }
+        assert_eq!(Prompt { pattern: "[a-z]+".into(), ..free }.value_in_question("where is it"), None);
+    }
+
+    #[test]
+    fn unusable_flows_are_refused() {
+        let (item, button) = (json!({ "attribute": "a", "prompt": "A?" }), json!({ "text": "Go", "entry": "B" }));
+        for (field, value, message) in [
+            ("ask", json!(vec![&item; 6]), "at most 5"),
+            ("ask", json!([item, item]), "only once"),
+            ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "(" }]), "invalid"),
+            ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "a", "choices": ["a"] }]), "either"),
+            ("buttons", json!([button, button]), "different"),
+            ("call", json!("orders"), "one question"),
+        ] {
+            let mut entry = json!({ "answer": "Yes" });
+            entry[field] = value;
+            assert!(from_value::<Entry>(entry).unwrap().validate().unwrap_err().contains(message), "{message}");
+        }
+    }
+}
