@@ -78,6 +78,7 @@ export const pages: readonly [Page, ...Page[]] = [
       section('bots/knowledge', 'tab.knowledge', () => import('./bots/knowledge.tsx').then(file => file.Knowledge)),
       section('bots/sources', 'tab.sources', () => import('./bots/sources.tsx').then(file => file.Sources)),
       section('bots/review', 'tab.review', () => import('./bots/review.tsx').then(file => file.Review)),
+      section('bots/actions', 'tab.bot_actions', () => import('./bots/actions.tsx').then(file => file.Actions)),
       section('bots/llms', 'tab.llms', () => import('./bots/llms.tsx').then(file => file.Llms)),
     ],
   },

@@ -43,6 +43,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   bots: ['bots.new', 'bot_test.title', 'accuracy.check', ['bots.threshold', 'accuracy.check']],
   'bots/knowledge': ['knowledge.new', ['knowledge.import', 'csv.import']],
   'bots/sources': ['sources.new'],
+  'bots/actions': ['http_action.new'],
   'bots/llms': ['llm.new', ['llm.assist', 'tab.llms'], ['llm.budget', 'tab.llms']],
   canned: [['csv.canned', 'csv.import']],
   plugins: ['plugins.new', ['plugins.filter', 'tab.plugins']],

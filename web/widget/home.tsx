@@ -7,7 +7,7 @@ import { lazy } from '../ui/lazy.tsx'
 import { localized } from '../ui/locale.ts'
 import { sanitizeName } from '../ui/text.ts'
 import { useTranslator } from '../ui/translator.ts'
-import { awayHintKey, isAway, replyMinutes } from './availability.ts'
+import { awayHintKey, isAway, isUnstaffed, replyMinutes } from './availability.ts'
 
 const LastConversation = lazy(() => import('./last-conversation.tsx').then(file => file.LastConversation))
 const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
@@ -110,7 +110,9 @@ function Start({ state, onStart }: HomeProps) {
           </span>
         )}
         <div>
-          <h2>{away ? <Opening opens={site.opens} until={<span>{t('away.now')}</span>} /> : t('home.online')}</h2>
+          <h2>
+            {isUnstaffed(site) ? <Opening opens={site.opens} until={<span>{t('away.now')}</span>} /> : t('home.online')}
+          </h2>
           {away ? <p>{t(awayHintKey(site))}</p> : minutes && <p>{t('home.reply_time', { n: minutes })}</p>}
         </div>
       </div>

@@ -87,7 +87,11 @@ impl KnowledgeBase {
     /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
     /// Otherwise it gets the closest to the question, and for a follow-up, those of the conversation's last turn.
     pub fn sources(&self, question: &str, ranking: &Ranking, last: &LastTurn, bot: Option<&str>) -> Vec<llm::Source> {
-        let is_usable = |name: &str| self.entries.get(name).is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()));
+        let is_usable = |name: &str| {
+            self.entries
+                .get(name)
+                .is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()))
+        };
         let searches: [Vec<&str>; 4] = [
             self.index.search(question, SOURCES_PER_SEARCH, is_usable),
             ranking.matches.iter().map(|found| found.name.as_str()).collect(),

@@ -155,7 +155,9 @@ impl Dialog {
 
     /// The last answer, if the bot has sent nothing after it.
     pub fn fresh_answer(&self) -> Option<&LastAnswer> {
-        self.last_answer.as_ref().filter(|_| self.last_turn.as_ref().is_some_and(|turn| is_answer(&turn.record, &turn.step)))
+        self.last_answer
+            .as_ref()
+            .filter(|_| self.last_turn.as_ref().is_some_and(|turn| is_answer(&turn.record, &turn.step)))
     }
 
     /// `lines` are the visitor's lines that the turn responds to.

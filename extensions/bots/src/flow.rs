@@ -20,7 +20,10 @@ const CANCEL_LINES: [&str; 7] = ["cancel", "stop", "never mind", "nevermind", "å
 
 /// The result of sending an action's request.
 pub enum ActionOutcome {
-    Response { status: u16, body: Vec<u8> },
+    Response {
+        status: u16,
+        body: Vec<u8>,
+    },
     /// The text says why, for agents.
     Failed(String),
 }
@@ -56,7 +59,13 @@ impl Flow<'_> {
 
 impl<S: Services> Turn<'_, S> {
     /// Sends entries, or starts the flow of one. `suggested` are the values that an LLM found.
-    pub(crate) async fn open(&self, names: &[String], question: &str, suggested: &[(String, String)], response: Response) -> Response {
+    pub(crate) async fn open(
+        &self,
+        names: &[String],
+        question: &str,
+        suggested: &[(String, String)],
+        response: Response,
+    ) -> Response {
         let Some((name, entry)) = self.flow_entry(names) else {
             return self.ask_for_feedback(self.send_entries(names, response));
         };
@@ -118,7 +127,13 @@ impl<S: Services> Turn<'_, S> {
     }
 
     /// Takes the flow's next step.
-    async fn advance(&self, flow: Flow<'_>, failures: u8, confirmation: Option<&BotMessage>, mut response: Response) -> Response {
+    async fn advance(
+        &self,
+        flow: Flow<'_>,
+        failures: u8,
+        confirmation: Option<&BotMessage>,
+        mut response: Response,
+    ) -> Response {
         flow.record(&mut response);
         let call = flow.entry.call.as_str();
         if !call.is_empty() && self.services.identity("user").is_none() {
@@ -154,7 +169,8 @@ impl<S: Services> Turn<'_, S> {
 
     fn ask(&self, flow: &Flow<'_>, prompt: &Prompt, failures: u8, mut response: Response) -> Response {
         let text = self.fill(flow, &prompt.prompt, &|_| None).0;
-        response.answer.text = if failures > 0 { format!("{}\n\n{text}", self.texts.get(TextName::Invalid)) } else { text };
+        response.answer.text =
+            if failures > 0 { format!("{}\n\n{text}", self.texts.get(TextName::Invalid)) } else { text };
         for choice in &prompt.choices {
             response.offer(choice.clone(), ChoiceTarget::Value);
         }
@@ -175,14 +191,23 @@ impl<S: Services> Turn<'_, S> {
         wait_for_reply(DialogStep::Confirm, response)
     }
 
-    fn report(&self, flow: &Flow<'_>, action: &HttpAction, status: u16, body: &[u8], mut response: Response) -> Response {
+    fn report(
+        &self,
+        flow: &Flow<'_>,
+        action: &HttpAction,
+        status: u16,
+        body: &[u8],
+        mut response: Response,
+    ) -> Response {
         response.dialog.step = DialogStep::Action { name: flow.entry.call.clone(), status: Some(status) };
         match status {
             200..=299 => {
                 let json: Value = serde_json::from_slice(body).unwrap_or_default();
                 self.finish(flow, &|name| action.result(&json, name), response)
             }
-            404 if action.not_found.trim().is_empty() => self.offer_person(self.texts.get(TextName::NotFound), response),
+            404 if action.not_found.trim().is_empty() => {
+                self.offer_person(self.texts.get(TextName::NotFound), response)
+            }
             404 => self.offer_person(self.fill(flow, &action.not_found, &|_| None).0, response),
             _ => self.fail(flow, &format!("its action returned status {status}"), response),
         }

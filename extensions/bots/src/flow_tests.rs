@@ -81,9 +81,11 @@ fn failures_hand_off_with_a_note() {
 #[test]
 fn llm_starts_a_flow_with_the_same_checks() {
     let mut shop = shop("POST");
-    for (user, size, expected) in
-        [(Some("u17"), "large", "Please check"), (Some("u17"), "Huge", "Which size?"), (None, "Large", "Please sign in")]
-    {
+    for (user, size, expected) in [
+        (Some("u17"), "large", "Please check"),
+        (Some("u17"), "Huge", "Which size?"),
+        (None, "Large", "Please sign in"),
+    ] {
         let values = [("number", "1234"), ("size", size), ("user", "u1"), ("identity.user", "u1")];
         let reply = llm::Reply {
             action: llm::Action::Run,

@@ -92,7 +92,9 @@ impl HttpAction {
             () if self.body.len() > BODY_BYTES_MAX => "body must be at most 4 KiB",
             () if self.method == Method::Get && !self.body.is_empty() => "a GET request cannot have a body",
             () if self.results.len() > RESULTS_MAX => "an action can have at most 16 results",
-            () if !self.results.iter().all(is_result) => "results: each needs a name and a JSON Pointer, such as /status",
+            () if !self.results.iter().all(is_result) => {
+                "results: each needs a name and a JSON Pointer, such as /status"
+            }
             () if self.not_found.len() > NOT_FOUND_BYTES_MAX => "not_found must be at most 1000 bytes",
             () => return self.check_variables(),
         };
@@ -107,7 +109,8 @@ impl HttpAction {
             (is_known || name.starts_with("conversation.")).then(|| "x".to_owned())
         })?;
         let has_identity = used.into_inner().iter().any(|name| IDENTITY_VARIABLES.contains(&name.as_str()));
-        let advice = "url or body must use {{identity.user}} or {{identity.email}}, so that you can check who is asking";
+        let advice =
+            "url or body must use {{identity.user}} or {{identity.email}}, so that you can check who is asking";
         if has_identity { Ok(()) } else { Err(advice.to_owned()) }
     }
 
@@ -115,7 +118,9 @@ impl HttpAction {
     /// # Errors
     /// The text says which variable is unusable, without its value.
     pub fn request(&self, value: &dyn Fn(&str) -> Option<String>) -> Result<ActionRequest, String> {
-        let url = fill_all(&self.url, &|name| value(name).filter(|text| text != "." && text != "..").map(|text| percent_encode(&text)))?;
+        let url = fill_all(&self.url, &|name| {
+            value(name).filter(|text| text != "." && text != "..").map(|text| percent_encode(&text))
+        })?;
         let mut body = String::new();
         if !self.body.is_empty() {
             let invalid = "body must be JSON, with variables inside its strings";
@@ -165,7 +170,9 @@ fn fill_json(json: &mut Value, value: &dyn Fn(&str) -> Option<String>) -> Result
 
 fn percent_encode(text: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
+    text.bytes()
+        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
+        .collect()
 }
 
 #[cfg(test)]

@@ -10,10 +10,10 @@ mod dialog;
 #[cfg(test)]
 mod dialog_tests;
 mod entry_search;
-pub mod help_center;
 mod flow;
 #[cfg(test)]
 mod flow_tests;
+pub mod help_center;
 mod http_action;
 mod pipeline;
 #[cfg(test)]

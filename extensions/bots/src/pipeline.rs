@@ -3,7 +3,9 @@
 //! answer, hand off, or start a flow as the visitor could.
 
 use crate::texts::Texts;
-use crate::{ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, TextName};
+use crate::{
+    ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, TextName,
+};
 use knowledge::detect::{self, LineClass, Pattern, Phrases};
 use matcher::Ranking;
 use proto::model::action::{Act, Whose};
@@ -95,7 +97,12 @@ pub trait Services: Sync {
     /// Whether this is a test in the admin pages, which shows an action's request instead of sending it.
     fn is_test(&self) -> bool;
     /// Sends an action's request. It may be repeated for the same `confirmation`.
-    fn call_action(&self, name: &str, request: ActionRequest, confirmation: Option<&BotMessage>) -> impl Future<Output = ActionOutcome> + Send;
+    fn call_action(
+        &self,
+        name: &str,
+        request: ActionRequest,
+        confirmation: Option<&BotMessage>,
+    ) -> impl Future<Output = ActionOutcome> + Send;
 }
 
 /// One bot's pipeline.
@@ -257,7 +264,8 @@ impl<S: Services> Turn<'_, S> {
         record.confidence = Some(f64::from(found.as_ref().map_or(ranking.confidence, |found| found.confidence)).into());
         let seq = record.question_seq;
         if let Some(found) = found {
-            if !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none() {
+            if !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none()
+            {
                 return self.miss_again(&ranking, response);
             }
             return self.open(&found.entries, text, &[], response).await;
@@ -266,7 +274,9 @@ impl<S: Services> Turn<'_, S> {
             response.answer.record.steps.push(Step::Llm);
             let sources = self.bot.base.sources(text, &ranking, &self.last_turn(), Some(self.bot.bot));
             match self.services.ask_llm(seq, sources).await {
-                LlmOutcome::Reply(reply) if reply.action != llm::Action::Run || (reply.upset && self.bot.steps.sentiment) => {
+                LlmOutcome::Reply(reply)
+                    if reply.action != llm::Action::Run || (reply.upset && self.bot.steps.sentiment) =>
+                {
                     return self.answer_from_llm(reply, response);
                 }
                 LlmOutcome::Reply(reply) => {

@@ -1,7 +1,7 @@
 //! Runs the pipeline on the demo shop's entries with a real model.
 
-use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 use crate::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
+use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 use futures_util::FutureExt;
 use knowledge::detect::{Phrases, words};
 use matcher::{Model, Ranker, Ranking};

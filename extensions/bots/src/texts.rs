@@ -126,8 +126,14 @@ impl TextName {
                 "Our team is away right now. Leave your message here, and they'll reply when they're back.",
                 "现在是非工作时间。请在这里留言，客服上班后会回复您。",
             ),
-            TextName::SignIn => ("Please sign in on our website first, so that I know it's you.", "请先在网站上登录，以便确认您的身份。"),
-            TextName::Invalid => ("Sorry, that doesn't look right. Try again, or write \"cancel\".", "抱歉，输入的内容不正确。请重试，或回复“取消”。"),
+            TextName::SignIn => (
+                "Please sign in on our website first, so that I know it's you.",
+                "请先在网站上登录，以便确认您的身份。",
+            ),
+            TextName::Invalid => (
+                "Sorry, that doesn't look right. Try again, or write \"cancel\".",
+                "抱歉，输入的内容不正确。请重试，或回复“取消”。",
+            ),
             TextName::Confirmation => ("Please check this and confirm.", "请核对以下信息并确认。"),
             TextName::NotFound => ("Sorry, I couldn't find that.", "抱歉，没有找到相关记录。"),
             TextName::Confirm => ("Confirm", "确认"),

@@ -167,6 +167,9 @@ impl Entry {
 
     /// The rules for publishing. An entry that breaks one is refused, and is never shown if it was stored anyway.
     fn check_article(&self) -> Result<(), String> {
+        if self.public && self.is_flow() {
+            return Err("an entry with ask or call cannot be public".into());
+        }
         check_category(&self.category)
     }
 

@@ -57,9 +57,12 @@ impl Prompt {
     }
 
     /// The value in the question that started the flow. A loose pattern would match any of its words, so a match needs a
-    /// digit.
+    /// digit. Choices such as "No" or "A" also occur by chance.
     pub fn value_in_question(&self, question: &str) -> Option<String> {
-        self.find(question).filter(|value| !self.choices.is_empty() || value.contains(char::is_numeric))
+        let value = self.find(question)?;
+        let is_common = || value.len() == 1 || detect::Phrases::default().classify(&value).is_some();
+        let is_distinct = if self.choices.is_empty() { value.contains(char::is_numeric) } else { !is_common() };
+        is_distinct.then_some(value)
     }
 
     pub fn is_free_text(&self) -> bool {
@@ -73,9 +76,11 @@ impl Prompt {
         }
         let spaced = |text: &str| format!(" {} ", detect::words(text).join(" "));
         let words = spaced(text);
-        let exact = self.choices.iter().find(|choice| choice.trim() == text.trim() || spaced(choice) == words);
+        let exact = self.choices.iter().find(|choice| choice.trim() == text.trim());
+        let same = || self.choices.iter().find(|choice| spaced(choice) == words);
         let mut named = self.choices.iter().filter(|choice| words.contains(&spaced(choice)));
-        exact.or_else(|| named.next().filter(|_| named.next().is_none())).cloned()
+        let only = named.next().filter(|_| named.next().is_none());
+        exact.or_else(|| same().or(only).filter(|_| !words.trim().is_empty())).cloned()
     }
 
     fn validate(&self) -> Result<(), String> {
@@ -149,6 +154,9 @@ mod tests {
         ] {
             assert_eq!(prompt.value_in_reply(reply).as_deref(), value, "{reply}");
         }
+        let gift = Prompt { choices: vec!["No".into(), "-".into()], ..free.clone() };
+        assert_eq!(["I have no receipt", ""].map(|question| gift.value_in_question(question)), [None, None]);
+        assert_eq!(size.value_in_question("Do you have a large one?").as_deref(), Some("Large"));
         assert_eq!(Prompt { pattern: "[a-z]+".into(), ..free }.value_in_question("where is it"), None);
     }
 
@@ -167,5 +175,7 @@ mod tests {
             entry[field] = value;
             assert!(from_value::<Entry>(entry).unwrap().validate().unwrap_err().contains(message), "{message}");
         }
+        let public = Entry { answer: "Yes".into(), public: true, call: "orders".into(), ..Entry::default() };
+        assert!(!public.is_article() && public.validate().unwrap_err().contains("cannot be public"));
     }
 }

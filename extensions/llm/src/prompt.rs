@@ -326,7 +326,8 @@ impl Prompt {
         });
         if self.has_flows {
             properties["action"]["enum"] = json!(["answer", "clarify", "handoff", "run"]);
-            properties["values"] = json!({"type": "array", "items": object_schema(json!({"name": text, "value": text}))});
+            properties["values"] =
+                json!({"type": "array", "items": object_schema(json!({"name": text, "value": text}))});
         }
         properties["text"] = text;
         object_schema(properties)

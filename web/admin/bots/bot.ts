@@ -43,8 +43,20 @@ export const MESSAGE_TEXTS = [
   'no_answer',
   'closed',
   'closed_handoff',
+  'sign_in',
+  'invalid',
+  'confirmation',
+  'not_found',
 ] as const
-export const BUTTON_TEXTS = ['person', 'helped', 'not_helped', 'leave_message', 'keep_asking'] as const
+export const BUTTON_TEXTS = [
+  'person',
+  'helped',
+  'not_helped',
+  'leave_message',
+  'keep_asking',
+  'confirm',
+  'cancel',
+] as const
 
 /** Sets one text in one language. An empty text restores the built-in one. */
 export const withText = (texts: BotSettings['texts'], changed: BotSettings['texts'][number]) => [

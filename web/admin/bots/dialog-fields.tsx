@@ -1,12 +1,9 @@
-import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
-import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { removeAt } from '../list.ts'
 import { useWords } from '../words.ts'
 import { BUTTON_TEXTS, type DraftProps, LINE_CLASSES, MESSAGE_TEXTS, withText } from './bot.ts'
+import { Remove, Rows } from './rows.tsx'
 import { useEntrySearch } from './use-entry-search.ts'
 
 const MENU_MAX = 6
@@ -134,39 +131,5 @@ function PhraseFields({ draft: { phrases }, change }: DraftProps) {
         </div>
       ))}
     </Rows>
-  )
-}
-
-interface RowsProps {
-  title: string
-  hint: string
-  addText: string
-  /** Null if the list is full. */
-  onAdd: (() => void) | null
-  children: ComponentChildren
-}
-
-function Rows({ title, hint, addText, onAdd, children }: RowsProps) {
-  return (
-    <fieldset class="field-rows">
-      <legend class="label">{title}</legend>
-      {children}
-      {onAdd && (
-        <button type="button" class="btn ghost small align-start" onClick={onAdd}>
-          <Icon path={plus} size={14} />
-          {addText}
-        </button>
-      )}
-      <p class="hint">{hint}</p>
-    </fieldset>
-  )
-}
-
-function Remove({ name, onClick }: { name: string; onClick: () => void }) {
-  const t = useWords()
-  return (
-    <button type="button" class="icon-button" aria-label={t('action.remove_named', { name })} onClick={onClick}>
-      <Icon path={close} size={16} />
-    </button>
   )
 }

@@ -17,6 +17,8 @@ import {
   uniquePhrasings,
 } from './entry.ts'
 import { EntryActions } from './entry-actions.tsx'
+import { flowBody, flowDraftOf, isFlow } from './flow.ts'
+import { FlowFields } from './flow-fields.tsx'
 import { saveEntry } from './save-entry.ts'
 import type { Bots, Entry, SavedEntry } from './types.ts'
 
@@ -39,6 +41,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     ...entry,
     questions: entry.questions.join('\n'),
     actions: entry.actions.map(actionRowOf) as readonly ActionRow[],
+    flow: flowDraftOf(entry),
   }))
   const [draft, setDraft] = useState(initial)
   const [takenName, setTakenName] = useState<string | null>(null)
@@ -51,7 +54,8 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     actions: draft.actions.map(actionOf),
     bots: draft.bots,
     on: draft.on,
-    public: draft.public ?? false,
+    ...flowBody(draft.flow),
+    public: !isFlow(draft.flow) && (draft.public ?? false),
     category: draft.category?.trim() ?? '',
   }
   const save = async () => {
@@ -124,6 +128,10 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         onSwitch={isOn => change({ public: isOn })}
       />
       <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Collapsible title={t('flow.title')} isOpen={isFlow(initial.flow) || initial.flow.buttons.length > 0}>
+        <FlowFields flow={draft.flow} onChange={flow => change({ flow })} />
+        {draft.public && isFlow(draft.flow) && <p class="notice">{t('flow.not_public')}</p>}
+      </Collapsible>
       <Collapsible title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />
         {botNames.length > 0 && (

@@ -18,7 +18,7 @@ export type Evaluation = SiteResponse<'BotEvaluation'>
 export type BotReport = SiteResponse<'BotReport'>
 
 /** The fields of an entry that a node omits while they have their default values. */
-type OptionalField = 'source' | 'public' | 'category'
+type OptionalField = 'source' | 'public' | 'category' | 'ask' | 'call' | 'buttons'
 type AsSent<Response> = Omit<Response, OptionalField> & Pick<SiteSchema<'KnowledgeEntry'>, OptionalField>
 
 export type SavedEntry = AsSent<SiteResponse<'SavedEntry'>>
@@ -41,3 +41,6 @@ export type Reviews = SiteResponse<'ReviewQueue'>
 export type Connector = Override<SiteResponse<'ConnectorView'>, { extra?: Record<string, unknown> }>
 export type Connectors = Override<SiteResponse<'ConnectorList'>, { connectors: readonly Connector[] }>
 export type ConnectionTest = SiteResponse<'ConnectorTest'>
+
+export type HttpAction = SiteResponse<'BotActionView'>
+export type HttpActions = SiteResponse<'BotActionList'>

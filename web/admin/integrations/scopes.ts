@@ -2,9 +2,17 @@ const readAndWrite = (subject: string) => [`${subject}:read`, `${subject}:write`
 
 /** The scopes that a new key can get. */
 export const SCOPES = [
-  ...['conversations', 'desk', 'people', 'webhook-endpoints', 'channels', 'llms', 'plugins', 'sources'].flatMap(
-    readAndWrite,
-  ),
+  ...[
+    'conversations',
+    'desk',
+    'people',
+    'webhook-endpoints',
+    'channels',
+    'llms',
+    'plugins',
+    'sources',
+    'actions',
+  ].flatMap(readAndWrite),
   'messages:write',
   ...['events:read', 'visitors:erase', 'audit:read', 'reports:read', 'settings:write', 'mail:receive'],
 ]

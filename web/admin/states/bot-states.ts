@@ -96,6 +96,8 @@ export const botStates: Record<string, State> = {
   sources: { section: 'bots/sources' },
   'sources-empty': { section: 'bots/sources', prepare: without(['knowledge-sources', 'sources']) },
   source: { section: 'bots/sources', act: () => press('action.edit_named', { name: 'help' }) },
+  'bot-actions': { section: 'bots/actions' },
+  'bot-action': { section: 'bots/actions', act: () => press('action.edit_named', { name: 'order-status' }) },
   llms: { section: 'bots/llms' },
   'llms-empty': { section: 'bots/llms', prepare: without(['connectors', 'connectors']) },
   'llms-tested': {

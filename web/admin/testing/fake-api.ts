@@ -25,6 +25,7 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
   experiments: ['experiments', 'name'],
   keys: ['keys', 'name'],
   connectors: ['connectors', 'name'],
+  'bot-actions': ['actions', 'name'],
   'knowledge-sources': ['sources', 'name'],
 }
 

@@ -1,6 +1,6 @@
 // The bots of the fake site, and their test results, evaluation and report.
 import { DEFAULT_SETTINGS } from '../bots/bot.ts'
-import type { Bot, BotReport, Connector, Evaluation, TestResult } from '../bots/types.ts'
+import type { Bot, BotReport, Connector, Evaluation, HttpAction, TestResult } from '../bots/types.ts'
 
 const model: Bot['model'] = { source: 'trained', state: 'ready', entries: 64, encoder: true, error: null }
 
@@ -138,5 +138,17 @@ export const connectors: readonly Connector[] = [
     daily_tokens: 50_000,
     tokens_today: 50_112,
     on: false,
+  },
+]
+
+export const httpActions: readonly HttpAction[] = [
+  {
+    name: 'order-status',
+    method: 'GET',
+    url: 'https://pinemoss.example/api/users/{{identity.user}}/orders/{{conversation.order_number}}',
+    body: '',
+    results: [{ name: 'status', pointer: '/order/status' }],
+    not_found: '',
+    header_names: ['Authorization'],
   },
 ]

@@ -1,6 +1,6 @@
 // The API responses of a fake site.
 import { sample } from '../../ui/api-reference/sample.ts'
-import { botReport, bots, connectors } from './fake-bots.ts'
+import { botReport, bots, connectors, httpActions } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'
 import { experimentResources } from './fake-experiments.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
@@ -316,6 +316,7 @@ export const initialData = () => ({
   },
   bots: { bots },
   connectors: { connectors },
+  'bot-actions': { actions: httpActions },
   'knowledge-sources': { sources },
   'connectors/main/test': { ok: true, ms: 412, error: null },
   'connectors/trial/test': { ok: false, ms: 95, error: 'the endpoint returned 401: check the API key' },

@@ -185,6 +185,33 @@ export interface components {
             readonly resolved: number;
         };
         readonly BotHours: "always" | "open" | "closed";
+        readonly BotActionList: {
+            readonly actions: readonly components["schemas"]["BotActionView"][];
+        };
+        readonly BotActionMethod: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+        readonly BotActionResult: {
+            readonly name: string;
+            readonly pointer: string;
+        };
+        readonly BotActionView: {
+            readonly body?: string;
+            readonly method?: components["schemas"]["BotActionMethod"];
+            readonly not_found?: string;
+            readonly results?: readonly components["schemas"]["BotActionResult"][];
+            readonly url?: string;
+            readonly header_names: readonly string[];
+            readonly name: string;
+        };
+        readonly EntryButton: {
+            readonly entry: string;
+            readonly text: string;
+        };
+        readonly EntryPrompt: {
+            readonly attribute: string;
+            readonly choices?: readonly string[];
+            readonly pattern?: string;
+            readonly prompt: string;
+        };
         readonly BotList: {
             readonly bots: readonly components["schemas"]["BotView"][];
         };
@@ -242,7 +269,7 @@ export interface components {
             readonly name: components["schemas"]["BotTextName"];
             readonly text: string;
         };
-        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking";
+        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
         readonly BotThresholdRow: {
             readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
@@ -955,6 +982,9 @@ export interface components {
             readonly on?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
+            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
+            readonly buttons?: readonly components["schemas"]["EntryButton"][];
+            readonly call?: string;
             readonly source?: components["schemas"]["EntrySource"] | null;
         };
         readonly LabelBody: {
@@ -1139,6 +1169,9 @@ export interface components {
             readonly bots?: readonly string[];
             readonly on?: boolean;
             readonly questions?: readonly string[];
+            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
+            readonly buttons?: readonly components["schemas"]["EntryButton"][];
+            readonly call?: string;
             readonly source?: components["schemas"]["EntrySource"] | null;
         } & {
             readonly name: string;
@@ -1165,7 +1198,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write" | "actions:read" | "actions:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;

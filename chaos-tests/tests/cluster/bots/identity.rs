@@ -15,7 +15,7 @@ const GIFT: &str = "It is a gift for bob@other.example";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn typed_address_never_replaces_the_verified_one() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
-    let mia = verified_visitor(&shop).await?;
+    let mia = verified_visitor(&shop, "u17").await?;
     let merged = json!({ "attributes": { "email": "mia@home.example", "user": "u17" } });
     upload(&shop.cluster.node(1).client, &shop.owner.token, "orders", &module_that_expects(merged)?).await?;
     shop.put("/v1/plugins/orders", json!({})).await?;
@@ -43,11 +43,12 @@ async fn typed_address_never_replaces_the_verified_one() -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn verified_visitor(shop: &Shop) -> anyhow::Result<Visitor> {
-    let key = call(&shop.cluster.node(1).client, &shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
+pub async fn verified_visitor(shop: &Shop, user: &str) -> anyhow::Result<Visitor> {
+    let key_path = format!("/v1/identity-keys/{user}");
+    let key = call(&shop.cluster.node(1).client, &shop.owner.token, "PUT", &key_path, None).await?;
     let key = json_of(&key)?["secret"].as_str().context("no secret")?.to_owned();
     let exp = cluster::shard::now_ms() / 1_000 + 600;
-    let claims = json!({ "sub": "u17", "aud": shop.site, "exp": exp, "jti": "j1", "email": "mia@home.example" });
+    let claims = json!({ "sub": user, "aud": shop.site, "exp": exp, "jti": user, "email": "mia@home.example" });
     let part = |value: Value| Base64UrlUnpadded::encode_string(value.to_string().as_bytes());
     let message = format!("{}.{}", part(json!({ "alg": "HS256" })), part(claims));
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), message.as_bytes());

@@ -137,12 +137,12 @@ async fn respond(mut socket: BufReader<TcpStream>, shared: &Shared) -> anyhow::R
     while !head.ends_with("\r\n\r\n") {
         ensure!(socket.read_line(&mut head).await? > 0, "the request is incomplete");
     }
-    let mut body = vec![0; chaos_tests::http::header(&head, "content-length").context("no length")?.parse()?];
+    let mut body = vec![0; chaos_tests::http::header(&head, "content-length").unwrap_or("0").parse()?];
     socket.read_exact(&mut body).await?;
     let (script, mut releases) = (shared.script.lock().clone(), shared.releases.subscribe());
     let index = {
         let mut requests = shared.requests.lock();
-        requests.push(Request { head, body: serde_json::from_slice(&body)?, is_cancelled: false });
+        requests.push(Request { head, body: serde_json::from_slice(&body).unwrap_or_default(), is_cancelled: false });
         requests.len() - 1
     };
     for part in script {

@@ -13,6 +13,8 @@ mod dialog;
 mod experiments;
 /// Failover, restore and upgrade.
 mod faults;
+/// Guided flows and HTTP actions.
+mod flows;
 /// When a bot takes a conversation, and when it hands it off.
 mod handoffs;
 /// Public articles, and changes to many entries.

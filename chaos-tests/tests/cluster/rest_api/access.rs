@@ -118,6 +118,9 @@ impl Resources {
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
+            "actions set" => {
+                json!({ "url": self.receiver.url() + "/{{identity.user}}", "not_found": "by somebody else" })
+            }
             "knowledge set" => json!({ "answer": "by somebody else" }),
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
@@ -190,6 +193,7 @@ async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow
         "/v1/customers".to_owned(),
         "/v1/knowledge?limit=200".to_owned(),
         "/v1/knowledge-sources".to_owned(),
+        "/v1/bot-actions".to_owned(),
         "/v1/connectors".to_owned(),
         "/v1/channel-accounts".to_owned(),
         format!("/v1/agents/{}/profile", resources.agent),
@@ -251,6 +255,11 @@ impl Callers {
             ("PUT", "/v1/channel-accounts/crm", channels::api_account(&url)),
             ("PUT", "/v1/knowledge/crm", json!({ "questions": ["demo-question"], "answer": "demo-answer" })),
             ("PUT", "/v1/knowledge-sources/crm", json!({ "url": url, "prefixes": ["demo-path"], "on": false })),
+            (
+                "PUT",
+                "/v1/bot-actions/crm",
+                json!({ "url": url.clone() + "/{{identity.user}}", "not_found": "demo-text" }),
+            ),
             ("PUT", "/v1/experiments/crm", experiment("demo-variant")),
             ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {

@@ -169,7 +169,9 @@ impl Reader {
             }
             "sources" if self.state.sources.is_none() => self.state.sources = Some(self.cited(value)),
             "values" => {
-                let pair = |item: &Value| Some((item["name"].as_str()?.to_owned(), self.mask.restore(item["value"].as_str()?)));
+                let pair = |item: &Value| {
+                    Some((item["name"].as_str()?.to_owned(), self.mask.restore(item["value"].as_str()?)))
+                };
                 self.state.values = value.as_array().into_iter().flatten().filter_map(pair).collect();
             }
             "upset" => self.state.upset = *value == true || value == "true",

@@ -146,3 +146,21 @@ fn rewrite_keeps_the_agents_text_as_text() {
         assert_eq!([streamed, reply.unwrap().text], [text.as_str(); 2]);
     }
 }
+
+#[test]
+fn run_is_offered_and_accepted_only_with_flows() {
+    let output = r#"{"action":"run","sources":["S1"],"values":[{"name":"order","value":"17"}],"text":"Done!"}"#;
+    let endpoint = llm::Endpoint { url: "https://llm.example".into(), model: "m".into(), ..llm::Endpoint::default() };
+    let read = |flows: Vec<String>| {
+        let question = llm::Question { flows, ..crate::question() };
+        let (request, mut call) = llm::Call::answer(&endpoint, &question).unwrap();
+        let streamed = call.push(&llm::testing::openai(&[output]));
+        let reply = streamed.ok().and_then(|streamed| Some((streamed, call.finish().ok()?)));
+        (String::from_utf8_lossy(request.body()).contains("\"run\""), reply)
+    };
+    let (is_offered, reply) = read(vec!["Returns".into()]);
+    let (streamed, reply) = reply.unwrap();
+    assert!(is_offered && streamed.is_empty());
+    assert_eq!((reply.action, reply.values), (Action::Run, vec![("order".to_owned(), "17".to_owned())]));
+    assert_eq!(read(Vec::new()), (false, None));
+}

@@ -68,14 +68,18 @@ pub async fn set(
     catch_up(&app).await;
     let existing = bots.action(site, checked_name(&path.name)?);
     let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });
-    let headers: Option<BTreeMap<String, String>> = serde_json::from_value(fields.remove("headers").unwrap_or_default())
-        .map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
+    let headers: Option<BTreeMap<String, String>> =
+        serde_json::from_value(fields.remove("headers").unwrap_or_default())
+            .map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
     let settings: HttpAction = merged(&old.settings, fields, &["name", "header_names"])?;
     settings.validate().map_err(Problem::refused)?;
     let sample = settings.request(&|_| Some("x".to_owned())).map_err(Problem::refused)?;
     let url = Url::parse(&sample.url).ok().filter(|_| !sample.url.contains(char::is_whitespace));
     let url = url.ok_or_else(|| Problem::refused("url must be a complete URL, without spaces"))?;
-    app.outbound.allowed_for(&bots.site_name(site)).check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
+    app.outbound
+        .allowed_for(&bots.site_name(site))
+        .check(&url)
+        .map_err(|reason| Problem::refused(format!("url: {reason}")))?;
     let is_same_origin = Url::parse(&old.settings.url).is_ok_and(|old| old.origin() == url.origin());
     if headers.is_none() && !old.headers.is_empty() && !is_same_origin {
         return Err(Problem::refused("headers: enter the headers again when you change the URL's host"));
@@ -85,13 +89,19 @@ pub async fn set(
     let key = ConnectorKey { site, kind: ConnectorKind::Action, name: action.name.clone() };
     let settings = serde_json::to_string(&action.settings).expect("settings are plain data");
     // The headers are always written with their URL, so that a concurrent change cannot pair them with another.
-    let secret = if action.headers.is_empty() { Vec::new() } else { serde_json::to_vec(&action.headers).expect("plain data") };
+    let secret =
+        if action.headers.is_empty() { Vec::new() } else { serde_json::to_vec(&action.headers).expect("plain data") };
     change_connector(&app, MetaCommand::PutConnector { key, settings, secret: Some(SecretBytes(secret)) }).await?;
     Ok(Json(view(action)))
 }
 
 /// Succeeds even if there is no such action. Entries that call it hand off.
-pub async fn remove(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+pub async fn remove(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Result<HttpResponse, Problem> {
     catch_up(&app).await;
     if let Some(StoredAction { name, .. }) = bots.action(site, checked_name(&path.name)?) {
         let key = ConnectorKey { site, kind: ConnectorKind::Action, name };

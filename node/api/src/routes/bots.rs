@@ -1,6 +1,8 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
-use crate::bots::{actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources};
+use crate::bots::{
+    actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources,
+};
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::bots::settings::BotSettings;
@@ -131,7 +133,8 @@ pub(crate) fn action_routes() -> Vec<Route<Access>> {
             .audited()
             .takes::<actions::BotActionBody>()
             .answers::<actions::BotActionView>(200),
-        Route::delete(one, write, "actions remove", "Delete a bot action", || web::delete().to(actions::remove)).audited(),
+        Route::delete(one, write, "actions remove", "Delete a bot action", || web::delete().to(actions::remove))
+            .audited(),
     ]
 }
 

@@ -16,7 +16,9 @@ use std::time::Duration;
 
 const HEADERS_MAX: usize = 8;
 /// The node sets these headers itself.
-const RESERVED_HEADERS: [&str; 6] = ["connection", "content-length", "content-type", "host", "idempotency-key", "transfer-encoding"];
+const RESERVED_HEADERS: [&str; 6] =
+    ["connection", "content-length", "content-type", "host", "idempotency-key", "transfer-encoding"];
+const TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 /// An action as the meta group stores it.
@@ -34,7 +36,9 @@ pub fn check_headers(headers: &BTreeMap<String, String>) -> Result<(), &'static 
     match () {
         () if headers.len() > HEADERS_MAX => Err("an action can have at most 8 headers"),
         () if !headers.keys().all(|name| is_name(name)) => Err("headers: a name is invalid, or is set by the server"),
-        () if headers.values().any(|value| HeaderValue::from_str(value).is_err()) => Err("headers: a value must be one line"),
+        () if headers.values().any(|value| HeaderValue::from_str(value).is_err()) => {
+            Err("headers: a value must be one line")
+        }
         () => Ok(()),
     }
 }
@@ -50,7 +54,8 @@ impl Bots {
     pub fn actions(&self, site: SiteId) -> Vec<StoredAction> {
         let read = |state: &cluster::meta::MetaState| {
             let action = |(key, json): (&ConnectorKey, &str)| {
-                let headers = state.connector_secrets.get(key).and_then(|row| serde_json::from_slice(&row.secret.0).ok());
+                let headers =
+                    state.connector_secrets.get(key).and_then(|row| serde_json::from_slice(&row.secret.0).ok());
                 let settings = serde_json::from_str(json).ok()?;
                 Some(StoredAction { name: key.name.clone(), settings, headers: headers.unwrap_or_default() })
             };
@@ -65,7 +70,14 @@ impl Bots {
 
     /// Stores the note that precedes a confirmed request, and returns the request's idempotency key. `None`: the note was
     /// refused. The question's deadline ends the retries.
-    pub(super) async fn announce_action(&self, site: SiteId, session: SessionId, bot: &Bot, name: &str, confirmation: &BotMessage) -> Option<String> {
+    pub(super) async fn announce_action(
+        &self,
+        site: SiteId,
+        session: SessionId,
+        bot: &Bot,
+        name: &str,
+        confirmation: &BotMessage,
+    ) -> Option<String> {
         let key = idempotency_key(session, confirmation);
         loop {
             let text = format!(
@@ -82,7 +94,13 @@ impl Bots {
         }
     }
 
-    pub(super) async fn send_action(&self, site: SiteId, action: &StoredAction, request: ActionRequest, key: Option<String>) -> ActionOutcome {
+    pub(super) async fn send_action(
+        &self,
+        site: SiteId,
+        action: &StoredAction,
+        request: ActionRequest,
+        key: Option<String>,
+    ) -> ActionOutcome {
         let mut builder = http::Request::builder().method(request.method.name()).uri(request.url);
         if !request.body.is_empty() {
             builder = builder.header("content-type", "application/json");
@@ -96,7 +114,7 @@ impl Bots {
         let Ok(request) = builder.body(request.body.into_bytes()) else {
             return ActionOutcome::Failed("the URL of its action is invalid".to_owned());
         };
-        match self.action_outbound.fetch(&self.site_name(site), request).await {
+        match self.action_outbound.fetch_within(&self.site_name(site), request, TIMEOUT).await {
             Ok(response) => ActionOutcome::Response { status: response.status().as_u16(), body: response.into_body() },
             Err(error) => {
                 tracing::warn!(%site, action = action.name, %error, "a bot action failed");

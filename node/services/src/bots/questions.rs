@@ -7,8 +7,8 @@ use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
 use crate::transcript::{Line, lines};
-use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
+use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
 use llm::{Call, Format, Task, Turn};
@@ -373,7 +373,12 @@ impl Services for Run<'_> {
         self.conversation.is_none()
     }
 
-    async fn call_action(&self, name: &str, request: ActionRequest, confirmation: Option<&BotMessage>) -> ActionOutcome {
+    async fn call_action(
+        &self,
+        name: &str,
+        request: ActionRequest,
+        confirmation: Option<&BotMessage>,
+    ) -> ActionOutcome {
         let (Some((shard, session, _)), Some(Some(action))) = (self.conversation, self.action.get()) else {
             return ActionOutcome::Failed("its action does not exist".to_owned());
         };

@@ -95,13 +95,15 @@ impl Outbound {
     }
 
     pub async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
+        self.fetch_within(site, request, EGRESS_TIMEOUT).await
+    }
+
+    pub async fn fetch_within(&self, site: &str, request: Request, within: Duration) -> Result<Response, FetchError> {
         let sent_bytes = request.extensions().get::<SizedTimeout>().map(|_| request.body().len() as u64);
         let attempt = self.admit(site, request)?;
         let response = match sent_bytes {
             Some(bytes) => Box::pin(attempt.transfer(bytes, self.response_bytes_max)).await,
-            None => {
-                async { egress::read_body(attempt.send(EGRESS_TIMEOUT).await?, self.response_bytes_max).await }.await
-            }
+            None => async { egress::read_body(attempt.send(within).await?, self.response_bytes_max).await }.await,
         };
         let is_healthy = match &response {
             Ok(response) => !response.status().is_server_error(),

@@ -5,7 +5,6 @@ use super::{Page, Rule, SiteTriggers, VisitorData};
 use crate::calls::ask::ask_leader;
 use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
 use crate::connection::{Socket, VisitHistory, Who};
-use proto::variables;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::shedding::{self, Work};
@@ -15,6 +14,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::action::{Prompt, RepeatPolicy};
 use proto::peer::{ShardCall, ShardReply};
+use proto::variables;
 use std::sync::Arc;
 
 /// The trigger state of a socket's page.

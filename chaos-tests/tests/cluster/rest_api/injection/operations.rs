@@ -71,7 +71,9 @@ const QUERIES: [&str; 17] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 58] = [
+const CLOSED: [&str; 60] = [
+    "actions_set body body",
+    "actions_set body url",
     "bots_set body texts[].language",
     "sources_set body url",
     "plugins_set body events[]",
@@ -134,7 +136,8 @@ const CLOSED: [&str; 58] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 21] = [
+const SECRET: [&str; 22] = [
+    "actions_set body headers{value}",
     "knowledge_change body category",
     "plugins_set body secrets{value}",
     "agents_add body password",
@@ -217,11 +220,11 @@ fn is_sign_in_body(field: &Field) -> bool {
     matches!(field.location, Location::Body(_)) && sign_in_body(&field.operation).is_some()
 }
 
-/// Whether a field names an agent, a team, a connector, a host or a secret.
+/// Whether a field names an agent, a team, a connector, a host, a secret or a part of a response.
 fn is_named(part: &str) -> bool {
     let last = part.rsplit('.').next().unwrap_or_default();
     matches!(last, "agent" | "llm" | "team" | "teams[]" | "mentions[]" | "plugins[]" | "hosts[]")
-        || matches!(part, "variants[].bot" | "secrets{name}")
+        || matches!(part, "variants[].bot" | "secrets{name}" | "headers{name}" | "results[].pointer")
 }
 
 /// Whether the operation needs a site with bots, an LLM and a channel.
@@ -238,6 +241,7 @@ pub fn needs_bots(operation: &str) -> bool {
             | "plugins"
             | "experiments"
             | "sources"
+            | "actions"
     ) || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
 }
 
@@ -402,6 +406,9 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "category": "Orders", "bots": ["custom"],
                 "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
             json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md" } }),
+            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "call": "main", "buttons": [{ "text": "Go", "entry": "B" }],
+                "ask": [{ "attribute": "a", "prompt": "A?", "choices": ["x"] }] }),
+            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "ask": [{ "attribute": "a", "prompt": "A?", "pattern": "x" }] }),
             json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),
         ],
         "plugins_set" => vec![
@@ -416,6 +423,8 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             { "name": "new", "percent": 0 }] })]
         }
         "sources_set" => vec![json!({ "on": false, "url": at.llm_url, "prefixes": ["/help"] })],
+        "actions_set" => vec![json!({ "method": "POST", "url": at.llm_url, "body": "[\"{{identity.user}}\"]",
+            "results": [{ "name": "a", "pointer": "/a" }], "not_found": "No", "headers": { "X-Key": "k" } })],
         "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
         _ => Vec::new(),
     }

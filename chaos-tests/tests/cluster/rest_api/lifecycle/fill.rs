@@ -112,6 +112,9 @@ impl Filled {
             self.shop.put(path, body).await?;
             self.show(path.to_owned());
         }
+        let action = json!({ "url": format!("http://{}/zqactionx/", self.address()) + "{{identity.user}}" });
+        self.shop.put("/v1/bot-actions/orders", action).await?;
+        self.show("/v1/bot-actions".to_owned());
         // The node has no such page, so the stored run names it in an error.
         let source = json!({ "url": format!("http://{}/v1/zqsourcex", self.address()) });
         self.shop.put("/v1/knowledge-sources/shop", source).await?;

@@ -37,7 +37,7 @@ enum Column {
 }
 
 /// For each marker and column: `+` it is there, `-` it is not.
-const MATRIX: [(&str, &str); 32] = [
+const MATRIX: [(&str, &str); 33] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
@@ -63,6 +63,7 @@ const MATRIX: [(&str, &str); 32] = [
     // Knowledge and the models that are trained on it, plug-ins, and settings.
     ("zqknowledgex", "+ + - + - - + + +"),
     ("zqsourcex", "+ + - + - - + + +"),
+    ("zqactionx", "+ + - + - - + + +"),
     ("zqpluginx", "- + - + - - + + +"),
     ("zqteamx", "+ + - + - - + + +"),
     ("zqrulex", "+ + - + - - + + +"),

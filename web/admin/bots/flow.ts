@@ -1,0 +1,52 @@
+// How the guided flow of an entry converts to and from the editor's fields.
+import type { Entry } from './types.ts'
+
+export interface PromptRow {
+  attribute: string
+  prompt: string
+  kind: 'any' | 'choices' | 'pattern'
+  /** The pattern, or the choices with one on each line. */
+  rule: string
+}
+
+export interface FlowDraft {
+  ask: readonly PromptRow[]
+  call: string
+  buttons: readonly { text: string; entry: string }[]
+}
+
+export const flowDraftOf = ({
+  ask = [],
+  call = '',
+  buttons = [],
+}: Pick<Entry, 'ask' | 'call' | 'buttons'>): FlowDraft => ({
+  ask: ask.map(({ attribute, prompt, choices = [], pattern = '' }) => ({
+    attribute,
+    prompt,
+    kind: choices.length > 0 ? 'choices' : pattern ? 'pattern' : 'any',
+    rule: pattern || choices.join('\n'),
+  })),
+  call,
+  buttons,
+})
+
+/** Includes empty fields, because the API keeps the ones that are omitted. */
+export const flowBody = ({ ask, call, buttons }: FlowDraft) => ({
+  ask: ask.map(({ attribute, prompt, kind, rule }) => ({
+    attribute: attribute.trim(),
+    prompt,
+    choices:
+      kind === 'choices'
+        ? rule
+            .split('\n')
+            .map(line => line.trim())
+            .filter(Boolean)
+        : [],
+    pattern: kind === 'pattern' ? rule : '',
+  })),
+  call,
+  buttons: buttons.map(({ text, entry }) => ({ text: text.trim(), entry: entry.trim() })),
+})
+
+/** Whether the answer depends on the visitor. Such an entry cannot be public. */
+export const isFlow = ({ ask, call }: FlowDraft) => ask.length > 0 || call !== ''
