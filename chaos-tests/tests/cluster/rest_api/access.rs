@@ -118,9 +118,7 @@ impl Resources {
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
-            "actions set" => {
-                json!({ "url": self.receiver.url() + "/{{identity.user}}", "not_found": "by somebody else" })
-            }
+            "actions set" => json!({ "url": self.receiver.url() + "/{{identity.user}}" }),
             "knowledge set" => json!({ "answer": "by somebody else" }),
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
