@@ -12,6 +12,7 @@ mod sla;
 use crate::apply::Shard;
 use crate::limits::INBOX_SCAN_MAX;
 use crate::outcome::ApplyError;
+use crate::reports::tenure::Tenure;
 use crate::state::keys::{self, Dated};
 use crate::state::rows::{self, InboxRow, Rows, StatsRow};
 use crate::text::{folded_with_whole_numbers, is_same};
@@ -142,7 +143,7 @@ pub struct InboxReader {
     contacts: UnflushedEntries,
     sla: Option<SiteSla>,
     /// The counters that are newer in memory than in rows. Empty without an SLA.
-    stats: BTreeMap<SessionId, StatsRow>,
+    stats: BTreeMap<SessionId, (StatsRow, Option<Tenure>)>,
 }
 
 impl Shard {
@@ -159,7 +160,7 @@ impl Shard {
             conversations.insert(*id, session.inbox_row());
             contacts.insert(*id, session.is_contact().then(|| session.current_row()));
             if sla.is_some() {
-                stats.insert(*id, *session.stats.row());
+                stats.insert(*id, (*session.stats.row(), session.stats.tenure()));
             }
         }
         InboxReader { site, stored_open: self.read_cache.open_rows.clone(), conversations, contacts, sla, stats }

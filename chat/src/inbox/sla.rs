@@ -3,8 +3,8 @@
 
 use super::{InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 use crate::outcome::ApplyError;
-use crate::state::keys;
-use crate::state::rows::{self, InboxRow, Rows, StatsRow};
+use crate::reports::tenure::{self, Tenure};
+use crate::state::rows::{InboxRow, Rows, StatsRow};
 use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
 use proto::ids::SessionId;
 use proto::peer::search::Standing;
@@ -34,14 +34,16 @@ impl InboxReader {
         })?;
         let mut found = Vec::new();
         for (id, row) in candidates {
-            let stats: StatsRow = match self.stats.get(&id) {
-                Some(stats) => *stats,
-                None => rows::read(rows, "talk", &keys::stats(id))?.unwrap_or_default(),
-            };
+            let (stats, _) = self.stats_of(rows, id)?;
             found
                 .extend(stats.sla_clock(schedule, row.team, row.channel).filter(is_late).map(|clock| (id, row, clock)));
         }
         Ok(found)
+    }
+
+    /// The counters of a session. Only for a site with an SLA.
+    pub(crate) fn stats_of(&self, rows: &dyn Rows, id: SessionId) -> Result<(StatsRow, Option<Tenure>), ApplyError> {
+        self.stats.get(&id).map_or_else(|| tenure::read_stats(rows, id), |stats| Ok(*stats))
     }
 
     /// Like [`InboxReader::page`], but only for conversations that are in the given SLA state at the given time, in

@@ -6,6 +6,7 @@ use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
 use crate::reports::departures::DepartureRow;
 use crate::reports::rollup::{Scope, Tally};
+use crate::reports::tenure::{self, TENURE_SINCE, Tenure, TenureStatsRow};
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -26,6 +27,8 @@ const UNDO_SINCE: u16 = 4;
 #[derive(Default)]
 pub(crate) struct ConversationStats {
     row: StatsRow,
+    /// Stored with `row`. Conversations that have not moved since version 5 have none.
+    tenure: Option<Box<Tenure>>,
     mark: DirtyState,
     /// Boxed, because most sessions have none.
     departure: Option<Box<DepartureRow>>,
@@ -34,19 +37,23 @@ pub(crate) struct ConversationStats {
 
 impl ConversationStats {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<ConversationStats, ApplyError> {
-        let row: StatsRow = rows::read(rows, "talk", &keys::stats(session))?.unwrap_or_default();
+        let (row, tenure) = tenure::read_stats(rows, session)?;
         let StatsRow { waits, responses, from_visitors, from_agents, .. } = row;
         let counters = [waits.count, waits.sum_ms, waits.max_ms, responses.count, responses.sum_ms, responses.max_ms];
         rows::check_counters("talk", &counters)?;
         rows::check_counters("talk", &[from_visitors, from_agents])?;
         let departure =
             if row.unanswered_since_ms > 0 { rows::read(rows, "departure", &keys::departure(session))? } else { None };
-        Ok(ConversationStats { row, departure: departure.map(Box::new), ..ConversationStats::default() })
+        let (tenure, departure) = (tenure.map(Box::new), departure.map(Box::new));
+        Ok(ConversationStats { row, tenure, departure, ..ConversationStats::default() })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.mark.begin() {
-            rows::save(out, keys::stats(session), &self.row);
+            match self.tenure() {
+                Some(tenure) => rows::save(out, keys::stats(session), &TenureStatsRow { stats: self.row, tenure }),
+                None => rows::save(out, keys::stats(session), &self.row),
+            }
         }
         if self.departure_mark.begin() {
             out.push((keys::departure(session), self.departure.as_deref().map(proto::codec::encode)));
@@ -60,6 +67,10 @@ impl ConversationStats {
 
     pub(crate) fn row(&self) -> &StatsRow {
         &self.row
+    }
+
+    pub(crate) fn tenure(&self) -> Option<Tenure> {
+        self.tenure.as_deref().copied()
     }
 
     pub(crate) fn departure(&self) -> Option<DepartureRow> {
@@ -79,6 +90,7 @@ impl ConversationStats {
         let StatsRow { team, agent, rated, first_ms, .. } = self.row;
         let first_ms = if is_abandoned { first_ms } else { 0 };
         *self.change() = StatsRow { team, agent, rated, first_ms, ..StatsRow::default() };
+        self.tenure = None;
         self.set_departure(None);
     }
 
@@ -145,6 +157,7 @@ impl Session {
         let waiting_since_ms = if by.is_some() { 0 } else { opened_ms };
         *self.stats.change() =
             StatsRow { opened_ms, first_ms: waiting_since_ms, waiting_since_ms, ..StatsRow::default() };
+        self.stats.tenure = None;
         self.stats.set_departure(None);
         work.tally(self.scope(None), Tally::Opened);
     }
@@ -168,18 +181,28 @@ impl Session {
                 self.count_sla_reply(work, agent);
                 self.stats.set_departure(None);
                 let scope = self.scope(Some(agent));
+                let tenure = self.stats.tenure();
+                if let Some(tenure) = &mut self.stats.tenure {
+                    tenure.unanswered_ms = 0;
+                }
                 let stats = self.stats.change();
                 stats.from_agents += 1;
                 work.tally(scope, Tally::FromAgents(1));
+                let mut count = |tally: fn(u64) -> Tally, from_ms: u64| {
+                    let own_ms = tenure.map_or(now_ms - from_ms, |tenure| tenure.response_ms(from_ms, now_ms));
+                    for (scope, tally) in scope.split(tally, now_ms - from_ms, own_ms) {
+                        work.tally(scope, tally);
+                    }
+                };
                 let (first_ms, unanswered_since_ms) =
                     (std::mem::take(&mut stats.first_ms), std::mem::take(&mut stats.unanswered_since_ms));
                 if first_ms > 0 {
                     stats.first_response_ms = Some(now_ms - first_ms);
-                    work.tally(scope, Tally::FirstResponse(now_ms - first_ms));
+                    count(Tally::FirstResponse, first_ms);
                 }
                 if unanswered_since_ms > 0 {
                     stats.responses.add(now_ms - unanswered_since_ms);
-                    work.tally(scope, Tally::Response(now_ms - unanswered_since_ms));
+                    count(Tally::Response, unanswered_since_ms);
                 }
             }
         }
@@ -199,6 +222,7 @@ impl Session {
             // After an undone close, the conversation returns to its agent without having waited.
             return;
         }
+        self.record_move(work, open.current_or_snoozing_agent(), Some(agent));
         let team = self.team_for(open);
         if let Some(before) = open.agent {
             work.tally(self.scope(Some(before)), Tally::Transferred);
@@ -214,8 +238,25 @@ impl Session {
         let scope = self.scope(Some(agent));
         work.tally(scope, Tally::Assigned);
         if let Some(ms) = waited {
-            work.tally(scope, Tally::Wait(ms));
+            work.tally(if work.version >= TENURE_SINCE { scope.without_agent() } else { scope }, Tally::Wait(ms));
         }
+    }
+
+    /// Records that the conversation moves between agents and the queue. Call this before its team changes.
+    fn record_move(&mut self, work: &Work, from: Option<AgentId>, to: Option<AgentId>) {
+        if work.version < TENURE_SINCE {
+            return;
+        }
+        let overdue = self.sla_clock(work).filter(|clock| clock.due_ms < work.clock_ms);
+        let overdue_with = overdue.and_then(|clock| self.agent_at(clock.due_ms, from));
+        let unanswered_since_ms = self.stats.change().unanswered_since_ms;
+        let moved = self.stats.tenure().unwrap_or_default().moved(to, unanswered_since_ms, work.clock_ms);
+        self.stats.tenure = Some(Box::new(Tenure { overdue_with, ..moved }));
+    }
+
+    /// The agent who had the conversation when its reply was due. Without a tenure, that is `current`.
+    pub(super) fn agent_at(&self, due_ms: u64, current: Option<AgentId>) -> Option<AgentId> {
+        self.stats.tenure().map_or(current, |tenure| tenure.agent_at(due_ms))
     }
 
     /// Counts the conversation's return from an agent to the queue.
@@ -226,6 +267,7 @@ impl Session {
 
     /// Records that the conversation starts waiting now.
     pub(crate) fn start_waiting(&mut self, work: &Work) {
+        self.record_move(work, self.stats.row.agent, None);
         self.stats.change().waiting_since_ms = work.clock_ms;
     }
 
@@ -251,7 +293,8 @@ impl Session {
                 work.untally_at(scope, self.closed_ms, tally);
             }
             if let Some(clock) = self.sla_clock(work).filter(|clock| clock.due_ms < self.closed_ms) {
-                work.untally_at(self.sla_scope(Some(agent)), clock.due_ms, Tally::SlaBreached(clock.target));
+                let scope = self.sla_scope(self.agent_at(clock.due_ms, Some(agent)));
+                work.untally_at(scope, clock.due_ms, Tally::SlaBreached(clock.target));
             }
             return;
         }
@@ -282,7 +325,8 @@ impl Session {
             work.tally(scope, tally);
         }
         if let Some(clock) = self.sla_clock(work).filter(|clock| clock.due_ms < now_ms) {
-            work.tally_at(self.sla_scope(assignee), clock.due_ms, Tally::SlaBreached(clock.target));
+            let scope = self.sla_scope(self.agent_at(clock.due_ms, assignee));
+            work.tally_at(scope, clock.due_ms, Tally::SlaBreached(clock.target));
         }
         if work.version < UNDO_SINCE || self.stats.row.opened_ms == 0 {
             self.stats.reset(is_abandoned);
@@ -312,7 +356,14 @@ impl Session {
             row.first_response_ms.map(Tally::FirstResponse),
         ];
         let scope = self.scope(assignee);
-        let mut tallies: Vec<_> = common.into_iter().flatten().map(|tally| (scope, tally)).collect();
+        let own_ms = self.stats.tenure().map_or(lasted_ms, |tenure| tenure.held_ms(closed_ms));
+        let mut tallies = Vec::new();
+        for tally in common.into_iter().flatten() {
+            match tally {
+                Tally::Resolution(ms) => tallies.extend(scope.split(Tally::Resolution, ms, own_ms)),
+                _ => tallies.push((scope, tally)),
+            }
+        }
         for label in &self.labels {
             let scope = work.label_scope(self.site, label);
             tallies.extend(common.into_iter().chain(for_labels).flatten().map(|tally| (scope, tally)));

@@ -6,3 +6,4 @@ pub(crate) mod departures;
 pub(crate) mod query;
 pub(crate) mod rollup;
 pub(crate) mod sla;
+pub(crate) mod tenure;

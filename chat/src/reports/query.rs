@@ -9,7 +9,7 @@ use crate::outcome::ApplyError;
 use crate::reports::agent_time;
 use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, Tally, label_id, quarter_of};
 use crate::state::keys;
-use crate::state::rows::{self, AgentTimeRow, InboxRow, QuarterHoursRow, Rows};
+use crate::state::rows::{self, AgentTimeRow, QuarterHoursRow, Rows};
 use proto::client::{SlaClock, SlaState};
 use proto::ids::AgentId;
 use proto::peer::report::{Metrics, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
@@ -143,14 +143,19 @@ impl ReportReader<'_> {
     /// Returns the overdue conversations, which no rollup includes yet, each with the ID that it counts toward.
     fn open_breaches(&self, rows: &dyn Rows) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
         let Some(inbox) = &self.inbox else { return Ok(Vec::new()) };
-        let id_of: fn(&InboxRow) -> Option<u128> = match self.request.kind {
-            ReportKind::SiteSla => |_| Some(0),
-            ReportKind::TeamSla => |row| Some(row.team.unwrap_or(ALL_AGENTS).0.into()),
-            ReportKind::AgentSla => |row| row.agent.map(|agent| agent.0.into()),
-            _ => return Ok(Vec::new()),
-        };
-        let overdue = inbox.in_sla_state(rows, (SlaState::Breached, self.now_ms))?;
-        Ok(overdue.into_iter().filter_map(|(_, row, clock)| Some((id_of(&row)?, clock))).collect())
+        let mut breaches = Vec::new();
+        for (session, row, clock) in inbox.in_sla_state(rows, (SlaState::Breached, self.now_ms))? {
+            let id = match self.request.kind {
+                ReportKind::TeamSla => Some(u128::from(row.team.unwrap_or(ALL_AGENTS).0)),
+                ReportKind::AgentSla => {
+                    let (_, tenure) = inbox.stats_of(rows, session)?;
+                    tenure.map_or(row.agent, |tenure| tenure.agent_at(clock.due_ms)).map(|agent| u128::from(agent.0))
+                }
+                _ => Some(0),
+            };
+            breaches.extend(id.map(|id| (id, clock)));
+        }
+        Ok(breaches)
     }
 
     fn rollups_between(

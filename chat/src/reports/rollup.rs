@@ -186,6 +186,18 @@ impl Scope {
         Scope { channel: Some(channel), ..self }
     }
 
+    /// Returns the tallies for a duration of which only `own_ms` is charged to the agent.
+    pub(super) fn split(self, tally: fn(u64) -> Tally, ms: u64, own_ms: u64) -> impl Iterator<Item = (Scope, Tally)> {
+        let agent = self.agent.filter(|_| own_ms != ms);
+        let own = agent.map(|_| (Scope { whole_site: false, ..Scope::of(self.site, None, agent) }, tally(own_ms)));
+        let shared = if own.is_some() { self.without_agent() } else { self };
+        std::iter::once((shared, tally(ms))).chain(own)
+    }
+
+    pub(super) fn without_agent(self) -> Scope {
+        Scope { agent: None, ..self }
+    }
+
     fn keys(self, hour: u32, version: u16) -> impl Iterator<Item = RollupKey> {
         let key = move |kind, id| RollupKey { site: self.site, kind, hour, id };
         let site = self.whole_site.then(|| key(ReportKind::Site, 0));

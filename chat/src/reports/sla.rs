@@ -98,8 +98,11 @@ impl Session {
     /// it became overdue.
     pub(super) fn count_sla_reply(&self, work: &mut Work, agent: AgentId) {
         let Some(SlaClock { target, due_ms, .. }) = self.sla_clock(work) else { return };
-        let tally = if work.clock_ms <= due_ms { Tally::SlaMet(target) } else { Tally::SlaBreached(target) };
-        work.tally_at(self.sla_scope(Some(agent)), work.clock_ms.min(due_ms), tally);
+        let (tally, agent) = match work.clock_ms <= due_ms {
+            true => (Tally::SlaMet(target), Some(agent)),
+            false => (Tally::SlaBreached(target), self.agent_at(due_ms, Some(agent))),
+        };
+        work.tally_at(self.sla_scope(agent), work.clock_ms.min(due_ms), tally);
     }
 }
 

@@ -209,6 +209,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::inherited::golden_lines())
         .chain(super::directory::golden_lines())
         .chain([super::channels::thread_line()])
+        .chain(super::reports_tenure::golden_lines())
 }
 
 #[test]

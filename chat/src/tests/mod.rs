@@ -37,6 +37,7 @@ mod reconcile;
 mod reports;
 mod reports_by_hand;
 mod reports_sla;
+mod reports_tenure;
 mod reports_undo;
 mod resources;
 mod routing;

@@ -85,7 +85,7 @@ fn check_counts(row: &Value, is_whole_site: bool) -> anyhow::Result<()> {
         ("/first_response/count", served),
         ("/response/count", served),
         ("/resolution/count", served),
-        ("/wait/count", served),
+        ("/wait/count", if is_whole_site { served } else { 0 }),
         ("/csat/ratings", served),
         ("/csat/scores/2", 1),
         ("/csat/scores/4", served - 1),
@@ -94,7 +94,8 @@ fn check_counts(row: &Value, is_whole_site: bool) -> anyhow::Result<()> {
         ensure!(row.pointer(pointer) == Some(&json!(count)), "{pointer} is not {count}: {row}");
     }
     let times = |name: &str| row[name]["mean"].as_u64().zip(row[name]["max"].as_u64());
-    let (wait, first) = (times("wait").context("no wait")?, times("first_response").context("no response")?);
+    // Time in the queue is not charged to an agent.
+    let (wait, first) = (times("wait").unwrap_or_default(), times("first_response").context("no response")?);
     ensure!(wait.1 <= first.1 && first.1 <= times("resolution").context("no resolution")?.1, "{row}");
     Ok(())
 }
