@@ -1,88 +1,131 @@
-import { useEffect, useState } from 'preact/hooks'
-import type { Override, SiteResponse } from '../api/schemas.ts'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { Filters, matchesFilter, NO_FILTER } from './audit/filters.tsx'
+import { actionsOf, type Read, readBefore, seqAt } from './audit/read.ts'
+import { actorName, type Entry, type NameOf, outcomeOf, sentenceOf } from './audit/sentence.ts'
+import { SUBJECTS, type Topic } from './audit/subjects.ts'
 import './audit-log.css'
 import { useSharedWords } from './shared-words.ts'
 
-/** Both APIs return the same entries. This type narrows `phase`, which is a plain string in the schema. */
-type Entry = Override<SiteResponse<'EntryView'>, { phase: 'begun' | 'done' | 'refused' | 'told' }>
-
-export type AuditPage = Override<SiteResponse<'AuditView'>, { entries: readonly Entry[] }>
+export type { AuditPage } from './audit/read.ts'
 
 interface AuditLogProps {
-  read: (query: string) => Promise<AuditPage>
+  read: Read
   /** Runs an action and shows its error to the user if it fails. */
   act: (work: () => Promise<void>) => Promise<boolean>
-  /** Returns the display name of an actor, such as `agent:a17`. */
-  nameOf: (who: string) => string
-  /** Describes the target of an action in the user's language. */
-  describeTarget?: (target: string) => string | null
+  nameOf?: NameOf
+  /** People to offer in the filter besides those in the loaded entries, such as `agent:a17`. */
+  actors?: readonly string[]
+  isCluster?: boolean
 }
 
-const PAGE = 200
+/** The entries that have been read for a value of the filter's `until`, and the seq before which older ones end. */
+interface Loaded {
+  until: string
+  entries: readonly Entry[]
+  next: number | null
+}
+
+const PAGE = 500
+/** Each click on "Show older" adds this many rows, and searches at most `SEARCHED_MAX` more entries for them. */
+const ROWS = 100
+const SEARCHED_MAX = 10_000
+/** How far a result can be behind the start of its action, in entries. */
+const RESULT_DISTANCE = 200
 
 /** Lists the actions of admins or operators, newest first. */
-export function AuditLog({ read, act, nameOf, describeTarget = () => null }: AuditLogProps) {
+export function AuditLog({ read, act, nameOf = () => undefined, actors = [], isCluster = false }: AuditLogProps) {
   const t = useSharedWords()
-  const [entries, setEntries] = useState<readonly Entry[] | null>(null)
-  const [next, setNext] = useState<number | null>(null)
-  /** The API pages forward from a seq, so an earlier page starts `PAGE` entries before the oldest loaded one. */
-  const load = (before: number | null) =>
-    act(async () => {
-      const end = before ?? (await read('limit=1')).head.seq + 1
-      const after = Math.max(0, end - 1 - PAGE)
-      const page = await read(`after=${after}&limit=${PAGE}`)
-      const found = page.entries.filter(({ seq }) => seq < end)
-      setEntries(all => [...(before === null ? [] : (all ?? [])), ...[...found].reverse()])
-      setNext(after > page.cut.seq ? after + 1 : null)
-    })
-  useEffect(() => void load(null), [])
-  // Each action has a start entry and an end entry, which are shown as one row.
-  const ended = new Set(entries?.map(({ begun }) => begun))
-  const shown = entries?.filter(({ phase, seq }) => phase !== 'begun' || !ended.has(seq)) ?? []
+  const [filter, setFilter] = useState(NO_FILTER)
+  const [loaded, setLoaded] = useState<Loaded | null>(null)
+  const [clicks, setClicks] = useState(1)
+  const [state, setState] = useState<'idle' | 'busy' | 'failed'>('idle')
+  const { until } = filter
+  const current = loaded?.until === until ? loaded : null
+  const endMs = until ? new Date(`${until}T23:59:59.999`).getTime() + 1 : Infinity
+  const actions = useMemo(() => actionsOf(current?.entries ?? []), [current])
+  const describe = (entry: Entry) => sentenceOf(entry, nameOf, t)
+  const found = actions.filter(entry => entry.ts_ms < endMs && matchesFilter(entry, filter, () => describe(entry)))
+  const needsMore =
+    !current ||
+    (current.next !== null && found.length < clicks * ROWS && current.entries.length < clicks * SEARCHED_MAX)
+  useEffect(() => {
+    if (!needsMore || state !== 'idle') return
+    setState('busy')
+    void act(async () => {
+      const end = current?.next ?? (await seqAt(read, endMs)) + (until ? RESULT_DISTANCE : 0)
+      const { entries, next } = await readBefore(read, end, PAGE)
+      setLoaded({ until, entries: [...(current?.entries ?? []), ...entries], next })
+    }).then(isDone => setState(isDone ? 'idle' : 'failed'))
+  })
+  const resume = (count: number) => {
+    setClicks(count)
+    if (state === 'failed') setState('idle')
+  }
   const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'medium' })
+  const known = new Set([...actors, ...actions.map(({ who }) => who), filter.who].filter(Boolean))
+  const oldest = current?.next ? current.entries.at(-1) : undefined
+  const emptyText = Object.values(filter).some(Boolean) ? t('audit.no_matches') : t('audit.empty')
   return (
     <>
-      <button type="button" class="btn small audit-page" onClick={() => void load(null)}>
+      <Filters
+        filter={filter}
+        onChange={next => {
+          setFilter(next)
+          resume(1)
+        }}
+        actors={[...known].map(who => [who, actorName(who, nameOf, t)] as const)}
+        topics={(Object.keys(SUBJECTS) as Topic[]).filter(topic => isCluster || topic !== 'cluster')}
+      />
+      <button
+        type="button"
+        class="btn small audit-page"
+        onClick={() => {
+          setFilter({ ...filter, until: '' })
+          setLoaded(null)
+          resume(1)
+        }}
+      >
         {t('audit.show_latest')}
       </button>
-      {entries !== null && shown.length === 0 && <p>{t('audit.empty')}</p>}
-      {shown.length > 0 && (
-        <div class="audit">
-          <table>
-            <thead>
-              <tr>
-                <th>{t('audit.time')}</th>
-                <th>{t('audit.user')}</th>
-                <th>{t('audit.action')}</th>
-                <th>{t('audit.ip_address')}</th>
-              </tr>
-            </thead>
-            <tbody>
-              {shown.map(({ seq, ts_ms, who, method, target, phase, status, address }) => (
-                <tr key={seq}>
-                  <td class="numeric">{time.format(ts_ms)}</td>
-                  <td dir="auto">{nameOf(who)}</td>
-                  <td>
-                    {describeTarget(target) && <span>{describeTarget(target)} </span>}
-                    <code class="muted">
-                      {method} {target.replace(/^\/(admin\/)?v1\//, '')}
-                    </code>
-                    {phase === 'refused' && <span class="tag warn">{t('audit.denied')}</span>}
-                    {phase === 'begun' && <span class="tag">{t('audit.outcome_unknown')}</span>}
-                    {phase === 'done' && status >= 400 && <span class="tag warn">{status}</span>}
-                  </td>
-                  <td class="muted numeric">{address}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+      {found.length > 0 && (
+        <ol class="audit">
+          {found.slice(0, clicks * ROWS).map(entry => (
+            <Row key={entry.seq} entry={entry} sentence={describe(entry)} time={time.format(entry.ts_ms)} />
+          ))}
+        </ol>
       )}
-      {next !== null && (
-        <button type="button" class="btn audit-page" onClick={() => void load(next)}>
+      <p class="muted" role="status">
+        {!needsMore && found.length === 0 && `${emptyText} `}
+        {oldest && found.length < clicks * ROWS && t('audit.searched', { time: time.format(oldest.ts_ms) })}
+      </p>
+      {(oldest || found.length > clicks * ROWS) && (
+        <button type="button" class="btn audit-page" onClick={() => resume(clicks + 1)}>
           {t('audit.show_older')}
         </button>
       )}
     </>
+  )
+}
+
+function Row({ entry, sentence, time }: { entry: Entry; sentence: string; time: string }) {
+  const t = useSharedWords()
+  const outcome = outcomeOf(entry)
+  return (
+    <li>
+      <details>
+        <summary>
+          <span>
+            {sentence}{' '}
+            {outcome !== 'done' && (
+              <span class={outcome === 'unknown' ? 'tag' : 'tag warn'}>{t(`audit.outcome_${outcome}`)}</span>
+            )}
+          </span>
+          <span class="muted numeric">{[time, entry.address].filter(Boolean).join(' · ')}</span>
+        </summary>
+        <code class="muted">
+          {entry.method} {entry.target} {entry.status > 0 && `→ ${entry.status}`}
+        </code>
+      </details>
+    </li>
   )
 }

@@ -1,71 +1,48 @@
+import { useState } from 'preact/hooks'
+import { parseTarget } from '../../ui/audit/sentence.ts'
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SectionTitle } from '../components/section.tsx'
-import { useNames } from '../people/people-data.ts'
-import { useAction, useSite } from '../site/use-site.ts'
-import { type AdminKey, useWords } from '../words.ts'
+import { type Desk, useNames } from '../people/people-data.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
 
-/** The topic of an audit entry, by the first segment of its path. */
-const TOPICS: Readonly<Record<string, AdminKey>> = {
-  agents: 'tab.people',
-  seats: 'tab.people',
-  teams: 'tab.teams',
-  'sign-in': 'tab.sign_in',
-  rules: 'nav.routing',
-  sla: 'nav.sla',
-  reports: 'nav.reports',
-  appearance: 'nav.appearance',
-  triggers: 'tab.triggers',
-  canned: 'tab.canned',
-  macros: 'tab.macros',
-  labels: 'tab.labels',
-  attributes: 'tab.attributes',
-  webhooks: 'tab.webhooks',
-  plugins: 'tab.plugins',
-  experiments: 'tab.experiments',
-  keys: 'tab.api_keys',
-  'identity-keys': 'tab.identity',
-  settings: 'tab.retention',
-  mail: 'nav.mail',
-  visitors: 'tab.visitors',
-  blocklist: 'tab.blocklist',
-}
+/** The API returns the rows of at most this many sessions at once. */
+const SESSIONS_MAX = 100
 
-const SIGN_IN_METHODS =
-  /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/(second-factors|sign-in))/
+type Lines = { lines: readonly { session: string; name: string | null; email: string | null }[] }
 
-function topicKeyOf(target: string): AdminKey | undefined {
-  if (target === '/v1/agents/password' || target.includes('?setup=')) return 'tab.sign_in'
-  if (target.startsWith('/v1/agents/login')) return 'sign_in.title'
-  if (target.startsWith('/everdesk.config.')) return TOPICS.settings
-  return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : TOPICS[target.split('/')[2]?.split('?')[0] ?? '']
-}
-
-/** The audit log of the site's administrators. */
+/** The audit log of the site's administrators. It stores only IDs, so an erased customer's name never appears. */
 export function Audit() {
   const t = useWords()
   const site = useSite()
   const people = useNames()
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const [customers] = useState(() => new Map<string, string | undefined>())
   const { act, problem } = useAction()
-  const nameOf = (who: string) => {
-    const agent = /^agent:(.+)$/.exec(who)?.[1]
-    return (agent && people.find(each => each.agent === agent)?.name) ?? who
+  const nameOf = (kind: string, id: string) => {
+    if (kind === 'agent') return people.find(each => each.agent === id)?.name
+    if (kind === 'team') return teams.find(each => each.team === id)?.name
+    return kind === 'session' ? customers.get(id) : undefined
   }
-  const describeTarget = (target: string) => {
-    const key = topicKeyOf(target)
-    return key ? t(key) : null
+  const read = async (query: string) => {
+    const page = await site.api.get<AuditPage>(`audit?${query}`)
+    const ids = page.entries.map(({ target }) => parseTarget(target)).map(to => (to?.kind === 'session' ? to.id : ''))
+    const sessions = [...new Set(ids)].filter(id => /^[0-9a-f]{32}$/.test(id) && !customers.has(id))
+    for (let from = 0; from < sessions.length; from += SESSIONS_MAX) {
+      const path = `inbox/lines?sessions=${sessions.slice(from, from + SESSIONS_MAX).join()}`
+      // The log must stay readable while a customer's shard is down. It then shows their ID.
+      const { lines } = await site.api.get<Lines>(path).catch(() => ({ lines: [] }))
+      for (const { session, name, email } of lines) customers.set(session, name ?? email ?? undefined)
+    }
+    return page
   }
   return (
     <>
       <SectionTitle text={t('tab.audit')} />
       <p class="description">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
-      <AuditLog
-        read={query => site.api.get<AuditPage>(`audit?${query}`)}
-        act={act}
-        nameOf={nameOf}
-        describeTarget={describeTarget}
-      />
+      <AuditLog read={read} act={act} nameOf={nameOf} actors={people.map(({ agent }) => `agent:${agent}`)} />
     </>
   )
 }

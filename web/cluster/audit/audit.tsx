@@ -13,7 +13,7 @@ export function Audit() {
   return (
     <Section title={t('audit.title')} description={t('audit.cluster_description')}>
       <ErrorMessage problem={problem} />
-      <AuditLog read={query => client.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
+      <AuditLog read={query => client.request<AuditPage>(`audit?${query}`)} act={act} isCluster />
     </Section>
   )
 }

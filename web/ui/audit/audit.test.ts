@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest'
+import type { useSharedWords } from '../shared-words.ts'
+import { sharedEn } from '../words/shared-en.ts'
+import { sharedZhCN } from '../words/shared-zh-CN.ts'
+import { createTranslator } from '../words.ts'
+import { type AuditPage, readBefore, seqAt } from './read.ts'
+import { type Entry, sentenceOf } from './sentence.ts'
+
+const NAMES: Record<string, string> = { a1: 'Fern', a2: 'Moss', t2: 'Sales' }
+const languages = [createTranslator(sharedEn, 'en'), createTranslator(sharedZhCN, 'zh-CN')]
+
+it.each([
+  ['PUT /v1/agents/a2/role', {}, 'Fern changed the role of “Moss”', 'Fern 修改了“Moss”的角色'],
+  ['PUT /v1/canned/%E9%80%80%24%26', {}, 'Fern saved the canned reply “退$&”', 'Fern 保存了快捷回复“退$&”'],
+  ['DELETE /v1/teams/t2', { status: 403 }, 'Fern tried to delete the team “Sales”', 'Fern 尝试删除团队“Sales”'],
+  ['DELETE /v1/bots/b/new', { who: 'key:crm' }, 'API key crm changed the bot “b”', 'API 密钥 crm 修改了机器人“b”'],
+  ['POST /v1/agents/login', {}, 'Fern signed in to the site', 'Fern 登录了站点'],
+  ['PUT /admin/v1/sites/s/teams/t9', {}, 'Fern saved the team “t9” on the site s', 'Fern 保存了团队“t9”（站点 s）'],
+  ['POST /v1/agents/login/code?setup=totp', {}, 'Fern set up an authenticator app', 'Fern 设置了身份验证器'],
+  ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
+])('describes %s in both languages', (request, more, ...expected) => {
+  const [method, target] = request.split(' ')
+  const entry = { who: 'agent:a1', phase: 'done', status: 200, method, target, ...more } as Entry
+  const sentence = (t: unknown) => sentenceOf(entry, (_, id) => NAMES[id], t as ReturnType<typeof useSharedWords>)
+  expect(languages.map(sentence)).toEqual(expected)
+})
+
+/** A log with the entries 6 to 30, one per second, whose pages have at most three entries. */
+async function read(query: string) {
+  const after = Math.max(5, Number(new URLSearchParams(query).get('after')))
+  const entries = [1, 2, 3].map(step => ({ seq: after + step, ts_ms: (after + step) * 1000 }))
+  return { cut: { seq: 5 }, head: { seq: 30 }, entries: entries.filter(({ seq }) => seq <= 30) } as unknown as AuditPage
+}
+
+it('reads backward without gaps, even if pages are cut short', async () => {
+  const seqs = []
+  for (let end: number | null = await seqAt(read, Infinity); end !== null; ) {
+    const page = await readBefore(read, end, 10)
+    seqs.push(...page.entries.map(({ seq }) => seq))
+    end = page.next
+  }
+  expect(seqs).toEqual(Array.from({ length: 25 }, (_, at) => 30 - at))
+})
+
+it('finds the first entry of a time', async () => {
+  expect(await Promise.all([0, 12_000, 12_001, 99_000].map(ms => seqAt(read, ms)))).toEqual([6, 12, 13, 31])
+})
