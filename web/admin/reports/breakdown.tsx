@@ -4,6 +4,8 @@ import { AsyncContent } from '../components/section.tsx'
 import { useResource } from '../site/use-site.ts'
 import { type AdminKey, type AdminTranslator, useWords } from '../words.ts'
 import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
+import { type Figure, NO_TEAM, type Subset } from './figure.ts'
+import { FigureButton } from './figure-sheet.tsx'
 import {
   formatDuration,
   formatPercent,
@@ -15,17 +17,15 @@ import {
   satisfaction,
 } from './report.ts'
 
-/** The ID under which the server counts conversations without a team. */
-const NO_TEAM = 't0'
-
 interface Props {
   query: Query
   dimension: Dimension
   onDimension: (dimension: Dimension) => void
+  onOpen: (figure: Figure) => void
 }
 
 /** One row for each agent, team, label or channel. */
-export function Breakdown({ query, dimension, onDimension }: Props) {
+export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   const t = useWords()
   const names = useDimensions()[dimension]
   const path = reportPath({ ...query, group_by: dimension })
@@ -35,6 +35,16 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
     const id = row[dimension] ?? ''
     if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
     return names.get(id) ?? row.name ?? (id || t('reports.other_labels'))
+  }
+  const cellOf = (row: ReportMetrics, [name, format, subset]: Column) => {
+    const [id, value] = [row[dimension], format(row)]
+    if (!subset || !id || value === '–') return value
+    const figure = { title: `${nameOf(row)} · ${t(name)}`, subset, query: { ...query, [dimension]: id } }
+    return (
+      <FigureButton figure={figure} onOpen={onOpen}>
+        {value}
+      </FigureButton>
+    )
   }
   return (
     <section class="chart-section breakdown">
@@ -74,9 +84,9 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
                           </span>
                         </span>
                       </td>
-                      {columns.map(([name, format], index) => (
-                        <td key={name} class={cellClass(index)}>
-                          {format(row)}
+                      {columns.map((column, index) => (
+                        <td key={column[0]} class={cellClass(index)}>
+                          {cellOf(row, column)}
                         </td>
                       ))}
                     </tr>
@@ -91,7 +101,7 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
   )
 }
 
-type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string]
+type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string, subset?: Subset]
 
 function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: AdminTranslator): Column[] {
   const numbers = new Intl.NumberFormat(t.locale, { maximumFractionDigits: 1 })
@@ -101,16 +111,16 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: Admi
     sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
-    [`reports.${count}`, row => formatNumber(row[count])],
-    ['reports.first_response', row => formatDuration(row.first_response.p50, t)],
-    ['reports.resolution', row => formatDuration(row.resolution.p50, t)],
-    hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached'))],
+    [`reports.${count}`, row => formatNumber(row[count]), count === 'closed' ? 'resolved' : 'all'],
+    ['reports.first_response', row => formatDuration(row.first_response.p50, t), 'all'],
+    ['reports.resolution', row => formatDuration(row.resolution.p50, t), 'resolved'],
+    hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'overdue'],
     dimension === 'team' && ['reports.left', row => formatNumber(row.left)],
     dimension === 'agent' && [
       'teammate.concurrent',
       ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),
     ],
-    ['reports.satisfaction', row => formatPercent(satisfaction(row), t)],
+    ['reports.satisfaction', row => formatPercent(satisfaction(row), t), 'rated'],
   ]
   return columns.filter(column => column !== false)
 }

@@ -10,6 +10,8 @@ import { BotReport } from './bot-report.tsx'
 import { Breakdown } from './breakdown.tsx'
 import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
 import { ExportMenu } from './export-menu.tsx'
+import type { Figure } from './figure.ts'
+import { FigureSheet } from './figure-sheet.tsx'
 import {
   DAYS_MAX,
   DAYS_MAX_BY_DIMENSION,
@@ -114,6 +116,7 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
   const { from, to, days, previous } = period
   const [chosenInterval, chooseInterval] = useState<Interval>('day')
   const [breakdown, setBreakdown] = useState<Dimension>('agent')
+  const [figure, openFigure] = useState<Figure | null>(null)
   const interval = days === 1 ? 'hour' : days > DAYS_MAX_BY_HOUR ? 'day' : chosenInterval
   const query = { from, to, zone, ...filter }
   const trendsPath = reportPath({ ...query, group_by: interval })
@@ -136,7 +139,15 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
           />
         )}
       </ExportMenu>
-      {total && <SummaryCards total={total} previousTotal={previousTotal} count={countMetricOf(dimension)} />}
+      {total && (
+        <SummaryCards
+          total={total}
+          previousTotal={previousTotal}
+          count={countMetricOf(dimension)}
+          query={query}
+          onOpen={openFigure}
+        />
+      )}
       <AsyncContent path={trendsPath} resource={trends}>
         {({ partial, rows }) => (
           <>
@@ -149,8 +160,9 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
           </>
         )}
       </AsyncContent>
-      {hasBreakdown && <Breakdown query={query} dimension={breakdown} onDimension={setBreakdown} />}
+      {hasBreakdown && <Breakdown query={query} dimension={breakdown} onDimension={setBreakdown} onOpen={openFigure} />}
       {hasBreakdown && <BotReport from={from} to={to} zone={zone} />}
+      {figure && <FigureSheet figure={figure} onClose={() => openFigure(null)} />}
     </>
   )
 }
