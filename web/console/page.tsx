@@ -11,6 +11,8 @@ import { useDesk, useScreen } from './use-screen.ts'
 const CustomersPage = lazy(() => import('./customers/customers-page.tsx').then(file => file.CustomersPage))
 const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.TeamPage))
 
+export const FULL_PAGES = [CustomersPage, TeamPage]
+
 /** A full-width page that replaces the list and the conversation. */
 export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
   const t = useWords()
@@ -18,6 +20,15 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
   const { actionError } = useStore(screen)
   const { me, isSeatLoaded } = useDesk()
   const open = (conversation: string) => screen.select(conversation)
+  const failed = (
+    <div class="empty" role="alert">
+      <h1>{t('empty.page_failed')}</h1>
+      <p>{t('empty.page_failed_hint')}</p>
+      <button type="button" class="btn" onClick={() => location.reload()}>
+        {t('empty.reload')}
+      </button>
+    </div>
+  )
   return (
     <main class="page" aria-label={t(`inbox.${name}`)}>
       <button
@@ -30,13 +41,14 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
       </button>
       {name === 'customers' && (
         <CustomersPage
+          failed={failed}
           session={session}
           onSelect={next => screen.openPage('customers', next)}
           onOpenConversation={open}
         />
       )}
       {name === 'team' && isSupervisor(me.role) && (
-        <TeamPage onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
+        <TeamPage failed={failed} onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
       )}
       {name === 'team' && isSeatLoaded && !isSupervisor(me.role) && (
         <div class="empty">

@@ -4,7 +4,7 @@ import { useStore } from '../ui/store.ts'
 import '../ui/dialogs.css'
 import { ConversationList } from './list/list.tsx'
 import { useBrowserNotifications } from './notifications/use-browser-notifications.ts'
-import { FullPage } from './page.tsx'
+import { FULL_PAGES, FullPage } from './page.tsx'
 import type { Dialog, Screen } from './screen.ts'
 import { Sidebar } from './sidebar/sidebar.tsx'
 import { Tabs } from './sidebar/tabs.tsx'
@@ -46,7 +46,7 @@ export function Workspace({ screen }: { screen: Screen }) {
   useBrowserNotifications(screen)
   useEffect(() => {
     // Preload these, so that they also open without a network.
-    for (const each of [VisitorPane, ...Object.values(DIALOGS)]) void each.preload()
+    for (const each of [VisitorPane, ...FULL_PAGES, ...Object.values(DIALOGS)]) void each.preload()
   }, [])
   useEffect(() => {
     // A bulk action runs in this page, and stops with it.

@@ -7,30 +7,40 @@ const RETRY_MS = 2000
 export function lazy<Props extends object>(load: () => Promise<FunctionComponent<Props>>) {
   let Loaded: FunctionComponent<Props> | undefined
   let loading: Promise<void> | undefined
+  let hasFailed = false
+  const listeners = new Set<() => void>()
+  const notify = () => {
+    for (const listener of listeners) listener()
+  }
   const preload = (): Promise<void> => {
     loading ??= load().then(
       component => {
         Loaded = component
+        notify()
       },
       () => {
         loading = undefined
+        hasFailed = true
+        notify()
         return new Promise<void>(done => setTimeout(done, RETRY_MS)).then(preload)
       },
     )
     return loading
   }
-  function Lazy(props: Props & { until?: VNode }) {
+  /** Shows `until` while the code loads, and `failed` after an attempt has failed. */
+  function Lazy(props: Props & { until?: VNode; failed?: VNode }) {
     const [, rerender] = useState(0)
     // Captured at render time, because the code may finish loading before the effect runs.
     const wasLoaded = Loaded !== undefined
     useEffect(() => {
-      let isMounted = true
-      if (!wasLoaded) preload().then(() => isMounted && rerender(1))
-      return () => {
-        isMounted = false
-      }
+      if (wasLoaded) return
+      const update = () => rerender(count => count + 1)
+      listeners.add(update)
+      if (Loaded || hasFailed) update()
+      void preload()
+      return () => void listeners.delete(update)
     }, [])
-    return Loaded ? <Loaded {...props} /> : (props.until ?? null)
+    return Loaded ? <Loaded {...props} /> : (hasFailed && props.failed) || (props.until ?? null)
   }
   return Object.assign(Lazy, { preload })
 }

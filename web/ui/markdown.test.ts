@@ -19,6 +19,14 @@ function serialize(node: ComponentChild): string {
 
 const html = (text: string, isTyped = false) => serialize(renderMarkdown({ text, isTyped }))
 
+test.each(['+1 202 555 0147', '10-2391', '(202) 555-0147', '+12025550147', 'AB-10-2391'])(
+  'keeps %s in order in a right-to-left sentence',
+  number => {
+    expect(html(`رقمي ${number} و 7`)).toBe(`<p>رقمي <bdi>${number}</bdi> و 7</p>`)
+    expect(html(`Call ${number}`)).toBe(`<p>Call ${number}</p>`)
+  },
+)
+
 const CASES = new URL('../../extensions/knowledge/markdown-cases.json', import.meta.url)
 const cases: { markdown: string; html: string }[] = JSON.parse(readFileSync(CASES, 'utf8'))
 

@@ -1,4 +1,5 @@
 import type { ComponentChild } from 'preact'
+import { hasRightToLeft, isolateNumbers } from './isolate-numbers.tsx'
 import { splitLinks } from './links.ts'
 import './markdown.css'
 import { type Block, parseMarkdown, type Span } from './markdown-parser.ts'
@@ -20,10 +21,11 @@ export const Markdown = memo((props: MarkdownProps) => (
 ))
 
 export function renderMarkdown({ text, isTyped = false, decorate = plain => plain }: MarkdownProps): ComponentChild[] {
+  const renderPlain = hasRightToLeft(text) ? (plain: string) => isolateNumbers(plain, decorate) : decorate
   // In a bot's text, the parser has already linked the URLs. Any that remain belong to images and stay plain text.
   const autolink = (plain: string) =>
     splitLinks(plain).map(({ text, href }) =>
-      href && (isTyped || !text.includes('://')) ? renderLink(href, text) : decorate(text),
+      href && (isTyped || !text.includes('://')) ? renderLink(href, text) : renderPlain(text),
     )
   const renderBlock = (block: Block) => {
     if (block.kind === 'code')

@@ -12,6 +12,7 @@ interface ModalProps {
 /** A modal dialog. It focuses the `data-first` element when it opens, and restores the focus when it closes. */
 export function Modal({ label, class: className, onClose, children }: ModalProps) {
   const dialog = useRef<HTMLDialogElement>(null)
+  const isPressOutside = useRef(false)
   useLayoutEffect(() => {
     const previousFocus = document.activeElement as HTMLElement | null
     const element = dialog.current
@@ -33,9 +34,16 @@ export function Modal({ label, class: className, onClose, children }: ModalProps
         event.preventDefault()
         onClose()
       }}
+      onPointerDown={event => {
+        // A drag from a field to the backdrop also ends in a click on the dialog.
+        isPressOutside.current = event.target === dialog.current
+      }}
+      onPointerUp={event => {
+        isPressOutside.current &&= event.target === dialog.current
+      }}
       onClick={event => {
         // The second half of the double click that opened the dialog lands on the backdrop.
-        if (event.target === dialog.current && event.detail < 2) onClose()
+        if (isPressOutside.current && event.target === dialog.current && event.detail < 2) onClose()
       }}
     >
       {children}

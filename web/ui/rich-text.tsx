@@ -1,3 +1,4 @@
+import { hasRightToLeft, isolateNumbers } from './isolate-numbers.tsx'
 import { splitLinks } from './links.ts'
 import { memo } from './memo.ts'
 
@@ -11,6 +12,8 @@ export const RichText = memo(({ text }: { text: string }) => (
         <a key={at} href={piece.href} target="_blank" rel="noopener noreferrer">
           {piece.text}
         </a>
+      ) : hasRightToLeft(text) ? (
+        isolateNumbers(piece.text)
       ) : (
         piece.text
       ),
