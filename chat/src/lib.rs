@@ -39,7 +39,9 @@ pub use delivery::email::EmailProgress;
 pub use delivery::email_keys::{EMAIL_SIGNATURE_BYTES, EmailKey, EmailPreferences};
 pub use delivery::feed::{ShardEvent, ShardEvents};
 pub use desk::numbers::{NumberKey, NumberRow};
-pub use desk::{DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
+pub use desk::{
+    DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, matches_all, rules_hash,
+};
 pub use directory::identifier_hash;
 pub use inbox::index::IndexBackfill;
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};

@@ -9,6 +9,7 @@ const agent = (id: string, name: string, more: Partial<AgentView> = {}): AgentVi
   picture: null,
   role: 'agent',
   suspended: false,
+  invited: false,
   ...more,
 })
 

@@ -81,13 +81,24 @@ export function resolveUrl(base: string | undefined, path: string | null | undef
 }
 
 /** Loads the site's settings. Older nodes have no widget route, and report only whether the site is open. */
-export async function loadSite(nodes: readonly string[], site: string, init: RequestInit = {}): Promise<SiteInfo> {
+export async function loadSite(
+  nodes: readonly string[],
+  site: string,
+  init: RequestInit = {},
+  visitor = () => ({ page: '' }),
+): Promise<SiteInfo> {
   const path = `sites/${encodeURIComponent(site)}`
   const response = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
     if (error.status === 404) return requestAnyNode(nodes, path)
     throw error
   })
   const settings = await response.json()
+  // Only the server knows the bots' conditions. They matter only while no agent is available.
+  const isBotPerPage = settings.bot_has_conditions && !settings.available
+  if (isBotPerPage) {
+    const own = await requestAnyNode(nodes, `${path}/widget?${new URLSearchParams(visitor())}`, init)
+    settings.bot = (await own.json()).bot
+  }
   return {
     isLoaded: true,
     isOpen: settings.open !== false,
@@ -101,6 +112,7 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     replyMinutes: settings.reply_minutes ?? null,
     isAvailable: settings.available,
     hasBot: settings.bot,
+    isBotPerPage,
     isEncrypted: settings.end_to_end,
     hasTriggers: settings.triggers,
     fileBytesMax: settings.file_bytes_max,

@@ -100,6 +100,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #isStopped = false
   #site = UNKNOWN_SITE
   #hasSite = true
+  #pageUrl = ''
   #siteLoadedAt = 0
   #enrollment: 'wanted' | 'started' | undefined
   #greeting: Translations | undefined
@@ -350,6 +351,9 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   /** Records the page that the visitor is viewing. */
   visit(page: Page): void {
     this.#withOnline(({ profile }) => profile.visit(page))
+    const before = this.#pageUrl
+    this.#pageUrl = page.url.slice(0, 1024)
+    if (this.#site.isBotPerPage && this.#pageUrl !== before) void this.#loadSite()
   }
 
   /** Records how far the page was scrolled, from 0 to 100. */
@@ -433,9 +437,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#siteLoadedAt = Date.now()
     try {
       const isFirst = !this.#site.isLoaded
-      this.#site = await loadSite(this.#nodes, this.#options.site, init)
+      let page = ''
+      const visitor = () => {
+        page = this.#pageUrl
+        return { page, language: this.#options.locale ?? '' }
+      }
+      this.#site = await loadSite(this.#nodes, this.#options.site, init, visitor)
       if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)
         this.#withOnline(online => online.connectEarly())
+      if (this.#site.isBotPerPage && page !== this.#pageUrl) void this.#loadSite()
       this.#applyTeam()
       if (this.#enrollment) void this.enroll()
       this.#hasSite = true

@@ -73,6 +73,8 @@ export interface SiteInfo {
   isAvailable?: boolean
   /** A bot answers first. */
   hasBot?: boolean
+  /** `hasBot` can change with the page. */
+  isBotPerPage?: boolean
   isEncrypted?: boolean
   hasTriggers?: boolean
   hasGreetingExperiments?: boolean

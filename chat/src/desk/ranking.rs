@@ -144,7 +144,8 @@ pub(super) fn requirements_for(team: TeamId, routing: &RoutingRequest, route: Op
     RequirementsRow { team, priority, channel, skills }
 }
 
-pub(crate) fn matches_all(conditions: &[Condition], routing: &RoutingRequest, version: u16) -> bool {
+/// Whether a conversation meets all conditions, under the rules of this format version.
+pub fn matches_all(conditions: &[Condition], routing: &RoutingRequest, version: u16) -> bool {
     conditions.iter().all(|when| condition_matches(when, routing, version))
 }
 

@@ -23,6 +23,12 @@ impl MetaState {
         self.agents_with_identity(*identity).find(|agent| !self.is_removed(*agent))
     }
 
+    /// Whether an agent has yet to accept their invitation: they have neither a password nor single sign-on.
+    pub fn is_invited(&self, agent: AgentId) -> bool {
+        let has_identity = self.sign_ins.get(&SignInOwner::Agent(agent)).is_some_and(|row| row.identity.is_some());
+        !has_identity && self.agents.get(&agent).is_some_and(|row| row.password.is_empty())
+    }
+
     /// Whether any agent, even a removed one, has one of these identities, or has this name in the site.
     pub fn is_known_person(&self, site: SiteId, identities: &[TokenHash], name: &str) -> bool {
         let is_known = |identity: &TokenHash| self.agents_with_identity(*identity).next().is_some();

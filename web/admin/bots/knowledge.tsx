@@ -17,6 +17,7 @@ import { EntryFilters } from './entry-filters.tsx'
 import { KNOWLEDGE_HASH, linkedEntry } from './entry-link.tsx'
 import { EntrySheet } from './entry-sheet.tsx'
 import { KnowledgeImport } from './knowledge-import.tsx'
+import { RemoveSamples } from './remove-samples.tsx'
 import { SimilarEntries } from './similar-entries.tsx'
 import type { Bots, Entry, EntryPage, SavedEntry } from './types.ts'
 import { useEntrySearch } from './use-entry-search.ts'
@@ -93,6 +94,7 @@ export function Knowledge() {
       <p class="description">{t('knowledge.description')}</p>
       <ErrorMessage problem={problem ?? download.problem} />
       <SimilarEntries saved={saved} />
+      <RemoveSamples />
       {hasNoBot && shown && !isEmpty && (
         <p class="next-step">
           {t('knowledge.no_bot')}

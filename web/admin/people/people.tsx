@@ -106,6 +106,7 @@ export function People() {
                       <td>
                         <span class="no-wrap">{t(`role.${person.role}`)}</span>
                         {person.suspended && <span class="tag warn">{t('teammate.suspended')}</span>}
+                        {person.invited && <span class="tag info">{t('teammate.invited')}</span>}
                         {hasFactor(person) && <span class="tag">{tAuth('teammate.has_factor')}</span>}
                         {signIn?.with_sso.includes(person.agent) && (
                           <span class="tag">{tAuth('teammate.has_sso')}</span>

@@ -9,6 +9,7 @@ export interface components {
         AgentView: {
             agent: string;
             display_name?: string | null;
+            invited: boolean;
             name: string;
             picture?: string | null;
             role: components["schemas"]["AgentRole"];

@@ -53,6 +53,7 @@ export interface components {
         readonly AgentView: {
             readonly agent: string;
             readonly display_name?: string | null;
+            readonly invited: boolean;
             readonly name: string;
             readonly picture?: string | null;
             readonly role: components["schemas"]["AgentRole"];
@@ -2130,6 +2131,7 @@ export interface components {
             readonly appearance: components["schemas"]["Appearance"];
             readonly available: boolean;
             readonly bot: boolean;
+            readonly bot_has_conditions: boolean;
             readonly choose_team: boolean;
             readonly email_replies: boolean;
             readonly email_transcripts: boolean;

@@ -362,7 +362,7 @@ export class FakeSite {
 
   #agentView(person: Person): AgentView {
     const profile = this.profiles.find(({ agent }) => agent === person.agent)
-    return { ...person, display_name: profile?.name ?? null, picture: profile?.picture ?? null }
+    return { ...person, invited: false, display_name: profile?.name ?? null, picture: profile?.picture ?? null }
   }
 
   #profile(change: Partial<ProfileView>): ProfileView {

@@ -192,6 +192,10 @@ export const adminBotsEn = {
   'knowledge.empty_description':
     'Import your FAQ from a spreadsheet or a help page, or start with the questions your team gets most often.',
   'knowledge.no_bot': "Visitors don't get these answers yet, because you have no bot.",
+  'knowledge.has_samples': 'This site has a sample bot and entries for the demo shop.',
+  'knowledge.remove_samples': 'Remove sample data',
+  'knowledge.samples_warning':
+    'This deletes the bot demo-shop and every entry that only this bot uses, even if you edited it.',
   'knowledge.export': 'Export',
   'knowledge.remove_warning': 'Bots will no longer give this answer.',
   'knowledge.range': '{from}–{to} of {total}',

@@ -250,6 +250,7 @@ export const adminEn = {
   'teammate.skills': 'Skills',
   'teammate.skills_hint': 'Used by routing rules. Separate skills with commas, such as billing, chinese.',
   'teammate.display_name_hint': "Shown to visitors. Leave blank to use your site's name.",
+  'teammate.invited': 'Invited',
   'teammate.suspended': 'Suspended',
   'teammate.suspend': 'Suspend',
   'teammate.suspend_confirm': 'Suspend {name}?',

@@ -240,6 +240,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'teammate.skills': '技能',
   'teammate.skills_hint': '用于分配规则。多个技能用逗号分隔，例如：售后, 英语',
   'teammate.display_name_hint': '访客看到的名称，留空则显示站点名称',
+  'teammate.invited': '已邀请',
   'teammate.suspended': '已停用',
   'teammate.suspend': '停用',
   'teammate.suspend_confirm': '确定停用{name}吗？',

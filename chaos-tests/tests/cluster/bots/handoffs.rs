@@ -162,5 +162,18 @@ async fn demo_bot_answers_only_on_demo_pages() -> anyhow::Result<()> {
         visitor.send("How long does shipping take?").await?;
         ensure!(shop.state(&visitor).await? == "waiting");
     }
+    let (inside, outside) = (shop.visitor_with(&[("page", "http://localhost/demo/")]).await?, shop.visitor().await?);
+    let question = json!({ "text": "How long does shipping take?" });
+    // The model for all entries may still be in training.
+    let suggestion = wait::until("a suggestion", DEFAULT_TIMEOUT, async || {
+        let response = shop.post(&inside.path("/suggestions"), question.clone()).await.ok()?;
+        response["suggestions"][0].is_object().then_some(())
+    });
+    suggestion.await?;
+    ensure!(shop.post(&outside.path("/suggestions"), question).await?["suggestions"] == json!([]));
+    for (page, has_bot) in [("http://localhost/demo/", true), ("https://shop.example/cart", false)] {
+        let path = format!("/v1/sites/{SITE}/widget?page={page}");
+        shop.wait_for(&path, |view| view["bot"] == has_bot && view["bot_has_conditions"] == true).await?;
+    }
     Ok(())
 }

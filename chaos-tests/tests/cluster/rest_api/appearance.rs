@@ -142,11 +142,19 @@ async fn visitors_see_the_display_name_and_picture_of_agents() -> anyhow::Result
         })
     };
     ensure!(visitor.wait("an agent is assigned", find_name).await?.as_deref() == Some("Fern"));
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let invitation = json!({ "name": "ivy", "role": "agent" });
+    let invited = json_of(&call(&addr, &owner, "POST", "/v1/agents", Some(&invitation)).await?)?["agent"].take();
+    let profile = format!("/v1/agents/{}/profile", invited.as_str().context("no agent")?);
+    ensure!(call(&addr, &owner, "PUT", &profile, Some(&json!({ "name": "Ivy" }))).await?.status == 200);
     let widget = raw_request(&addr, "GET", &format!("/v1/sites/{SITE}/widget"), &[], b"").await?;
     let agents = json_of(&widget)?["agents"].clone();
+    ensure!(!widget.text().contains("Ivy"), "an agent who was only invited is shown: {agents}");
     ensure!(agents[0] == json!({ "agent": ann.to_string(), "name": "Fern", "picture": picture, "online": true }));
     ensure!(!widget.text().contains("ann.login"), "{}", widget.text());
     let colleagues = json_of(&call(&addr, &token, "GET", "/v1/agents", None).await?)?["agents"].clone();
+    let invitees = colleagues.as_array().into_iter().flatten().filter(|one| one["invited"] == true);
+    ensure!(invitees.map(|one| &one["agent"]).eq([&invited]), "{colleagues}");
     let ann_entry = colleagues.as_array().and_then(|all| all.iter().find(|one| one["agent"] == ann.to_string()));
     let ann_entry = ann_entry.with_context(|| colleagues.to_string())?;
     ensure!(ann_entry["name"] == "ann.login" && ann_entry["display_name"] == "Fern" && ann_entry["picture"] == picture);

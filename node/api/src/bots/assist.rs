@@ -18,10 +18,11 @@ use node_services::bots::{Bots, Site, turns, user_of};
 use node_services::http::extractors::Answer;
 use node_services::transcript;
 use node_sockets::calls::meta::unexpected;
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, SessionView, own};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Event;
+use proto::model::desk::RoutingRequest;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -71,6 +72,22 @@ fn last_question(events: &[Event]) -> String {
     turns(events).into_iter().rfind(|turn| turn.from_visitor).map(|turn| turn.text).unwrap_or_default()
 }
 
+/// The lowercase names of the bots whose conditions the visitor meets.
+fn bots_for(app: &App, bots: &Bots, site: SiteId, view: &SessionView) -> Vec<String> {
+    let facts = view.facts.iter().map(|fact| (fact.name.clone(), fact.value.clone()));
+    let attributes = view.attributes.visitor.iter().map(|(name, value)| (format!("attribute.{name}"), value.clone()));
+    let mut facts: Vec<(String, String)> = facts.chain(attributes).collect();
+    facts.sort();
+    let visitor = RoutingRequest { facts, channel: view.channel.channel(), ..RoutingRequest::default() };
+    let all = bots.bots_of(&bots.site(site));
+    all.iter().filter(|bot| bot.is_for(&visitor, app.cluster.version())).map(|bot| bot.name.to_lowercase()).collect()
+}
+
+/// An entry that is limited to some bots applies only to their visitors.
+fn is_for_visitor(entry: &knowledge::Entry, bot_names: &[String]) -> bool {
+    entry.bots.is_empty() || entry.bots.iter().any(|name| bot_names.contains(&name.to_lowercase()))
+}
+
 /// Ranks the entries of all bots.
 pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Option<(Arc<KnowledgeBase>, Ranking)> {
     let base = bots.base_of(site).await?;
@@ -89,14 +106,16 @@ pub async fn suggestions(
     path: Path<SessionPath>,
     Json(SuggestionsBody { text }): Json<SuggestionsBody>,
 ) -> Answer<Suggestions> {
-    let session = own(&app, site, &path.session).await?.session;
+    let view = own(&app, site, &path.session).await?;
+    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
     let text = match text {
         Some(text) => text,
         None => last_question(&last_conversation(&app, site, session).await?),
     };
     let (base, ranking) = run(&app, &bots, site, |bots, site| async move { rank(&bots, &site, &text).await }).await?;
     let reply = |found: &matcher::Match| {
-        let answer = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?.answer.clone();
+        let entry = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?;
+        let answer = is_for_visitor(entry, &bot_names).then(|| entry.answer.clone())?;
         Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score })
     };
     Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))
@@ -176,7 +195,8 @@ pub async fn assist(
     path: Path<SessionPath>,
     Json(body): Json<AssistBody>,
 ) -> Result<HttpResponse, Problem> {
-    let session = own(&app, site, &path.session).await?.session;
+    let view = own(&app, site, &path.session).await?;
+    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
     shedding::admit(Work::Llm)?;
     let llm = assist_llm(&bots, site)
         .ok_or_else(|| Problem::refused("agent assist is off: an admin can turn it on for an LLM"))?;
@@ -197,6 +217,7 @@ pub async fn assist(
                     entries: Vec::new(),
                 };
                 *sources = base.sources(&question, &ranking, &last, None);
+                sources.retain(|source| base.entries.get(&source.name).is_none_or(|it| is_for_visitor(it, &bot_names)));
             }
             let (user, send) = (user_of(session, true), |event: Value| drop(sender.try_send(event)));
             let on_text = |text: &str| {

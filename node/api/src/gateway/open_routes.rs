@@ -92,6 +92,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             "Get a site's widget configuration",
             || web::get().to(widget),
         )
+        .query::<super::widget::WidgetQuery>()
         .answers::<WidgetView>(200)
         .refuses(&[403, 404, 503]),
         Route::get(

@@ -6,7 +6,7 @@ use crate::median_response_ms;
 use crate::routing::desk;
 use crate::tenant::Tenant;
 use actix_web::http::header;
-use actix_web::web::{Bytes, Data, Path};
+use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
@@ -23,16 +23,33 @@ use node_sockets::triggers::Rule;
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::log::command::Party;
-use proto::model::bot::BotDesk;
+use proto::model::bot::{BotCandidate, BotDesk};
 use proto::model::connector::ConnectorKind;
+use proto::model::desk::{Channel, RoutingRequest};
 use proto::model::resources::ItemKind;
+use serde::Deserialize;
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use utoipa::IntoParams;
 
 /// How long browsers and proxies can cache the response.
 const CACHE: &str = "public, max-age=60";
 /// Maximum number of agents in the response. Online agents come first.
 const AGENTS_MAX: usize = 50;
 const MINUTE_MS: u64 = 60_000;
+/// Longer query values are ignored.
+const FACT_CHARS_MAX: usize = 1024;
+
+/// Unknown and invalid parameters are ignored, because pages may add their own to bypass a cache.
+#[derive(Debug, Deserialize, IntoParams)]
+pub struct WidgetQuery {
+    /// The URL of the visitor's page. With it, `bot` is true only if the visitor meets a bot's conditions.
+    #[param(max_length = 1024, nullable = false)]
+    page: Option<String>,
+    /// The visitor's language, for the same conditions.
+    #[param(max_length = 1024, nullable = false)]
+    language: Option<String>,
+}
 
 /// `GET /v1/sites/{site}/widget`
 pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site: Path<String>) -> HttpResponse {
@@ -40,13 +57,16 @@ pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site
         Ok(site) => site,
         Err(error) => return refuse_with(error),
     };
-    let view = match app.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
+    let mut view = match app.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
         Ok(view) => view,
         Err(problem) if problem.status == 503 => {
             return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
         }
         Err(problem) => return problem.error_response(),
     };
+    if view.bot_has_conditions && has_bot_for(&app, &bots, site, view.open, request.query_string()) == Some(false) {
+        Arc::make_mut(&mut view).bot = false;
+    }
     let body = serde_json::to_vec(&*view).unwrap_or_default();
     let tag = etag_of(&body);
     if matches_etag(request.headers(), header::IF_NONE_MATCH, &tag) {
@@ -111,7 +131,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
             let row = state.active_agent(agent).and(state.profile(agent)).filter(|row| row.name.is_some())?;
             Some(WidgetAgent { profile: ProfileView::of(agent, Some(row)), online: online.contains(&agent) })
         };
-        state.agents_of(site).filter_map(view).collect::<Vec<_>>()
+        state.agents_of(site).filter(|agent| !state.is_invited(*agent)).filter_map(view).collect::<Vec<_>>()
     })?;
     agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
@@ -119,12 +139,14 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     let can_email = app.mailer.is_some() && email.on;
     let experiments = node_services::experiments::of_site(&app.cluster, site);
     let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;
+    let on_duty = if end_to_end { Vec::new() } else { bots_on_duty(app, bots, site, open)? };
     Ok(WidgetView {
         end_to_end,
         open,
         opens: closed_until_ms.filter(|opens| *opens > 0),
         available: available_seats().next().is_some(),
-        bot: !end_to_end && has_bot_on_duty(app, bots, site, open)?,
+        bot: !on_duty.is_empty(),
+        bot_has_conditions: !on_duty.is_empty() && on_duty.iter().all(|bot| !bot.when.is_empty()),
         email_replies: !end_to_end && can_email && email.missed_after_s > 0,
         email_transcripts: !end_to_end && can_email,
         triggers: has_triggers,
@@ -163,9 +185,22 @@ async fn load_staffing(app: &Data<App>, site: SiteId) -> Result<Staffing, Proble
     Ok(Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes: reply_time.await })
 }
 
-fn has_bot_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<bool, Problem> {
+fn bots_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<Vec<BotCandidate>, Problem> {
     // `Bots::site` would start to track a site that has no bots.
-    let has_bots = read_meta(app, |state| state.connectors_of(site, ConnectorKind::Bot).next().is_some())?;
+    if !read_meta(app, |state| state.connectors_of(site, ConnectorKind::Bot).next().is_some())? {
+        return Ok(Vec::new());
+    }
     let desk = BotDesk { is_closed: !open, ..BotDesk::default() };
-    Ok(has_bots && bots.bots_of(&bots.site(site)).iter().any(|bot| bot.candidate(Some(&desk)).is_some()))
+    Ok(bots.bots_of(&bots.site(site)).iter().filter_map(|bot| bot.candidate(Some(&desk))).collect())
+}
+
+/// Whether a bot would answer a visitor, if the request names their page. A condition on another fact is not met.
+fn has_bot_for(app: &App, bots: &Bots, site: SiteId, open: bool, query: &str) -> Option<bool> {
+    let WidgetQuery { page, language } = Query::<WidgetQuery>::from_query(query).ok()?.into_inner();
+    let mut facts = vec![("page".to_owned(), page?)];
+    facts.extend(language.map(|language| ("language".to_owned(), language)));
+    facts.retain(|(_, value)| value.chars().count() <= FACT_CHARS_MAX);
+    let visitor = RoutingRequest { facts, channel: Channel::WEB, ..RoutingRequest::default() };
+    let on_duty = bots_on_duty(app, bots, site, open).ok()?;
+    Some(on_duty.iter().any(|bot| chat::matches_all(&bot.when, &visitor, app.cluster.version())))
 }

@@ -36,6 +36,8 @@ pub struct AgentView {
     pub role: Role,
     /// Whether the agent is suspended. Suspended agents cannot sign in and are not assigned conversations.
     pub suspended: bool,
+    /// Whether the agent has not yet set a password or linked single sign-on. The widget does not show such agents.
+    pub invited: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -53,8 +55,8 @@ impl AgentView {
         let account = state.accounts.get(&agent).copied().unwrap_or_default();
         let ProfileView { name: display_name, picture, .. } = ProfileView::of(agent, state.profile(agent));
         let (site, name, role) = (row.site, row.name.clone(), row.role.into());
-        let suspended = account.suspended;
-        (!account.removed).then_some(AgentView { agent, site, name, display_name, picture, role, suspended })
+        let (suspended, invited) = (account.suspended, state.is_invited(agent));
+        (!account.removed).then_some(AgentView { agent, site, name, display_name, picture, role, suspended, invited })
     }
 }
 

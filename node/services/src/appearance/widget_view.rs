@@ -7,7 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 /// An agent's public profile.
-#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ProfileView {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
@@ -27,7 +27,7 @@ impl ProfileView {
 }
 
 /// The configuration and status that a site's widget displays.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, ToSchema)]
 pub struct WidgetView {
     pub open: bool,
     /// When the site next opens, as a Unix timestamp in milliseconds. Omitted if it is open or the time is unknown.
@@ -35,8 +35,10 @@ pub struct WidgetView {
     pub opens: Option<u64>,
     /// Whether the site is open and at least one agent is online to take conversations.
     pub available: bool,
-    /// Whether a bot is on duty. Its conditions for individual visitors are not evaluated.
+    /// Whether a bot is on duty. Its conditions are evaluated only if the request has a `page`.
     pub bot: bool,
+    /// Whether every bot on duty has conditions, so that `bot` depends on the visitor.
+    pub bot_has_conditions: bool,
     /// Whether replies that a visitor misses are sent by email.
     pub email_replies: bool,
     /// Whether transcripts can be sent by email.
@@ -62,7 +64,7 @@ pub struct WidgetView {
     pub reply_minutes: Option<u64>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, ToSchema)]
 #[schema(as = TeamOfWidget)]
 pub struct WidgetTeam {
     #[schema(value_type = String, example = "t2")]
@@ -72,7 +74,7 @@ pub struct WidgetTeam {
     pub available: bool,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, ToSchema)]
 #[schema(as = AgentOfWidget)]
 pub struct WidgetAgent {
     #[serde(flatten)]

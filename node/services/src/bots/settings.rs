@@ -218,6 +218,11 @@ impl Bot {
         Some(self.settings().display_name.trim()).filter(|name| !name.is_empty()).unwrap_or(&self.name)
     }
 
+    /// Whether a visitor meets the bot's conditions, regardless of its hours.
+    pub fn is_for(&self, visitor: &proto::model::desk::RoutingRequest, version: u16) -> bool {
+        chat::matches_all(&self.when, visitor, version)
+    }
+
     /// `None` if the bot takes no conversations now. Without `desk`, business hours are not known yet.
     pub fn candidate(&self, desk: Option<&BotDesk>) -> Option<BotCandidate> {
         let BotSettings { on, hours, team, answer_s, idle_s, cooldown_s, .. } = *self.settings();

@@ -52,6 +52,7 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
     all.extend([
         ("a site", get(format!("/v1/sites/{part}"), "")),
         ("a widget's site", get(format!("/v1/sites/{part}/widget"), "")),
+        ("a widget's page", get(format!("/v1/sites/{SITE}/widget?page={part}&language={part}"), "")),
         ("a help center's site", get(format!("/help/{part}"), "")),
         ("an article search's site", get(format!("/v1/sites/{part}/articles?q={part}"), "")),
         ("a picture's agent", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
