@@ -275,6 +275,6 @@ fn an_image_is_scaled_down_to_a_platforms_limit() {
     let image = RgbaImage::from_fn(200, 200, |x, y| Rgba(noise(x, y)));
     let large = super::png(&DynamicImage::ImageRgba8(image)).unwrap();
     let (small, media) = within_bytes(&large, large.len() / 3).unwrap();
-    assert!(small.len() <= large.len() / 3 && media == "image/png" && decoded(&small).is_some());
+    assert!(small.len() <= large.len() / 3 && media == "image/png" && decoded(&small).width() < 200);
     assert_eq!(within_bytes(&large, 1), None);
 }

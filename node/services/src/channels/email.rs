@@ -237,7 +237,7 @@ fn no_mailer() -> Failure {
     Failure::Setup("replies cannot be sent: set smtp_server, or start the nodes with --smtp-url".into())
 }
 
-async fn smtp_server(app: &Data<App>, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
+async fn smtp_server(app: &Data<App>, account: &LiveAccount, from: &Address) -> Result<Option<Server>, Failure> {
     let Some(server) = MailServer::smtp(account) else { return Ok(None) };
     let (login, checked) = (tokens::login(app, account).await?, resolve(app, account, &server).await);
     let created = checked.and_then(|checked| Server::for_mailbox(&server, checked, login, from));
