@@ -256,9 +256,11 @@ export const COMMANDS: readonly Command[] = [
   viewCommand('inbox.bot', robot, 'g b', 'bot'),
   viewCommand('inbox.mentions', note, 'g n', 'mentions'),
   viewCommand('inbox.snoozed', moon, 'g s', 'snoozed'),
+  viewCommand('inbox.pending', clock, 'g p', 'pending'),
   viewCommand('inbox.all', layers, 'g a', 'all'),
   viewCommand('inbox.ratings', star, 'g r', 'ratings'),
   viewCommand('inbox.visitors', globe, 'g v', 'visitors'),
+  { name: 'inbox.filtered-emails', icon: filter, key: 'g f', group: 'go', run: s => s.openPage('filtered-emails') },
   { name: 'inbox.customers', icon: person, key: 'g c', group: 'go', run: screen => screen.openPage('customers') },
   {
     name: 'inbox.team',

@@ -9,6 +9,7 @@ import type { ScreenState } from './screen.ts'
 import { useDesk, useScreen } from './use-screen.ts'
 
 const CustomersPage = lazy(() => import('./customers/customers-page.tsx').then(file => file.CustomersPage))
+const FilteredPage = lazy(() => import('./email-cards/filtered-page.tsx').then(file => file.FilteredPage))
 const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.TeamPage))
 
 export const FULL_PAGES = [CustomersPage, TeamPage]
@@ -47,6 +48,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
           onOpenConversation={open}
         />
       )}
+      {name === 'filtered-emails' && <FilteredPage onOpenConversation={open} />}
       {name === 'team' && isSupervisor(me.role) && (
         <TeamPage failed={failed} onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
       )}

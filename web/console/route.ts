@@ -1,8 +1,9 @@
-// The console's URLs: `#VIEW`, `#VIEW/SESSION`, `#VIEW/SESSION/SEQ`, `#customers`, `#customers/SESSION` and `#team`.
+// The console's URLs: `#VIEW`, `#VIEW/SESSION`, `#VIEW/SESSION/SEQ`, `#customers`, `#customers/SESSION`, `#team` and
+// `#filtered-emails`.
 import { isView, type ViewId } from './desk/views.ts'
 
 /** A full-width page, shown in place of the list and the conversation. */
-export type Page = 'customers' | 'team'
+export type Page = 'customers' | 'team' | 'filtered-emails'
 
 export interface Route {
   destination: ViewId | Page
@@ -17,13 +18,13 @@ const SESSION = /^[\w-]{1,64}$/
 const SEQ = /^[1-9]\d{0,14}$/
 
 export const isPage = (destination: string): destination is Page =>
-  destination === 'customers' || destination === 'team'
+  destination === 'customers' || destination === 'team' || destination === 'filtered-emails'
 
 /** Invalid parts are ignored. */
 export function parseRoute(hash: string): Route {
   const [first = '', second = '', third = ''] = hash.replace(/^#/, '').split('/')
   const destination = decodeDestination(first)
-  const session = destination !== 'team' && SESSION.test(second) ? second : null
+  const session = (destination === 'customers' || !isPage(destination)) && SESSION.test(second) ? second : null
   return { destination, session, seq: session && !isPage(destination) && SEQ.test(third) ? Number(third) : null }
 }
 

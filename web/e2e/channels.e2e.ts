@@ -120,3 +120,39 @@ test('an agent sends the template after the reply window of WhatsApp', async () 
   await agent.getByText('[Template: follow_up]').first().waitFor()
   expect(await until('WhatsApp has the template', 10_000, () => wechat.bodies.at(-1)?.includes('follow_up'))).toBe(true)
 })
+
+test('two topics are two conversations with cards, and a filtered email is released', async () => {
+  const fields = { address: 'sales@shop.example', threading: 'threads' }
+  await site.api('PUT', 'channel-accounts/sales', { platform: 'email', fields })
+  const { key } = await site.api<{ key: string }>('POST', 'keys', { name: 'mail', scopes: ['mail:receive'] })
+  const receive = async (subject: string, header: string) => {
+    const head = ['From: Dee <dee@example.org>', `To: ${fields.address}`, `Subject: ${subject}`, header]
+    const body = [...head, 'Content-Type: text/html', '', '<p>Hello <b>team</b></p>'].join('\r\n')
+    const headers = { Authorization: `Bearer ${key}`, 'Content-Type': 'message/rfc822' }
+    const response = await fetch(`${site.base}v1/mail/inbound/mime`, { method: 'POST', headers, body })
+    expect(response.status).toBe(200)
+    return ((await response.json()) as { session: string }).session
+  }
+  const invoice = await receive('Invoice 4471', 'Cc: noa@example.org')
+  const order = await receive('Order 9920', 'Cc: kim@example.org')
+  await receive('Price list', 'Precedence: bulk')
+
+  const agent = await site.logIn(`/desk/console/#all/${invoice}`)
+  const card = agent.locator('.is-email')
+  await card.getByText('noa@example.org').waitFor()
+  expect(await card.innerText()).toMatch(/Invoice 4471\s+Unverified sender.*dee@example.org.*Hello/s)
+  expect(await agent.getByText('set Subject').count()).toBe(0)
+  await card.getByRole('button', { name: 'Show HTML' }).click()
+  await card.frameLocator('iframe').locator('b', { hasText: 'team' }).waitFor()
+  await agent.goto(`${site.base}console/#all/${order}`)
+  await card.getByText('kim@example.org').waitFor()
+  expect(await card.count()).toBe(1)
+
+  await agent.getByRole('button', { name: 'Filtered', exact: true }).click()
+  const entry = agent.getByRole('article', { name: 'Price list' })
+  await entry.getByText('Automatic email').waitFor()
+  await entry.getByRole('button', { name: 'Release' }).click()
+  await entry.getByRole('button', { name: 'Open conversation' }).click()
+  await card.getByText('Price list').waitFor()
+  await agent.close()
+})

@@ -66,7 +66,9 @@ impl Shard {
             Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
             Mail::Erased { site, session, is_urgent } => self.desk_erased(rows, site, session, is_urgent)?,
             Mail::Identifiers { site, session, identifiers: new } => self.desk_identifiers(rows, site, session, new)?,
-            Mail::Thread { site, session, parent, pins } => self.desk_repin(rows, site, (session, parent), &pins)?,
+            Mail::Thread { site, session, parent, pins, is_filtered } => {
+                self.desk_repin(rows, site, (session, parent), (pins.as_slice(), is_filtered))?;
+            }
             Mail::Block { session, until_ms } => _ = self.block(rows, session, until_ms)?,
             Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
             Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,

@@ -159,6 +159,7 @@ impl Shard {
                     session: *id,
                     parent: thread.parent,
                     pins: thread.pins.clone(),
+                    is_filtered: thread.filtered.is_some(),
                 })
             };
             if let Some(mail) = self.with_session(rows, *id, mail)?.flatten() {

@@ -204,7 +204,7 @@ impl Editor<'_> {
         self.change_node(session, |node| *node = Node { threads: node.threads, ..Node::default() })?;
         if let Some(parent) = node.thread_of() {
             return self.change_node(parent, |parent| {
-                parent.threads = parent.threads.saturating_sub(1);
+                parent.threads = parent.threads.saturating_sub(u64::from(node.is_counted));
                 parent.last_thread = parent.last_thread.filter(|thread| *thread != session);
             });
         }

@@ -74,9 +74,9 @@ impl Shard {
         rows: &dyn Rows,
         site: SiteId,
         (thread, parent): (SessionId, Option<SessionId>),
-        pins: &[u128],
+        (pins, is_filtered): (&[u128], bool),
     ) -> Result<(), ApplyError> {
-        self.edit_directory(rows, site, |editor| editor.repin(thread, parent, pins))
+        self.edit_directory(rows, site, |editor| editor.repin(thread, parent, (pins, is_filtered)))
     }
 
     /// Changes a site's directory, and sends the mails that result.

@@ -37,13 +37,17 @@ impl Editor<'_> {
             }
         }
         if let Some(parent) = parent {
-            self.change_node(pin.thread, |node| node.parent = Some((parent, LinkKind::Thread)))?;
+            // A filtered email has no Message-ID pin. It is no conversation, and must not hide the latest one.
+            let is_conversation = pin.message_id.is_some();
+            self.change_node(pin.thread, |node| {
+                node.parent = Some((parent, LinkKind::Thread));
+                node.is_counted |= is_conversation;
+            })?;
             self.change_node(parent, |parent| {
-                // A filtered email has no Message-ID pin, and must not hide the latest conversation.
-                if pin.message_id.is_some() || parent.last_thread.is_none() {
+                if is_conversation || parent.last_thread.is_none() {
                     parent.last_thread = Some(pin.thread);
                 }
-                parent.threads += u64::from(node.parent.is_none());
+                parent.threads += u64::from(is_conversation && !node.is_counted);
             })?;
         }
         Ok(None)
@@ -54,10 +58,11 @@ impl Editor<'_> {
         &mut self,
         thread: SessionId,
         parent: Option<SessionId>,
-        pins: &[u128],
+        (pins, is_filtered): (&[u128], bool),
     ) -> Result<(), ApplyError> {
-        pins.iter()
-            .try_for_each(|&email| self.pin(&Pin { email, message_id: None, thread, parent, quota: None }).map(drop))
+        pins.iter().try_for_each(|&email| {
+            self.pin(&Pin { email, message_id: (!is_filtered).then_some(email), thread, parent, quota: None }).map(drop)
+        })
     }
 
     fn count(&mut self, quota: SenderQuota) -> Refusal {

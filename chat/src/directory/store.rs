@@ -86,7 +86,10 @@ pub(crate) struct Node {
     /// In a root: when the customer's block ends, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
     pub last_thread: Option<SessionId>,
+    /// Without filtered emails.
     pub threads: u64,
+    /// In a thread: whether its parent counts it.
+    pub is_counted: bool,
 }
 
 /// A sender's emails in one hour and their bytes on one day. Both are counted from 1970.

@@ -104,14 +104,18 @@ fn is_added_by(version: u16, session: &SessionRow) -> bool {
 enum IndexSection {
     Open,
     Dated { section: Dated, last_ms: u64 },
+    Spam { last_ms: u64 },
 }
 
 impl IndexSection {
-    fn key(self, site: SiteId, session: SessionId) -> Vec<u8> {
-        match self {
-            IndexSection::Open => keys::inbox_open(site, session),
-            IndexSection::Dated { section, last_ms } => keys::inbox_dated(site, section, last_ms, session),
-        }
+    fn keys(self, site: SiteId, session: SessionId) -> impl Iterator<Item = Vec<u8>> {
+        let dated = |section, last_ms| keys::inbox_dated(site, section, last_ms, session);
+        let (first, second) = match self {
+            IndexSection::Open => (keys::inbox_open(site, session), None),
+            IndexSection::Dated { section, last_ms } => (dated(section, last_ms), None),
+            IndexSection::Spam { last_ms } => (dated(Dated::Closed, last_ms), Some(dated(Dated::Spam, last_ms))),
+        };
+        std::iter::once(first).chain(second)
     }
 }
 
@@ -141,8 +145,15 @@ impl Session {
             return Some(IndexSection::Dated { section: Dated::Filtered, last_ms: filtered.at_ms });
         }
         let is_listed = self.conversations > 0 && self.merged_into.is_none() && self.erased < self.log.head();
+        if is_listed && self.has_status(proto::model::ticket::SPAM) {
+            return Some(IndexSection::Spam { last_ms: self.log.last_ms() });
+        }
         let section = if is_listed { Some(Dated::Closed) } else { self.is_contact().then_some(Dated::Contact) };
         section.map(|section| IndexSection::Dated { section, last_ms: self.log.last_ms() })
+    }
+
+    pub(crate) fn is_listed_as_spam(&self) -> bool {
+        matches!(self.index_position(), Some(IndexSection::Spam { .. }))
     }
 
     /// Call this after the session was loaded from rows.
@@ -186,10 +197,12 @@ impl Session {
     pub(crate) fn save_index(&mut self, id: SessionId, version: u16, out: &mut Changes) {
         let index_position = self.index_position().filter(|_| version >= CONTACTS_SINCE || !self.is_contact());
         if let Some(before) = self.indexed.written.filter(|before| Some(*before) != index_position) {
-            out.push((before.key(self.site, id), None));
+            out.extend(before.keys(self.site, id).map(|key| (key, None)));
         }
         if let Some(index_position) = index_position {
-            rows::save(out, index_position.key(self.site, id), &self.current_row());
+            for key in index_position.keys(self.site, id) {
+                rows::save(out, key, &self.current_row());
+            }
         }
         self.indexed.writing = index_position;
     }

@@ -1,4 +1,4 @@
-//! Keeps an email that was filtered out in a session of its own, and lists such sessions.
+//! Keeps an email that was filtered out in a session of its own, and lists such sessions and spam.
 //! Invariant: a filtered session has no conversation, and no message of its sender.
 
 use crate::apply::Shard;
@@ -8,7 +8,8 @@ use crate::state::keys::{self, Dated};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
-use proto::model::thread::{Filtered, FilteredEmail, FilteredLine, HeadersEvent};
+use proto::model::thread::{EmailState, Filtered, FilteredEmail, FilteredLine, HeadersEvent};
+use proto::model::ticket::SPAM;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -91,21 +92,52 @@ impl Shard {
         after: Option<(u64, SessionId)>,
         limit: usize,
     ) -> Result<Vec<FilteredLine>, ApplyError> {
-        let (mut unwritten, mut lines) = (BTreeSet::new(), Vec::new());
+        self.dated_lines(rows, (site, Dated::Filtered), after, limit)
+    }
+
+    /// Like [`Shard::filtered_emails`], for the conversations that are marked as spam. They never expire from this list,
+    /// because their sessions may also hold real conversations.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn spam_lines(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        after: Option<(u64, SessionId)>,
+        limit: usize,
+    ) -> Result<Vec<FilteredLine>, ApplyError> {
+        let mut lines = self.dated_lines(rows, (site, Dated::Spam), after, limit)?;
+        for line in &mut lines {
+            line.preview = self.inbox_summary(rows, line.session)?.map(|summary| summary.text).unwrap_or_default();
+        }
+        Ok(lines)
+    }
+
+    fn dated_lines(
+        &self,
+        rows: &dyn Rows,
+        (site, section): (SiteId, Dated),
+        after: Option<(u64, SessionId)>,
+        limit: usize,
+    ) -> Result<Vec<FilteredLine>, ApplyError> {
+        let line_of = |session: &Session, id: SessionId| match section {
+            Dated::Spam => Ok(session.spam_line(id)),
+            _ => session.filtered_line(rows, id),
+        };
+        let (mut unwritten, mut lines) = (BTreeSet::new(), Vec::<FilteredLine>::new());
         for (id, session) in self.sessions.unwritten().filter(|(_, session)| session.site == site) {
             unwritten.insert(*id);
-            lines.extend(session.filtered_line(rows, *id)?);
+            lines.extend(line_of(session, *id)?);
         }
-        let from = after.map(|(at_ms, session)| keys::inbox_dated(site, Dated::Filtered, at_ms, session));
+        let from = after.map(|(at_ms, session)| keys::inbox_dated(site, section, at_ms, session));
         let mut stored = Vec::new();
-        rows.scan(&keys::inbox_dated_all(site, Dated::Filtered), from.as_deref(), false, &mut |key, _| {
+        rows.scan(&keys::inbox_dated_all(site, section), from.as_deref(), false, &mut |key, _| {
             stored.extend(keys::last_session(key).filter(|id| !unwritten.contains(id)));
             // The first row may be that of `after`.
             stored.len() <= limit
         })?;
         for id in stored {
-            lines
-                .extend(self.with_session(rows, id, |session| session.filtered_line(rows, id))?.transpose()?.flatten());
+            lines.extend(self.with_session(rows, id, |session| line_of(session, id))?.transpose()?.flatten());
         }
         let position = |line: &FilteredLine| (Reverse(line.filtered.at_ms), line.session);
         lines.retain(|line| after.is_none_or(|(at_ms, session)| position(line) > (Reverse(at_ms), session)));
@@ -116,6 +148,24 @@ impl Shard {
 }
 
 impl Session {
+    fn spam_line(&self, session: SessionId) -> Option<FilteredLine> {
+        if !self.is_listed_as_spam() {
+            return None;
+        }
+        let email = self.email_state().unwrap_or_else(|| EmailState {
+            site: self.site,
+            visitor: self.visitor,
+            account: String::new(),
+            contact: self.detail("email").or_else(|| self.detail("name")).unwrap_or_default(),
+            subject: String::new(),
+            thread: None,
+            is_always_allowed: false,
+        });
+        let (code, reason) = (SPAM.to_owned(), "the conversation was marked as spam".to_owned());
+        let filtered = Filtered { at_ms: self.log.last_ms(), code, reason, ..Filtered::default() };
+        Some(FilteredLine { session, email, filtered, preview: String::new() })
+    }
+
     fn filtered_line(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<FilteredLine>, ApplyError> {
         let Some(mut filtered) = self.link.filtered().cloned() else { return Ok(None) };
         if filtered.seq <= self.erased {

@@ -280,6 +280,8 @@ pub(crate) enum Dated {
     Contact = 2,
     /// Emails that were filtered out. Added in version 5.
     Filtered = 3,
+    /// Closed conversations that are marked as spam. They are in `Closed` too.
+    Spam = 4,
 }
 
 /// A session in a dated section, newest first: `InboxRow`.

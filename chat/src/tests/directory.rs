@@ -13,6 +13,7 @@ use proto::model::directory::{
     DirectoryAnswer, DirectoryChange, DirectoryQuery, IdentifierKind, Identifiers, LinkKind, Pin, SenderQuota, Source,
     Tree,
 };
+use proto::model::thread::{EmailAddress, FilteredEmail, NewThread, ThreadChange};
 
 const MIA: (&str, &str) = ("email", "mia@home.example");
 const PHONE: (&str, &str) = ("phone", "+1 202 555 0147");
@@ -20,7 +21,15 @@ const PHONE: (&str, &str) = ("phone", "+1 202 555 0147");
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let id = SessionId(300);
     let (parent, identifiers) = (Some((id, LinkKind::Staff)), Identifiers::default());
-    let node = Node { parent, identifiers, apart: vec![id], blocked_ms: Some(251), last_thread: Some(id), threads: 1 };
+    let node = Node {
+        parent,
+        identifiers,
+        apart: vec![id],
+        blocked_ms: Some(251),
+        last_thread: Some(id),
+        threads: 1,
+        is_counted: true,
+    };
     let rows = [
         ("directory node", DirectoryRow::Node(Box::new(node))),
         ("directory mark", DirectoryRow::Mark),
@@ -274,6 +283,41 @@ fn a_restore_drops_links_to_missing_sessions_and_scans_again() {
     assert_eq!(scan(&mut world), 1);
     assert_eq!(holders(&world, MIA.1), sessions(&[2, 3, 4]));
     assert_eq!([1, 9, 4].map(|id| tree(&world, id).members.len()), [1, 1, 3]);
+}
+
+/// Creates a thread of session 1, whose pin is its ID.
+fn thread(id: u128) -> Command {
+    let contact = EmailAddress { address: MIA.1.into(), name: String::new() };
+    let (account, mailbox, subject) = ("support".into(), "help@shop.example".into(), "Order".into());
+    let new =
+        NewThread { visitor: VisitorId(id), account, mailbox, parent: Some(session(1)), pin: id, contact, subject };
+    Command::Thread { session: session(id), site: SITE, change: Box::new(ThreadChange::Open(new)) }
+}
+
+#[test]
+fn a_restore_relinks_threads_and_counts_no_filtered_email() {
+    let mut world = world(5);
+    let (code, reason, preview, headers, original, allows_download) = Default::default();
+    let email = Box::new(FilteredEmail { code, reason, headers, preview, original, allows_download });
+    let filter = Command::Thread { session: session(13), site: SITE, change: Box::new(ThreadChange::Filter(email)) };
+    // The directory's backup is older than the threads 12 and 13, and newer than that of thread 14's shard.
+    run(&mut world, [on_channel(1, "email", MIA), pin(11, 11, 1), thread(11), pin(14, 14, 1)]);
+    scan(&mut world);
+    assert_eq!(run(&mut world, [thread(12), thread(13), filter]), Reply::Done);
+    world.checkpoint();
+    let mut rows: TestRows = world.rows.clone();
+    let mut all = Reconciliation::new(1);
+    all.read(&rows).unwrap();
+    let (changes, _) = all.changes(ONE, &rows, &|_| None).unwrap();
+    rows.write(changes);
+    let mut world = World { shard: Shard::open(ONE, 1, &rows).unwrap(), rows, now_ms: world.now_ms };
+    scan(&mut world);
+    assert_eq!(ask(&world, DirectoryQuery::Threads { parent: session(1), after: None }), sessions(&[11, 12, 13]));
+    assert_eq!(ask(&world, DirectoryQuery::Pins(vec![12])), DirectoryAnswer::Pins(vec![Some(session(12))]));
+    assert_eq!(tree(&world, 1).members[0].threads, 2);
+    run(&mut world, [Command::Thread { session: session(13), site: SITE, change: Box::new(ThreadChange::Discard) }]);
+    assert_eq!(ask(&world, DirectoryQuery::Threads { parent: session(1), after: None }), sessions(&[11, 12]));
+    assert_eq!(tree(&world, 1).members[0].threads, 2);
 }
 
 #[test]

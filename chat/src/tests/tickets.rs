@@ -193,6 +193,26 @@ fn spam_is_closed_until_it_is_reopened() {
 }
 
 #[test]
+fn spam_is_listed_until_it_is_cleared_or_erased_and_stays_among_the_closed() {
+    let mut world = site(5, &[Channel::WEB; 2]);
+    let spam = |world: &World| world.shard.spam_lines(&world.rows, SITE, None, 10).unwrap();
+    for id in [1, 2] {
+        assert_eq!(mark(&mut world, id, Party::System, TicketChange::Spam(true)), Reply::Done);
+    }
+    assert_eq!(spam(&world).iter().map(|line| line.preview.as_str()).collect::<Vec<_>>(), ["hello"; 2]);
+    assert_eq!(world.shard.filtered_emails(&world.rows, SITE, None, 10).unwrap(), []);
+    let reader = world.shard.inbox_reader(SITE);
+    let closed = reader.page(&world.rows, &super::inbox::ALL, crate::InboxOrder::Activity, None, 10).unwrap();
+    assert_eq!(closed.positions.len(), 2);
+    let change = TicketChange::Spam(false);
+    run(&mut world, Command::Ticket { session: session(1), site: SITE, by: Party::System, open: None, change });
+    assert_eq!(spam(&world).len(), 1);
+    run(&mut world, Command::Erase { session: session(2), upto: u64::MAX, forget: true });
+    let prefix = keys::inbox_dated_all(SITE, keys::Dated::Spam);
+    crate::state::rows::Rows::scan(&world.rows, &prefix, None, false, &mut |key, _| panic!("{key:?}")).unwrap();
+}
+
+#[test]
 fn unread_mark_shows_in_the_inbox_row() {
     let mut world = site(5, &[Channel::WEB]);
     run(&mut world, presence(4, true));

@@ -73,7 +73,7 @@ pub enum Mail {
     /// Desk to session: its customer is blocked until `until_ms`, or no longer. Since version 5.
     Block { session: SessionId, until_ms: Option<u64> },
     /// Thread to desk: its parent and its pins, after a restore. Since version 5.
-    Thread { site: SiteId, session: SessionId, parent: Option<SessionId>, pins: Vec<u128> },
+    Thread { site: SiteId, session: SessionId, parent: Option<SessionId>, pins: Vec<u128>, is_filtered: bool },
     /// Session to desk: the conversation's priority has changed. If it is queued, it keeps its age. Since version 5.
     Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
     /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.

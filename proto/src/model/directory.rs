@@ -42,7 +42,7 @@ pub enum DirectoryChange {
 pub struct Pin {
     /// The hash that identifies the email.
     pub email: u128,
-    /// The hash of its Message-ID. An earlier pin of the same ID is kept.
+    /// The hash of its Message-ID. An earlier pin of the same ID is kept. `None` for a filtered email.
     pub message_id: Option<u128>,
     pub thread: SessionId,
     /// The session to link a new thread to. A thread keeps its first parent.

@@ -59,5 +59,5 @@ pub fn body_sample() -> (&'static str, EventBody) {
 }
 
 pub fn mail_sample() -> (&'static str, Mail) {
-    ("thread", Mail::Thread { site: SITE, session: SESSION, parent: Some(SESSION), pins: vec![7] })
+    ("thread", Mail::Thread { site: SITE, session: SESSION, parent: Some(SESSION), pins: vec![7], is_filtered: true })
 }

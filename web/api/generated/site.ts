@@ -542,6 +542,11 @@ export interface components {
             readonly id: string;
             readonly name: string;
         };
+        readonly ConversationEmails: {
+            readonly emails: readonly components["schemas"]["EmailHeadersView"][];
+            readonly next?: number | null;
+            readonly thread?: null | components["schemas"]["EmailThreadView"];
+        };
         readonly ConversationLine: {
             readonly agent?: string | null;
             readonly head: number;
@@ -689,6 +694,38 @@ export interface components {
         readonly EditBody: {
             readonly of: number;
             readonly text: string;
+        };
+        readonly EmailAddressView: {
+            readonly address: string;
+            readonly name: string;
+        };
+        readonly EmailHeadersView: {
+            readonly at_ms: number;
+            readonly author: string;
+            readonly bcc: readonly components["schemas"]["EmailAddressView"][];
+            readonly cc: readonly components["schemas"]["EmailAddressView"][];
+            readonly from?: null | components["schemas"]["EmailAddressView"];
+            readonly html_url?: string | null;
+            readonly last?: number | null;
+            readonly message_id: string;
+            readonly of?: number | null;
+            readonly original_urls: readonly string[];
+            readonly preview: string;
+            readonly references: readonly string[];
+            readonly reply_to: readonly components["schemas"]["EmailAddressView"][];
+            readonly session: string;
+            readonly subject: string;
+            readonly to: readonly components["schemas"]["EmailAddressView"][];
+            readonly verified: boolean;
+        };
+        readonly EmailThreadView: {
+            readonly always_allowed: boolean;
+            readonly cc: readonly string[];
+            readonly mailbox: string;
+            readonly parent?: string | null;
+            readonly participants: readonly string[];
+            readonly subject: string;
+            readonly to: string;
         };
         readonly EmbeddingPage: {
             readonly at_ms: number;
@@ -842,6 +879,23 @@ export interface components {
         readonly FieldType: "text" | "email" | "phone" | "select" | "textarea";
         readonly Filled: {
             readonly text: string;
+        };
+        readonly FilteredEmailView: {
+            readonly at_ms: number;
+            readonly author: string;
+            readonly code: string;
+            readonly has_original: boolean;
+            readonly mailbox: string;
+            readonly original_dropped: boolean;
+            readonly preview: string;
+            readonly reason: string;
+            readonly session: string;
+            readonly subject: string;
+        };
+        readonly FilteredEmails: {
+            readonly emails: readonly components["schemas"]["FilteredEmailView"][];
+            readonly next?: string | null;
+            readonly partial: boolean;
         };
         readonly Filters: {
             readonly agent?: string;
@@ -1480,6 +1534,9 @@ export interface components {
         readonly RejectedCustomer: {
             readonly detail: string;
             readonly index: number;
+        };
+        readonly ReleasedEmail: {
+            readonly session: string;
         };
         readonly RemoveMethodBody: {
             readonly confirmation: string;

@@ -14,6 +14,11 @@ const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
 
+const emailCard = () => import('../email-cards/card.tsx')
+export const EmailHeader = lazy(() => emailCard().then(file => file.EmailHeader))
+export const EmailHtml = lazy(() => emailCard().then(file => file.EmailHtml))
+export const AlwaysAllowed = lazy(() => emailCard().then(file => file.AlwaysAllowed))
+
 /** Loads these parts in the background, because the node that served the page may be gone when they are needed. */
 export function usePreload(): void {
   useEffect(() => {

@@ -10,8 +10,10 @@ import { timeFormats } from '../../ui/times.ts'
 import { useScroll } from '../../ui/use-scroll.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import { useDesk } from '../use-screen.ts'
+import { emailOf, useEmails, withoutSubjectLines } from '../email-cards/emails.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 import { ActivityRow } from './activity-row.tsx'
+import { AlwaysAllowed } from './lazy-parts.ts'
 import './log.css'
 import { Message } from './message.tsx'
 import { buildThread } from './thread.ts'
@@ -30,7 +32,8 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
   const t = useWords()
   const { me, people, attributes } = useDesk()
   const { items, visitorDraft, botDraft } = state
-  const rows = buildThread(items, me.agent)
+  const emails = useEmails(useScreen().desk.api, state)
+  const rows = buildThread(state.view?.channel === 'email' ? withoutSubjectLines(items, emails) : items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
   const last = items.at(-1)
   const isJustSent = last?.kind !== 'activity' && last?.delivery === 'sending'
@@ -43,8 +46,10 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
   })
   const found = useFoundMessage(conversation, target, scroll)
   const quotedBy = ({ replyTo }: MessageItem) => {
-    const quoted = replyTo === null ? undefined : bySeq.get(replyTo)
-    return quoted && quoted.kind !== 'activity' ? plainTextOf(quoted) : undefined
+    if (replyTo === null) return undefined
+    const quoted = bySeq.get(replyTo)
+    if (!quoted || quoted.kind === 'activity') return t('message.earlier')
+    return plainTextOf(quoted) || quoted.files[0]?.name
   }
   return (
     <MessageLog
@@ -78,6 +83,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             me={me.agent}
             visitor={name}
             quoted={quotedBy(row.item)}
+            email={emailOf(emails, row.item.seq)}
             conversation={conversation}
             canWrite={conversation.isMine}
             link={state.view?.link}
@@ -87,6 +93,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
           />
         ),
       )}
+      {emails?.thread?.always_allowed && <AlwaysAllowed session={state.session} canChange={me.role !== 'viewer'} />}
       {botDraft && (
         <li class="message me is-draft" aria-hidden="true" inert>
           <div class="message-bubble">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>

@@ -18,9 +18,10 @@ import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import type { Email } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { DeliveryState, Translation } from './lazy-parts.ts'
+import { DeliveryState, EmailHeader, EmailHtml, Translation } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
 interface MessageProps {
@@ -32,6 +33,8 @@ interface MessageProps {
   me: string
   visitor: string
   quoted: string | undefined
+  /** The email that this message is a part of. */
+  email: Email | undefined
   conversation: Conversation
   canWrite: boolean
   /** Messages on a messaging platform cannot be edited, unsent or reacted to. */
@@ -44,7 +47,7 @@ interface MessageProps {
 }
 
 export const Message = memo((props: MessageProps) => {
-  const { item, isHighlighted } = props
+  const { item, isHighlighted, email } = props
   const t = useWords()
   const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, t)
@@ -66,13 +69,16 @@ export const Message = memo((props: MessageProps) => {
     )
   }
   const side = item.from === 'visitor' ? 'they' : 'me'
+  const [startsEmail, endsEmail] = [email?.of === item.seq, email?.last === item.seq]
+  const card = email ? `is-email ${startsEmail ? 'starts-email' : ''} ${endsEmail ? 'ends-email' : ''}` : ''
   return (
     <li
       id={`said-${item.seq}`}
-      class={`message ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
+      class={`message ${side} ${card} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
       aria-current={isHighlighted || undefined}
     >
       {screenReaderLabel}
+      {email && startsEmail && <EmailHeader email={email} isIncoming={item.from === 'visitor'} />}
       {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
       <div class="message-parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
@@ -87,6 +93,7 @@ export const Message = memo((props: MessageProps) => {
           />
         )}
       </div>
+      {email?.html_url && endsEmail && <EmailHtml path={email.html_url} subject={email.subject} />}
       {isTranslated && item.text && (
         <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
@@ -125,7 +132,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
           ))}
         </div>
       )}
-      {item.text && (
+      {(item.text || quoted) && (
         <div class={isEmojiOnly(item.text) && !quoted ? 'large-emoji' : 'message-bubble'}>
           {quoted && (
             <blockquote class="quote" dir="auto">

@@ -69,6 +69,8 @@ export class Inbox {
 
   /** Applies a change to any conversation of the site. `isOwn`: the change is local, and was not pushed by a node. */
   applyChange(row: InboxRow, isOwn = false): void {
+    // Rows do not say why they are snoozed, so only the server can add one to this list.
+    if (this.filters.waiting_for_customer && row.state === 'snoozed' && !this.get(row.session)) return void this.load()
     if (this.#loading) this.#updatesDuringLoad.push({ row, isOwn })
     if (!this.#put({ row, isOwn })) return
     this.#onChange()

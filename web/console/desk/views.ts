@@ -13,6 +13,7 @@ export type ViewId =
   | 'bot'
   | 'mentions'
   | 'snoozed'
+  | 'pending'
   | 'all'
   | 'ratings'
   | 'visitors'
@@ -22,13 +23,13 @@ export type ViewId =
   | `filter:${string}`
 
 export const isView = (text: string): text is ViewId =>
-  /^(mine|waiting|risk|bot|mentions|snoozed|all|ratings|visitors|(team|channel|saved|filter):.+)$/s.test(text)
+  /^(mine|waiting|risk|bot|mentions|snoozed|pending|all|ratings|visitors|(team|channel|saved|filter):.+)$/s.test(text)
 
 /** `wait` puts the longest wait for a reply first, and `last` puts the latest activity first. */
 export type Order = 'wait' | 'last'
 
 /** The API's filters. An omitted filter matches everything. */
-export type Filters = SiteSchema<'Filters'> & { sla?: 'at_risk' }
+export type Filters = SiteSchema<'Filters'> & { sla?: 'at_risk'; waiting_for_customer?: true }
 
 export type SavedView = SiteSchema<'ViewView'>
 
@@ -38,6 +39,7 @@ const UNRESOLVED = 'open,waiting'
 /** Returns the filters of a view, or null if the view is not defined by filters. */
 export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | null {
   if (view === 'waiting' || view === 'bot' || view === 'snoozed') return { state: view }
+  if (view === 'pending') return { state: 'snoozed', waiting_for_customer: true }
   if (view === 'all') return { state: UNRESOLVED }
   if (view === 'risk') return { state: `${UNRESOLVED},snoozed`, sla: 'at_risk' }
   if (view === 'ratings') return { rating_min: 1 }

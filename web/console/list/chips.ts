@@ -62,6 +62,7 @@ export function chipsOf(
   add(agent && personName(people, agent), 'agent')
   add(team && (teams.find(each => each.team === team)?.name ?? team), 'team')
   add(filters.sla && t('inbox.risk'), 'sla')
+  add(filters.waiting_for_customer && t('inbox.pending'), 'waiting_for_customer')
   add(label, 'label')
   add(channel && channelName(channel, t), 'channel')
   add(from ? t('filter.since', { day: day(from) }) : undefined, 'from')

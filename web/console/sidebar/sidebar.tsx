@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
 import { bubble, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
-import { eye, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
+import { eye, filter, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
@@ -67,11 +67,17 @@ export function Sidebar() {
       <NavItem view="snoozed" icon={moon} count={siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)}>
         {t('inbox.snoozed')}
       </NavItem>
+      <NavItem view="pending" icon={bubble} count={null}>
+        {t('inbox.pending')}
+      </NavItem>
       <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
         {t('inbox.all')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
         {t('inbox.ratings')}
+      </NavItem>
+      <NavItem view="filtered-emails" icon={filter} count={null}>
+        {t('inbox.filtered-emails')}
       </NavItem>
       {site && site.teams.length > 0 && <h3>{t('inbox.teams')}</h3>}
       {site?.teams.map(({ team, name }) => (

@@ -63,7 +63,7 @@ pub(super) async fn keep(
         return Ok(());
     }
     if was_pinned {
-        relink(host, account, session, parent).await?;
+        relink(host, account, session, parent, true).await?;
     }
     // The hash makes the IDs of the files unguessable, and keeps two different deliveries apart.
     let raw = if keeps_original { &email.original[..] } else { &[] };

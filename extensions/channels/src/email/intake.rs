@@ -155,7 +155,7 @@ impl<H: Host> Intake<'_, H> {
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
-            (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
+            (_, Some(why)) if (self.has_headers || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
         };
         let text = summary(&email, &content);
@@ -265,7 +265,7 @@ impl<H: Host> Intake<'_, H> {
         let ids = (place.visitor, Some(own.visitor.session), pin);
         let is_open = open_thread(host, account, ids, (contact, &thread.subject)).await?;
         if is_open && place.is_pinned {
-            relink(host, account, place.visitor.session, Some(own.visitor.session)).await?;
+            relink(host, account, place.visitor.session, Some(own.visitor.session), false).await?;
         }
         if is_open && is_parent && own.state.is_linked {
             // Otherwise the parent would expire as an inactive customer.

@@ -180,9 +180,11 @@ pub(super) async fn relink(
     account: &Account,
     thread: SessionId,
     parent: Option<SessionId>,
+    is_filtered: bool,
 ) -> Result<(), Error> {
     let email = pin_of(account, "link", &format!("{thread} {}", host.now_ms()));
-    put_pin(host, account, Pin { email, message_id: None, thread, parent, quota: None }).await
+    put_pin(host, account, Pin { email, message_id: (!is_filtered).then_some(email), thread, parent, quota: None })
+        .await
 }
 
 /// A hash that identifies something at a mailbox. It is stored, so it must never change.

@@ -11,7 +11,7 @@ use proto::log::command::{EventBody, Mail};
 use proto::model::action::Act;
 use proto::model::channel::ChannelChange;
 use proto::model::customer::CustomerChange;
-use proto::model::directory::Pin;
+use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
 
 const MIA: &str = "mia@example.org";
@@ -275,13 +275,15 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
     let header = email(MIA, 2, &"X-Filler: x\r\n".repeat(20_000), "Hello");
     let large = Incoming::read_leniently(format!("From: {MIA}\r\n\r\n").into(), Some(36 << 20)).unwrap();
     let nobody = Incoming::read("\u{0}garbage".into()).unwrap();
-    for (email, reason, has_original) in [
+    let cases = [
         (parts, "256 parts", true),
         (header, "a header must not", true),
         (large, "36 MiB", false),
         (nobody, "no sender", true),
-    ] {
-        let desk = Desk::new();
+    ];
+    let mailboxes = ["threads", ""].into_iter().flat_map(|threading| cases.clone().map(|case| (threading, case)));
+    for (threading, (email, reason, has_original)) in mailboxes {
+        let desk = Desk { account: mailbox(threading), ..Desk::new() };
         desk.try_accept(email).unwrap();
         let [FilteredLine { session, filtered, .. }] = &desk.filtered()[..] else { panic!("{reason}") };
         assert!(filtered.reason.contains(reason) && filtered.original.is_empty() != has_original, "{filtered:?}");
@@ -289,6 +291,28 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
         desk.host.apply(Command::Thread { session: *session, site: desk.account.site, change: drop }).unwrap();
         assert_eq!(desk.filtered()[0].filtered.was_dropped, has_original);
     }
+}
+
+#[test]
+fn delivery_after_a_restore_relinks_its_thread_and_filtered_emails_are_not_counted() {
+    let (desk, sender) = (Desk::new(), visitor_of(&mailbox("threads"), MIA).session);
+    let (site, query) = (desk.account.site, DirectoryQuery::Trees(vec![sender]));
+    let count = || match desk.host.read(|shard, rows| shard.query_directory(rows, site, &query)).unwrap() {
+        DirectoryAnswer::Trees(trees) => trees[0].members[0].threads,
+        other => panic!("{other:?}"),
+    };
+    // A restore leaves the pin of a missing thread, without its link.
+    let pin = pin_of(&desk.account, "email", &format!("{MIA}\n1@example.org"));
+    let thread = thread_visitor(&desk.account, pin).session;
+    let unlinked = Pin { email: pin, message_id: None, thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, unlinked)).unwrap();
+    assert_eq!((desk.receive(email(MIA, 1, "", "Hello")), count()), (thread, 1));
+    let mut away = email(MIA, 2, AWAY, "Away");
+    desk.try_accept(away.clone()).unwrap();
+    assert_eq!((desk.filtered().len(), count()), (1, 1));
+    away.release(None);
+    desk.receive(away);
+    assert_eq!((desk.filtered().len(), count()), (0, 2));
 }
 
 #[test]

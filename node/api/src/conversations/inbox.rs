@@ -72,6 +72,9 @@ pub struct InboxQuery {
     /// Filter by SLA: `at_risk` for conversations past their warning time, including breached ones, or `breached`.
     #[param(inline, nullable = false)]
     sla: Option<SlaState>,
+    /// Return only conversations that wait for the customer. Their state is `snoozed`. Default: false.
+    #[param(nullable = false)]
+    waiting_for_customer: Option<bool>,
     /// The sort order: `last` (default) for most recent activity first, or `wait` for longest wait for a reply first.
     #[param(inline, nullable = false)]
     sort: Option<Sort>,
@@ -89,7 +92,7 @@ pub struct InboxView {
     /// last.
     #[schema(value_type = Option<String>)]
     pub next: Option<Place>,
-    /// The total number of matches, or null if the list includes closed conversations.
+    /// The total number of matches, or null if the list includes closed conversations, or with `waiting_for_customer`.
     pub total: Option<u64>,
     /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
@@ -109,6 +112,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
         to_ms,
         who: words("who", query.who.as_deref())?,
         sla: query.sla,
+        waiting_for_customer: query.waiting_for_customer == Some(true),
         sort: query.sort.unwrap_or_default(),
         after: id_of("after", query.after.as_deref())?,
         limit: query.limit.unwrap_or(LINES_DEFAULT),
@@ -119,7 +123,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     let found: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
-    let total = (!has_closed || request.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
+    let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
+        .then(|| found.iter().map(|found| found.open).sum());
     let (lines, next) = merge(found, request.limit);
     Ok(Json(InboxView { lines, next, total, partial }))
 }

@@ -3,7 +3,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::CONTENT_LENGTH;
-use actix_web::web::{Data, Json, Payload, ReqData};
+use actix_web::web::{Bytes, Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
 use channels::email::{
     Arrival, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email, note_automatic,
@@ -17,7 +17,7 @@ use node_services::attachments::is_form;
 use node_services::auth::access::Caller;
 use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_email_settings};
 use node_services::extensions::NodeHost;
-use node_services::http::extractors::{Answer, read_body};
+use node_services::http::extractors::Answer;
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
 use node_sockets::calls::sessions::{SessionView, own};
 use node_sockets::calls::shards::call_session;
@@ -75,11 +75,15 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     let _slot = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
     let declared = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
-    if declared.is_some_and(|bytes| bytes > INBOUND_BYTES_MAX) {
-        Box::pin(list_too_large(app, site, body, wrapping)).await?;
-        return Err(too_large().into());
-    }
-    let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
+    let body = match read_body(body, declared.unwrap_or(0)).await? {
+        Body::Whole(body) => body,
+        Body::TooLarge(start) => {
+            // A form may have the email after its start. The entry then has only the reason.
+            let raw = extract_raw_email(start.clone(), &wrapping).unwrap_or(start);
+            Box::pin(node_services::channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await?;
+            return Err(too_large().into());
+        }
+    };
     let raw = host.parse(move || extract_raw_email(body.into(), &wrapping)).await??;
     if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone(), None)).await? {
         return view_of(arrival);
@@ -104,20 +108,34 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     Ok(ReceivedView { session: Some(to.session), seq: Some(seq), dup, ignored: None })
 }
 
-/// Reads only the start of an email that is too large, to show it in the Filtered list of its mailbox.
-async fn list_too_large(app: &Data<App>, site: SiteId, mut body: Payload, wrapping: Wrapping) -> Result<(), Error> {
-    if node_services::channels::accounts::mailboxes(app, site).is_empty() {
-        return Ok(());
+enum Body {
+    Whole(Vec<u8>),
+    /// The start, from which the Filtered list gets the sender and the subject.
+    TooLarge(Bytes),
+}
+
+/// `declared` is 0 for a chunked body.
+async fn read_body(mut body: Payload, declared: usize) -> Result<Body, Problem> {
+    let mut bytes = Vec::new();
+    if declared > INBOUND_BYTES_MAX {
+        let deadline = tokio::time::Instant::now() + START_TIMEOUT;
+        while bytes.len() < START_BYTES
+            && let Ok(Some(Ok(part))) = tokio::time::timeout_at(deadline, body.next()).await
+        {
+            bytes.extend_from_slice(&part);
+        }
+    } else {
+        bytes.reserve_exact(declared);
+        loop {
+            let Some(part) = body.next().await else { return Ok(Body::Whole(bytes)) };
+            let part = part.map_err(|_| Problem::bad_request("the request body is incomplete"))?;
+            if bytes.len() + part.len() > INBOUND_BYTES_MAX {
+                break;
+            }
+            bytes.extend_from_slice(&part);
+        }
     }
-    let (mut start, deadline) = (Vec::new(), tokio::time::Instant::now() + START_TIMEOUT);
-    while start.len() < START_BYTES
-        && let Ok(Some(Ok(part))) = tokio::time::timeout_at(deadline, body.next()).await
-    {
-        start.extend_from_slice(&part);
-    }
-    start.truncate(START_BYTES);
-    let Ok(raw) = extract_raw_email(start.into(), &wrapping) else { return Ok(()) };
-    Box::pin(node_services::channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await.map(drop)
+    Ok(Body::TooLarge(Bytes::copy_from_slice(&bytes[..bytes.len().min(START_BYTES)])))
 }
 
 async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result<(Conversation, SessionView), Error> {

@@ -78,6 +78,10 @@ pub async fn receive(
     }
     match at.filter(|_| !email.has_reply_address) {
         Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
+        // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
+        None if email.is_malformed() && app.cluster.version() >= proto::model::thread::THREADS_SINCE => {
+            Box::pin(store(app, &accounts[0], email)).await.map(|_| None)
+        }
         None => Ok(None),
     }
 }

@@ -20,6 +20,8 @@ pub struct FilteredRequest {
     pub site: SiteId,
     /// The time and the session of the last email on the previous page.
     pub after: Option<(u64, SessionId)>,
+    /// Whether to append a page of the conversations that are marked as spam.
+    pub has_spam: bool,
 }
 
 impl PeerRequest for FilteredRequest {
@@ -37,8 +39,15 @@ pub async fn of_shard(client: &ClusterClient, request: FilteredRequest) -> Resul
 /// # Errors
 /// This node does not lead the shard.
 pub async fn inspect(node: &ClusterNode, request: FilteredRequest) -> Result<Vec<FilteredLine>, Problem> {
-    let FilteredRequest { shard, site, after } = request;
+    let FilteredRequest { shard, site, after, has_spam } = request;
     let gone = || Problem::unavailable("that node no longer leads the shard: try again");
     let shard = node.router.local(shard).ok_or_else(gone)?;
-    read_as_leader(&shard, "list", |state, rows| state.filtered_emails(rows, site, after, FILTERED_PAGE_MAX)).await
+    read_as_leader(&shard, "list", |state, rows| {
+        let mut lines = state.filtered_emails(rows, site, after, FILTERED_PAGE_MAX)?;
+        if has_spam {
+            lines.extend(state.spam_lines(rows, site, after, FILTERED_PAGE_MAX)?);
+        }
+        Ok(lines)
+    })
+    .await
 }

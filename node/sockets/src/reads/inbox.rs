@@ -93,6 +93,9 @@ pub struct InboxRequest {
     pub who: Vec<String>,
     #[serde(default)]
     pub sla: Option<SlaState>,
+    /// Keeps only the conversations that wait for the customer. `open` still counts the others.
+    #[serde(default)]
+    pub waiting_for_customer: bool,
     pub sort: Sort,
     pub after: Option<Place>,
     pub limit: usize,
@@ -113,6 +116,7 @@ impl InboxRequest {
             to_ms: None,
             who: Vec::new(),
             sla: None,
+            waiting_for_customer: false,
             sort,
             after: None,
             limit,
@@ -247,7 +251,15 @@ fn no_lists() -> Problem {
 /// Rows cannot be read, or the cluster still uses a version without lists.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
     let (open, closed) = request.filters();
-    read_list(node, request, &[open, closed], line)
+    read_list(node, request, &[open, closed], |shard, session| {
+        // The index does not have the mark.
+        if request.waiting_for_customer
+            && !peek(shard, |state, rows| state.ticket(rows, request.site, session))?.is_some_and(|one| one.is_waiting)
+        {
+            return Ok(None);
+        }
+        line(shard, session)
+    })
 }
 
 /// The part of the customer list that is in the shards led by this node.

@@ -63,5 +63,9 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
     mail.call_ok("DELETE", &format!("/v1/visitors/{}", text(&sender["visitor"])?), None).await?;
     ensure!(mail.call_ok("GET", "/v1/filtered-emails", None).await?["emails"] == json!([]));
     ensure!(mail.call("", "GET", url, None).await?.status == 401);
+
+    ensure!((400..500).contains(&deliver(&mail, &bearer, "not an email").await?.status));
+    let list = mail.call_ok("GET", "/v1/filtered-emails", None).await?;
+    ensure!(list["emails"][0]["code"] == "no_sender", "{list}");
     Ok(())
 }

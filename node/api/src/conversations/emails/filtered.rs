@@ -36,15 +36,15 @@ pub struct FilteredEmails {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct FilteredEmailView {
-    /// The session that holds only this email.
+    /// The session that holds only this email, or the conversation that is marked as spam.
     #[schema(value_type = String)]
     session: SessionId,
     /// When it arrived, in milliseconds since 1970.
     at_ms: u64,
-    /// The name of the channel account.
+    /// The name of the channel account. Empty for spam that is not an email.
     mailbox: String,
-    /// `automatic`, `blocked`, `filtered`, `filter_failed`, `own_address`, `no_sender`, `bounce`, `unreadable` or
-    /// `other`. Later releases may add codes.
+    /// `automatic`, `blocked`, `filtered`, `filter_failed`, `own_address`, `no_sender`, `bounce`, `unreadable`,
+    /// `spam` or `other`. Later releases may add codes.
     code: String,
     /// The reason with its details, in English.
     reason: String,
@@ -78,7 +78,10 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<FilteredQue
     let invalid = || Problem::bad_request("after: must be the `next` value of a page");
     let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
     let shards = if app.cluster.version() < THREADS_SINCE { Vec::new() } else { app.cluster.router.shards() };
-    let pages = join_all(shards.into_iter().map(|shard| of_shard(&app, FilteredRequest { shard, site, after }))).await;
+    let pages = join_all(
+        shards.into_iter().map(|shard| of_shard(&app, FilteredRequest { shard, site, after, has_spam: true })),
+    )
+    .await;
     let partial = pages.iter().any(Result::is_err);
     let mut lines: Vec<FilteredLine> = pages.into_iter().flatten().flatten().collect();
     lines.sort_by_key(|line| (Reverse(line.filtered.at_ms), line.session));

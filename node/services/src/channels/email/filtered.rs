@@ -15,7 +15,7 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, inspect};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Command;
-use proto::model::thread::{EmailState, FilteredLine, THREADS_SINCE, ThreadChange};
+use proto::model::thread::{EmailState, Filtered, THREADS_SINCE, ThreadChange};
 use proto::peer::ShardCall;
 
 /// For how many days a filtered email is kept.
@@ -94,13 +94,13 @@ pub(in crate::channels) async fn expire(app: &App, shard: ShardId, day_ms: u64) 
         return Ok(());
     }
     let sites: Vec<SiteId> = app.cluster.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
-    let before_ms = now_ms().saturating_sub(day_ms.saturating_mul(FILTERED_DAYS));
+    let (before_ms, share) = sweep_limits(now_ms(), day_ms, app.cluster.router.shards().len());
     for site in sites {
-        let (mut after, mut room) = (None, ORIGINALS_BYTES_MAX / app.cluster.router.shards().len().max(1) as u64);
+        let (mut after, mut room) = (None, share);
         loop {
-            let page = inspect(&app.cluster, FilteredRequest { shard, site, after }).await?;
+            let page = inspect(&app.cluster, FilteredRequest { shard, site, after, has_spam: false }).await?;
             for line in &page {
-                if let Some(change) = due_change(line, before_ms, &mut room) {
+                if let Some(change) = due_change(&line.filtered, before_ms, &mut room) {
                     let changed = change_thread(app, site, line.session, change).await;
                     changed.or_else(|problem| if problem.status == 503 { Err(problem) } else { Ok(()) })?;
                 }
@@ -114,12 +114,45 @@ pub(in crate::channels) async fn expire(app: &App, shard: ShardId, day_ms: u64) 
     Ok(())
 }
 
+/// The time before which emails expire, and one shard's bytes for the originals of a site.
+fn sweep_limits(now_ms: u64, day_ms: u64, shards: usize) -> (u64, u64) {
+    (now_ms.saturating_sub(day_ms.saturating_mul(FILTERED_DAYS)), ORIGINALS_BYTES_MAX / shards.max(1) as u64)
+}
+
 /// Call this for the newest email first. `room` is the number of bytes left for originals.
-fn due_change(line: &FilteredLine, before_ms: u64, room: &mut u64) -> Option<ThreadChange> {
-    if line.filtered.at_ms < before_ms {
+fn due_change(email: &Filtered, before_ms: u64, room: &mut u64) -> Option<ThreadChange> {
+    if email.at_ms < before_ms {
         return Some(ThreadChange::Discard);
     }
-    let fits = line.filtered.original_bytes <= *room;
-    *room = room.saturating_sub(line.filtered.original_bytes);
+    let fits = email.original_bytes <= *room;
+    *room = room.saturating_sub(email.original_bytes);
     (!fits).then_some(ThreadChange::DropOriginal)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
+
+    /// Sweeps one of four shards. Each email has its age in milliseconds and the MiB of its original.
+    fn sweep<const N: usize>(emails: [(u64, u64); N]) -> [Option<ThreadChange>; N] {
+        let (before_ms, mut room) = sweep_limits(100 * DAY_MS, DAY_MS, 4);
+        emails.map(|(age_ms, mib)| {
+            let email = Filtered { at_ms: 100 * DAY_MS - age_ms, original_bytes: mib << 20, ..Filtered::default() };
+            due_change(&email, before_ms, &mut room)
+        })
+    }
+
+    #[test]
+    fn emails_are_discarded_after_30_days() {
+        assert_eq!(sweep([(0, 1), (30 * DAY_MS, 1), (30 * DAY_MS + 1, 0)]), [None, None, Some(ThreadChange::Discard)]);
+    }
+
+    #[test]
+    fn oldest_originals_beyond_a_share_of_1_gib_are_dropped_once() {
+        let dropped = || Some(ThreadChange::DropOriginal);
+        assert_eq!(sweep([(1, 200), (2, 56), (3, 1), (4, 0)]), [None, None, dropped(), None]);
+        assert_eq!(sweep([(1, 250), (2, 7), (3, 1)]), [None, dropped(), dropped()]);
+    }
 }

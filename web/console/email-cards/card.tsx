@@ -1,0 +1,103 @@
+import { useState } from 'preact/hooks'
+import { sanitizeName } from '../../ui/text.ts'
+import { useScreen } from '../use-screen.ts'
+import { useAction } from '../visitor/use-action.ts'
+import './card.css'
+import { type Email, urlOf } from './emails.ts'
+import { useCardWords } from './words.ts'
+
+const FIELDS = ['from', 'reply_to', 'to', 'cc', 'bcc'] as const
+
+/** The subject and the addresses, above an email's text. */
+export function EmailHeader({ email, isIncoming }: { email: Email; isIncoming: boolean }) {
+  const t = useCardWords()
+  const addresses = { ...email, from: email.from ? [email.from] : [] }
+  return (
+    <div class="email-header">
+      <p class="email-subject">
+        <b dir="auto">{sanitizeName(email.subject) || t('email_card.no_subject')}</b>
+        {isIncoming && !email.verified && <span class="tag warn">{t('email_card.unverified')}</span>}
+      </p>
+      <dl>
+        {FIELDS.filter(field => addresses[field].length > 0).map(field => (
+          <div key={field}>
+            <dt>{t(`email_card.${field}`)}</dt>
+            <dd>
+              {addresses[field].map(({ name, address }, at) => (
+                <span key={at}>
+                  {at > 0 && ', '}
+                  {name && <bdi>{sanitizeName(name)} </bdi>}
+                  <bdi>{name ? `<${address}>` : address}</bdi>
+                </span>
+              ))}
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </div>
+  )
+}
+
+/** The sanitized HTML. Its frame runs no scripts, and loads remote images only after a click. */
+export function EmailHtml({ path, subject }: { path: string; subject: string }) {
+  const t = useCardWords()
+  const { api } = useScreen().desk
+  const [isShown, setShown] = useState(false)
+  const [hasImages, setHasImages] = useState(false)
+  const url = urlOf(api, hasImages ? `${path}&images=true` : path)
+  return (
+    <div class="email-html">
+      <p>
+        <button type="button" class="btn ghost small" aria-expanded={isShown} onClick={() => setShown(!isShown)}>
+          {t(isShown ? 'email_card.hide_html' : 'email_card.show_html')}
+        </button>
+        {isShown && (
+          <>
+            <button
+              type="button"
+              class="btn ghost small"
+              aria-pressed={hasImages}
+              onClick={() => setHasImages(!hasImages)}
+            >
+              {t('email_card.load_images')}
+            </button>
+            <span class="hint">{t('email_card.images_hint')}</span>
+          </>
+        )}
+      </p>
+      {/* A new frame for each URL, because changing `src` would add to the browser's history. */}
+      {isShown && (
+        <iframe
+          key={url}
+          src={url}
+          title={t('email_card.frame', { subject })}
+          sandbox="allow-popups allow-popups-to-escape-sandbox"
+          referrerpolicy="no-referrer"
+        />
+      )}
+    </div>
+  )
+}
+
+/** Lets an agent undo "Always allow". */
+export function AlwaysAllowed({ session, canChange }: { session: string; canChange: boolean }) {
+  const t = useCardWords()
+  const { api } = useScreen().desk
+  const [isUndone, setUndone] = useState(false)
+  const { run, problem } = useAction()
+  const undo = async () => setUndone(await run(() => api.write('DELETE', `conversations/${session}/always-allow`)))
+  if (isUndone) return null
+  return (
+    <li class="activity">
+      <span>
+        {t('email_card.always_allowed')}{' '}
+        {canChange && (
+          <button type="button" class="btn ghost small" onClick={() => void undo()}>
+            {t('email_card.disallow')}
+          </button>
+        )}
+        {problem && <span role="alert">{t('action.failed')}</span>}
+      </span>
+    </li>
+  )
+}
