@@ -48,7 +48,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
   const quotedBy = ({ replyTo }: MessageItem) => {
     if (replyTo === null) return undefined
     const quoted = bySeq.get(replyTo)
-    if (!quoted || quoted.kind === 'activity') return t('message.earlier')
+    if (!quoted || quoted.kind === 'activity') return t('conversation.earlier_message')
     return plainTextOf(quoted) || quoted.files[0]?.name
   }
   return (

@@ -194,6 +194,7 @@ export const consoleEn = {
   'conversation.sent_by_trigger': 'Sent by a trigger',
   'conversation.invitation': 'Invitation',
   'conversation.new_messages': 'New messages',
+  'conversation.earlier_message': 'Earlier message',
   'conversation.empty': 'No messages yet.',
   'conversation.resolved': 'This conversation is resolved.',
   'conversation.snoozed': 'Snoozed until {time}.',

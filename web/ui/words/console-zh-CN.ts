@@ -186,6 +186,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'conversation.sent_by_trigger': '触发器自动发送',
   'conversation.invitation': '主动邀请',
   'conversation.new_messages': '新消息',
+  'conversation.earlier_message': '较早的消息',
   'conversation.empty': '暂无消息',
   'conversation.resolved': '对话已结束',
   'conversation.snoozed': '已设为稍后处理，{time} 恢复',

@@ -281,7 +281,7 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
         (large, "36 MiB", false),
         (nobody, "no sender", true),
     ];
-    let mailboxes = ["threads", ""].into_iter().flat_map(|threading| cases.clone().map(|case| (threading, case)));
+    let mailboxes = ["threads", "sender"].into_iter().flat_map(|threading| cases.clone().map(|case| (threading, case)));
     for (threading, (email, reason, has_original)) in mailboxes {
         let desk = Desk { account: mailbox(threading), ..Desk::new() };
         desk.try_accept(email).unwrap();

@@ -251,8 +251,10 @@ async fn dovecot_emails_are_stored_once_across_restart_and_renumbering() -> anyh
     put(&maildir, 5, "the third email", Duration::ZERO)?;
     cluster.restart(&[1]).await?;
     let events = until(&cluster, "the third email").await?;
-    let texts = ["an old email", "the first email", "larger than 36 MiB", "the second email", "the third email"];
-    ensure!(texts.map(|text| events.matches(text).count()) == [0, 1, 1, 1, 1], "{events}");
+    let texts = ["an old email", "the first email", "the second email", "the third email"];
+    ensure!(texts.map(|text| events.matches(text).count()) == [0, 1, 1, 1], "{events}");
     ensure!(texts.map(|text| events.find(text)).is_sorted(), "{events}");
+    let filtered = call_ok(&cluster, &owner, "GET", "/v1/filtered-emails", None).await?;
+    ensure!(filtered.to_string().matches("larger than 36 MiB\"").count() == 1, "{filtered}");
     Ok(())
 }

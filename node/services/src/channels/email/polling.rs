@@ -175,20 +175,40 @@ impl Poll<'_> {
 
     async fn read(&mut self, uid: u32, MessageInfo { bytes, received_s }: MessageInfo) -> Result<(), Error> {
         let busy = || Error::new(503, "this node is receiving too many emails");
-        let (_slot, is_too_large) =
+        let (_slot, mut is_too_large) =
             (INBOUND_SLOTS.take(self.account.site).ok_or_else(busy)?, bytes > INBOUND_BYTES_MAX);
         // Some servers only estimate the size.
-        let raw = match self.inbox.fetch(uid, if is_too_large { "HEADER" } else { "" }, INBOUND_BYTES_MAX * 3 / 2).await
-        {
-            Ok(Some(raw)) => raw,
-            Ok(None) => return Ok(()),
-            Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(&error))),
-            Err(error) => return Err(self.failed(&error)),
+        let bytes_max = INBOUND_BYTES_MAX * 3 / 2;
+        let raw = loop {
+            let fetched = self.inbox.fetch(uid, if is_too_large { "HEADER" } else { "" }, bytes_max).await;
+            match fetched {
+                Ok(Some(raw)) => break raw,
+                Ok(None) => return Ok(()),
+                Err(ImapError::TooLarge) => Box::pin(self.reconnect()).await?,
+                Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(&error))),
+                Err(error) => return Err(self.failed(&error)),
+            }
+            // If even the header is too large, the Filtered list gets only the reason.
+            if std::mem::replace(&mut is_too_large, true) {
+                break format!("Message-ID: <{uid}.{received_s}@imap.invalid>\r\n\r\n").into_bytes();
+            }
         };
         let read = move || Incoming::read_leniently(raw.into(), is_too_large.then_some(INBOUND_BYTES_MAX));
         let mut email = NodeHost(self.app.clone()).parse(read).await??;
         email.received_ms = u64::try_from(received_s).unwrap_or(0).saturating_mul(1_000);
         store(self.app, self.account, email).await.map(drop)
+    }
+
+    /// Replaces a connection whose response was not read to its end.
+    async fn reconnect(&mut self) -> Result<(), Error> {
+        let (app, account) = (self.app, self.account);
+        let server = MailServer::imap(account).ok_or_else(|| report(app, account, "IMAP: enter the server"))?;
+        let inbox = open(app, account, &server).await.map_err(|reason| report(app, account, &reason))?;
+        if inbox.validity != self.inbox.validity {
+            return Err(report(app, account, "IMAP: the server has renumbered its emails"));
+        }
+        self.inbox = inbox;
+        Ok(())
     }
 
     fn save(&self, cursor: &Cursor) -> impl Future<Output = Result<(), Error>> + Send + use<> {
