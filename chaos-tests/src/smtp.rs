@@ -197,6 +197,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> SmtpSession<'_, S> {
                     (from, to) = (address(&line)?, Vec::new());
                     "250 ok"
                 }
+                "RCPT" if line.contains("<no-such-user@") => "550 no such user",
                 "RCPT" => {
                     to.push(address(&line)?);
                     "250 ok"

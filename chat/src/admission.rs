@@ -55,7 +55,12 @@ impl<'a> Message<'a> {
             Command::Channel { change, .. } => Message::of_change(change),
             // The leader makes these from a `Send` that it has admitted.
             Command::SendOpening { .. } | Command::Experiment { .. } => None,
-            // Intake filters all parts of an email, and a shard accepts only a visitor's.
+            // A shard accepts only one part from an agent or an integration.
+            Command::SendEmail { email, .. } if email.from != Party::Visitor => {
+                let (from, device, part) = (email.from, email.device.as_str(), email.parts.first()?);
+                Some(Message { from, device, n: 0, cid: &part.cid, kind: "message", text: &part.text, scope })
+            }
+            // Intake filters all parts of a visitor's email.
             Command::SendEmail { .. } | Command::Thread { .. } => None,
             // No node can read it.
             Command::SendEncrypted { .. } => None,
@@ -104,7 +109,9 @@ impl<'a> Message<'a> {
             ChannelChange::QueueDownload(_) => None,
             ChannelChange::Amend { text: None, .. }
             | ChannelChange::Downloaded { .. }
+            | ChannelChange::Start { .. }
             | ChannelChange::Sent { .. }
+            | ChannelChange::SentToSome { .. }
             | ChannelChange::Failed { .. }
             | ChannelChange::Bounced { .. }
             | ChannelChange::Receipt { .. }
@@ -145,6 +152,7 @@ pub fn with_text(mut command: Command, new: &str) -> Option<Command> {
         Command::NoteWithFiles { text, .. }
         | Command::Act { act: Act::Invite { text, .. } | Act::Ask { text, .. } | Act::Note { text, .. }, .. }
         | Command::Act { act: Act::Edit { text, .. } | Act::Rate { comment: text, .. }, .. } => *text = new.into(),
+        Command::SendEmail { email, .. } => email.parts.first_mut()?.text = new.into(),
         Command::Channel { change, .. } => {
             if let ChannelChange::Amend { text: Some(text), .. } = &mut **change {
                 *text = new.into();

@@ -57,6 +57,16 @@ export interface SendBody {
   label?: { label: string; on: boolean }
   snooze?: { conversation: number; until: number }
   reopen?: { conversation: number }
+  /** Makes the message an email. Only the REST API accepts it. */
+  email?: EmailEnvelope
+}
+
+export interface EmailEnvelope {
+  to?: readonly string[]
+  cc?: readonly string[]
+  bcc?: readonly string[]
+  subject?: string
+  signature?: boolean
 }
 
 export interface Requests {

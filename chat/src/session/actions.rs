@@ -17,6 +17,7 @@ use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::thread::THREADS_SINCE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -41,6 +42,11 @@ impl Session {
         act: &Act,
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
+            Act::Recall { seq }
+                if author.version >= THREADS_SINCE && author.party != Party::Visitor && self.has_mailbox() =>
+            {
+                self.check_undo(rows, id, author, *seq)?
+            }
             // The messaging platform would keep showing the unchanged message.
             Act::Edit { .. } | Act::Recall { .. } | Act::React { .. }
                 if self.link.get().is_some() && author.party != Party::Visitor =>
@@ -155,7 +161,7 @@ impl Session {
     }
 
     /// Allows only the author's own message, and only if it is neither too old nor too many events back.
-    fn check_own(
+    pub(super) fn check_own(
         &self,
         rows: &dyn Rows,
         id: SessionId,
@@ -284,7 +290,10 @@ impl Session {
                 }
             }
             Act::Label { label, on } => self.set_label(work, label, on),
-            Act::Recall { seq } => return self.recall(rows, id, seq),
+            Act::Recall { seq } => {
+                self.dequeue(id, work, timers, seq);
+                return self.recall(rows, id, seq);
+            }
             Act::Snooze { until_ms, .. } => self.snooze(id, work, timers, until_ms),
             Act::Reopen { conversation } => {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {

@@ -7,6 +7,7 @@ use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::message::{SendContent, Sender};
+use crate::session::replies::EmailWork;
 use crate::session::thread::{EmailLink, ThreadRow};
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
@@ -25,7 +26,7 @@ use proto::model::channel::{
     FailureReason, QueuedSend, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
-use proto::model::thread::{EmailThread, Filtered};
+use proto::model::thread::{EmailThread, Filtered, THREADS_SINCE};
 use proto::model::ticket::TICKETS_SINCE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -60,8 +61,8 @@ pub(crate) struct LinkState {
 pub struct ChannelWork {
     pub site: SiteId,
     pub link: ChannelLink,
-    /// In an email thread, the addresses that get replies in addition to the contact.
-    pub thread_cc: Option<Vec<String>>,
+    /// Set for the session of a mailbox, from version 5 on.
+    pub email: Option<EmailWork>,
     /// The event is `None` if the message is archived.
     pub messages: Vec<(QueuedSend, Option<Arc<Event>>)>,
 }
@@ -126,6 +127,7 @@ impl LinkState {
         if let Some(link) = self.change() {
             link.to.thread = String::new();
         }
+        self.email.iter_mut().for_each(|email| email.replies.forget_defaults());
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
@@ -263,7 +265,7 @@ impl Session {
         }
     }
 
-    fn track_pending_work(&self, id: SessionId, work: &Work, timers: &mut TimerQueue) {
+    pub(super) fn track_pending_work(&self, id: SessionId, work: &Work, timers: &mut TimerQueue) {
         let due = TimerKey { due_ms: PARKED_MS, site: self.site, session: id };
         match self.link.get().map(|link| (!link.queue.is_empty(), !link.downloads.is_empty())) {
             None | Some((false, false)) => timers.remove(due, work.tick),
@@ -278,14 +280,14 @@ impl Session {
         work.event(self.site, id, event);
     }
 
-    fn record_sent(&mut self, id: SessionId, work: &mut Work, completes: u32, platform_id: Option<String>) {
+    fn record_sent(&mut self, id: SessionId, work: &mut Work, completes: u32, platform_id: Option<String>, detail: &str) {
         let Some(link) = self.link.change() else { return };
         link.quota_used = link.quota_used.saturating_add(u32::from(platform_id.is_some()));
         link.queue[0].parts_sent += 1;
         let done: Vec<QueuedSend> = link.queue.drain(..link.queue.len().min(completes as usize)).collect();
         let Some(platform_id) = platform_id else { return };
         for one in done {
-            let sent = Delivery { platform_id: platform_id.clone(), ..delivery(one.seq, DeliveryState::Sent) };
+            let sent = Delivery { platform_id: platform_id.clone(), detail: detail.into(), ..delivery(one.seq, DeliveryState::Sent) };
             self.append_delivery(id, work, sent);
         }
     }
@@ -398,6 +400,9 @@ impl Shard {
         }
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
             let session = guard.change();
+            if self.work.version >= THREADS_SINCE && session.has_mailbox() {
+                session.keep_defaults();
+            }
             session.about = about;
             let link = session.link.change_or_create();
             (link.account, link.to) = (account, to);
@@ -444,8 +449,16 @@ impl Shard {
                 if link.queue.first() == Some(&queued_send) =>
             {
                 link.choices = choices;
-                session.record_sent(id, work, completes, platform_id);
+                session.record_sent(id, work, completes, platform_id, "");
             }
+            ChannelChange::SentToSome { queued_send, completes, platform_id, choices, recipients, detail }
+                if link.queue.first() == Some(&queued_send) =>
+            {
+                link.choices = choices;
+                session.record_sent(id, work, completes, Some(platform_id), &detail);
+                failed_for = Some(recipients);
+            }
+            ChannelChange::Start { sends } => refusal = session.start_email(rows, id, sends)?,
             ChannelChange::Failed { seq, attempt, reason, detail } => {
                 failed_for = session.fail_send(id, work, (seq, attempt), reason, detail).then(String::new);
             }
@@ -490,8 +503,9 @@ impl Shard {
                 let is_archived = queued.seq <= session.log.archived.last();
                 messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
             }
-            let thread_cc = session.link.thread().map(|thread| thread.cc.clone());
-            Ok(Some(ChannelWork { site: session.site, link: link.clone(), thread_cc, messages }))
+            let has_email = self.work.version >= THREADS_SINCE && session.has_mailbox();
+            let email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
+            Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }

@@ -23,6 +23,7 @@ pub(crate) mod message;
 pub(crate) mod notes;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
+pub(crate) mod replies;
 mod restored;
 pub(crate) mod snooze;
 mod stored;

@@ -6,6 +6,7 @@ use crate::attachments::attachment_bytes;
 use crate::limits::{ATTRIBUTES_MAX, EMAIL_HEADERS_BYTES_MAX, EMAIL_PARTS_MAX, THREAD_PINS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::{SendContent, Sender, check_text};
+use crate::session::replies::ReplyState;
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows};
@@ -23,7 +24,7 @@ use proto::model::thread::{
 };
 use proto::model::ticket::STATUS;
 
-/// Replaces `ChannelRow` in a thread, and in the session of a sender who is always allowed.
+/// Replaces `ChannelRow` in a thread, and in the session of a sender who has email state.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ThreadRow {
     pub link: ChannelLink,
@@ -34,6 +35,7 @@ pub(crate) struct ThreadRow {
 pub(crate) struct EmailLink {
     pub thread: Option<EmailThread>,
     pub is_always_allowed: bool,
+    pub replies: ReplyState,
 }
 
 proto::frozen!(ThreadRow = 213,);
@@ -44,15 +46,15 @@ impl EmailLink {
             let addresses = thread.participants.iter().chain(&thread.cc).map(|address| 24 + address.len());
             addresses.sum::<usize>() + size_of_val(&*thread.pins)
         });
-        size_of::<EmailLink>() + thread.sum::<usize>()
+        size_of::<EmailLink>() + self.replies.bytes() + thread.sum::<usize>()
     }
 }
 
 /// The size of the event's content in memory.
 pub(crate) fn headers_bytes(event: &HeadersEvent) -> usize {
-    let EmailHeaders { author, subject, message_id, references, .. } = &event.headers;
+    let EmailHeaders { author, subject, message_id, references, signature, .. } = &event.headers;
     let addresses: usize = event.headers.addresses().map(|one| 48 + one.address.len() + one.name.len()).sum();
-    let texts = [author, subject, message_id, &event.preview].into_iter().chain(references).map(String::len);
+    let texts = [author, subject, message_id, signature, &event.preview].into_iter().chain(references).map(String::len);
     size_of::<HeadersEvent>()
         + addresses
         + texts.sum::<usize>()
@@ -143,8 +145,11 @@ impl Shard {
         };
         let is_open_to_email =
             |session: &Session| session.site == site && session.has_mailbox() && session.link.filtered().is_none();
-        if email.from != Party::Visitor || self.with_session(rows, id, is_open_to_email)? != Some(true) {
+        if self.with_session(rows, id, is_open_to_email)? != Some(true) {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
+        }
+        if email.from != Party::Visitor {
+            return self.send_reply_email(rows, id, email);
         }
         // Two nodes that receive the same email may choose different devices.
         let mut is_known = false;
@@ -231,7 +236,7 @@ impl Shard {
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
             session.change().follow_email(&email, of == 1);
         }
-        let event = HeadersEvent { of, last, headers: email.headers, files, preview: String::new() };
+        let event = HeadersEvent { from: email.from, of, last, headers: email.headers, files, preview: String::new() };
         self.append_headers_event(rows, id, event).map(drop)
     }
 
@@ -267,7 +272,7 @@ impl Shard {
 }
 
 impl Session {
-    fn has_mailbox(&self) -> bool {
+    pub(super) fn has_mailbox(&self) -> bool {
         self.about.channel == Channel::EMAIL && self.link.get().is_some()
     }
 
@@ -286,6 +291,7 @@ impl Session {
 
     /// Makes the thread's next reply an answer to this email. Like "Reply all", it skips those whom the email left out.
     fn follow_email(&mut self, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
+        self.keep_defaults();
         if self.link.thread().is_none() {
             return;
         }

@@ -301,7 +301,7 @@ pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
         pins: vec![7],
         filtered: Some(filtered),
     };
-    let email = EmailLink { thread: Some(thread), is_always_allowed: true };
+    let email = EmailLink { thread: Some(thread), is_always_allowed: true, ..EmailLink::default() };
     ("thread", encode(&ThreadRow { link: ChannelLink::default(), email }))
 }
 

@@ -17,7 +17,7 @@ fn work(quota_used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork
         (QueuedSend { seq, attempt: 0, parts_sent, since_ms: 0 }, Some(Arc::new(Event { seq, ts_ms: 0, body })))
     };
     let link = ChannelLink { quota_used, ..ChannelLink::default() };
-    ChannelWork { site: SiteId(1), link, thread_cc: None, messages: (1..).zip(bodies).map(message).collect() }
+    ChannelWork { site: SiteId(1), link, email: None, messages: (1..).zip(bodies).map(message).collect() }
 }
 
 fn step(platform: &str, work: &ChannelWork, now_ms: u64) -> Step {

@@ -202,7 +202,7 @@ impl CandidateFilter<'_> {
 /// The author, kind and text of a candidate, if the event still has them.
 fn author_and_text(event: &Event, found: &Candidate) -> Option<(Party, SaidBy, String)> {
     if let EventBody::Headers(email) = &event.body {
-        return Some((Party::Visitor, found.by, email.headers.search_text()));
+        return Some((email.from, found.by, email.headers.search_text()));
     }
     let (from, text): (_, &str) = match (&event.body, event.body.act()) {
         (EventBody::Message { from, text, .. }, _) => (*from, text),

@@ -58,7 +58,9 @@ pub fn push_changes(
             }
         }
         // Filtered emails are not searched.
-        EventBody::Headers(email) if email.of > 0 => put(place, SaidBy::Visitor, &email.headers.search_text(), false),
+        EventBody::Headers(email) if email.of > 0 => {
+            put(place, author_of(email.from), &email.headers.search_text(), false)
+        }
         EventBody::Gone => Change::Remove { session, seq: event.seq },
         // All events before this one were erased.
         EventBody::Erased { upto } if upto + 1 == event.seq => Change::RemoveSession { session },

@@ -300,6 +300,11 @@ impl Command {
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => TICKETS_SINCE,
             Command::BotTurn { .. } => DIALOG_SINCE,
             Command::SendEmail { .. } | Command::Thread { .. } => THREADS_SINCE,
+            Command::Channel { change, .. }
+                if matches!(**change, ChannelChange::Start { .. } | ChannelChange::SentToSome { .. }) =>
+            {
+                THREADS_SINCE
+            }
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }

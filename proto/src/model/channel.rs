@@ -183,6 +183,21 @@ pub enum ChannelChange {
         recipients: String,
         detail: String,
     },
+    /// These first messages of the queue are about to be sent as one email, and can no longer be undone. Refused if the
+    /// queue has changed. Version 5.
+    Start {
+        sends: Vec<QueuedSend>,
+    },
+    /// Like `Sent`, for an email that some recipients did not get. They are separated by commas, and `detail` has the
+    /// reason for each. Version 5.
+    SentToSome {
+        queued_send: QueuedSend,
+        completes: u32,
+        platform_id: String,
+        choices: Vec<String>,
+        recipients: String,
+        detail: String,
+    },
 }
 
 /// An event that changes the delivery state of the message at `of`. Only agents see it.

@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 pub const THREADS_SINCE: u16 = 5;
 /// The maximum number of addresses in the headers of an email, and of participants in a thread.
 pub const EMAIL_ADDRESSES_MAX: usize = 50;
+/// How long a reply waits before it is sent, in milliseconds. Meanwhile, messages can join it and it can be undone.
+pub const EMAIL_WAIT_MS: u64 = 30_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct EmailAddress {
@@ -37,6 +39,8 @@ pub struct EmailHeaders {
     pub references: Vec<String>,
     /// Whether DMARC confirms `author`.
     pub is_verified: bool,
+    /// The Markdown below the text of an email that we send. May be empty.
+    pub signature: String,
 }
 
 impl EmailHeaders {
@@ -60,6 +64,8 @@ impl EmailHeaders {
 /// An event with the headers of an email. Only agents see it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct HeadersEvent {
+    /// Who wrote the email.
+    pub from: Party,
     /// The seq of the email's first message, or 0 if the email was filtered out.
     pub of: u64,
     /// The seq of its last message, or 0.
@@ -84,9 +90,11 @@ pub struct EmailPart {
 pub struct EmailSend {
     pub from: Party,
     pub device: String,
-    /// Never empty. The cid of the first part identifies a retry.
+    /// Never empty. The cid of the first part identifies a retry. An email that we send has one part.
     pub parts: Vec<EmailPart>,
     pub headers: EmailHeaders,
+    /// In an email that we send, the seq of the message that it quotes.
+    pub reply_to: Option<u64>,
     pub html: Option<AttachmentId>,
     /// The addresses that a reply to all would reach, without our own.
     pub recipients: Vec<String>,

@@ -32,6 +32,18 @@ pub fn changes() -> Vec<(&'static str, ChannelChange)> {
             "bounced",
             ChannelChange::Bounced { seq: 5, attempt: 1, recipients: "a@b.example".into(), detail: "no".into() },
         ),
+        ("start email", ChannelChange::Start { sends: vec![queued_send] }),
+        (
+            "sent to some",
+            ChannelChange::SentToSome {
+                queued_send,
+                completes: 1,
+                platform_id: "p1".into(),
+                choices: Vec::new(),
+                recipients: "a@b.example".into(),
+                detail: "no".into(),
+            },
+        ),
     ]
 }
 

@@ -22,6 +22,7 @@ fn headers() -> EmailHeaders {
         message_id: "2@a.org".into(),
         references: vec!["1@a.org".into()],
         is_verified: true,
+        signature: "Ann".into(),
     }
 }
 
@@ -31,6 +32,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         device: "channel".into(),
         parts: vec![EmailPart { cid: "c".into(), text: "hi".into(), attachments: vec![AttachmentId(5)] }],
         headers: headers(),
+        reply_to: Some(4),
         html: Some(AttachmentId(6)),
         recipients: vec!["o@a.org".into()],
         pins: vec![7],
@@ -54,7 +56,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
 }
 
 pub fn body_sample() -> (&'static str, EventBody) {
-    let event = HeadersEvent { of: 5, last: 6, headers: headers(), files: Vec::new(), preview: "hi".into() };
+    let event = HeadersEvent { from: Party::Visitor, of: 5, last: 6, headers: headers(), files: Vec::new(), preview: "hi".into() };
     ("headers", EventBody::Headers(Box::new(event)))
 }
 

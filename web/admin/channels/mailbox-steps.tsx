@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { Code } from '../components/code.tsx'
-import { Collapsible, SelectField, Switch } from '../components/form.tsx'
+import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { CredentialField } from './credential-field.tsx'
 import { MailboxCheck } from './mailbox-check.tsx'
 import { type Method, methodOf, PRESETS, PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
@@ -113,6 +113,14 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
       <Collapsible key={provider} title={t('mailbox.servers')} isOpen={provider === 'other'}>
         <div class="two-columns">{SERVER_FIELDS.map(input)}</div>
       </Collapsible>
+      <TextField
+        label={t('mailbox.signature')}
+        hint={t('mailbox.signature_hint', { agent: '{{agent.name}}', site: '{{site}}' })}
+        isMultiline
+        maxBytes={1024}
+        value={fields.signature ?? ''}
+        onText={signature => change({ fields: { ...fields, signature } })}
+      />
       <Switch
         label={t('mailbox.threads')}
         hint={t('mailbox.threads_hint')}

@@ -6,6 +6,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useDesk } from '../use-screen.ts'
 import { windowState } from './limits.ts'
+import { UndoButton } from './undo-button.tsx'
 import { useChannelWords } from './words.ts'
 
 const STATES = {
@@ -27,14 +28,23 @@ interface DeliveryStateProps {
 /** Shows the delivery state of a message that is sent through a messaging platform. */
 export function DeliveryState(props: DeliveryStateProps) {
   const t = useChannelWords()
-  const state = props.item.outbound?.state ?? 'queued'
+  const { me } = useDesk()
+  const { item, conversation } = props
+  if (item.isRecalled) return null
+  const state = item.outbound?.state ?? 'queued'
   if (state === 'failed') return <Failure {...props} />
   const [icon, word] = STATES[state]
+  const canUndo = state === 'queued' && item.agent === me.agent && conversation.state.view?.channel === 'email'
+  const refused = state !== 'queued' && item.outbound?.detail
   return (
+    <>
     <p class="meta">
       <Icon path={icon} size={14} />
       {[t(word), props.author].filter(Boolean).join(' · ')}
+      {canUndo && item.kind === 'message' && <UndoButton item={item} conversation={conversation} />}
     </p>
+    {refused && <p class="meta has-error undelivered"><b>{t('email.refused')}</b> <span lang="en">{refused}</span></p>}
+    </>
   )
 }
 

@@ -3,4 +3,5 @@ import './channel.css'
 
 export { AccountName } from './account-name.tsx'
 export { DeliveryState } from './delivery-state.tsx'
+export { EmailFields } from './email-fields.tsx'
 export { ReplyWindow } from './reply-window.tsx'

@@ -16,10 +16,13 @@ export function ReplyWindow({
   conversation,
   link,
   text,
+  hasFields,
 }: {
   conversation: Conversation
   link: ChannelLink
   text: string
+  /** Whether the composer shows the recipients and the subject. */
+  hasFields: boolean
 }) {
   const t = useChannelWords()
   const [, rerender] = useState(0)
@@ -44,7 +47,7 @@ export function ReplyWindow({
       )}
       <div class="reply-window" role="status">
         {conversation.state.view?.channel === 'email' && (
-          <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
+          <Envelope link={link} shown={factOf(conversation.state.view, 'email')} hasFields={hasFields} />
         )}
         {(isOver || left) && (
           <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`reply_window.${state}`) : left}</p>
@@ -59,15 +62,15 @@ export function ReplyWindow({
 }
 
 /** Replies go to the sender's address, even if an agent has edited the customer's email address. */
-function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; shown: string | null }) {
+function Envelope({ link: { address, subject }, shown, hasFields }: { link: ChannelLink; shown: string | null; hasFields: boolean }) {
   const t = useChannelWords()
   const isEdited = shown !== null && shown.toLowerCase() !== address
   return (
     <>
-      <p dir="auto">
+      {!hasFields && <p dir="auto">
         {t('reply_window.to', { address })}
         {subject && ` · ${t('reply_window.subject', { subject: sanitizeName(subject) })}`}
-      </p>
+      </p>}
       {isEdited && <p class="is-ending">{t('reply_window.other_address', { address })}</p>}
     </>
   )

@@ -6,7 +6,7 @@ import { clip, more, pen, smile } from '../../ui/action-icons.ts'
 import { bolt, plus } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { isComposing, isSendKey } from '../../ui/keys.ts'
+import { hasCommandKey, isComposing, isSendKey, keyLabels } from '../../ui/keys.ts'
 import { findLast } from '../../ui/list.ts'
 import { Markdown } from '../../ui/markdown.tsx'
 import { toComposerText } from '../../ui/markdown-parser.ts'
@@ -19,7 +19,7 @@ import './composer.css'
 import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
 import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
 import { FormatBar } from './format-bar.tsx'
-import { EmojiPicker, ReplyWindow } from './lazy-parts.ts'
+import { EmailFields, EmojiPicker, ReplyWindow } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
 import { ReplacementBar } from './replacement-bar.tsx'
 import type { Suggestion } from './suggest.ts'
@@ -60,6 +60,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const [hasPreview, setPreview] = useState(false)
   const isNote = composer.field === 'note'
   const link = state.view?.link
+  const isEmail = !isNote && Boolean(link) && state.view?.channel === 'email'
   const isEditing = composer.field === 'edit'
   const isOwnReply = composer.field === 'reply' && conversation.isMine
   const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
@@ -79,7 +80,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const bytes = text.length > COUNTER_FROM_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
   const canSend =
-    (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled && (isNote || !state.unacceptedKey)
+    (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled && (isNote || (!state.unacceptedKey && composer.isAddressed))
   useComposerFocus(composer, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, composer.field])
@@ -155,11 +156,11 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       else if (!handleFormatKey(event)) return
     } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
     else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
-    else if (isSendKey(event)) submit()
+    else if (isSendKey(event) && (!isEmail || hasCommandKey(event))) submit()
     else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link && !state.isEncrypted) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) selectTarget(null)
-    else if (!handleFormatKey(event)) return
+    else if (!handleFormatKey(event, isEmail)) return
     event.preventDefault()
     event.stopPropagation()
   }
@@ -306,7 +307,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           class={`btn small ${isNote ? 'add' : 'primary'}`}
           aria-disabled={isBlocked || (!canSend && !isUploading)}
         >
-          {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')} <KeyHint of="↵" />
+          {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')} <KeyHint of={isEmail ? `${keyLabels('ctrl')[0]} ↵` : '↵'} />
         </button>
       </div>
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
@@ -314,7 +315,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   )
   return (
     <>
-      {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} />}
+      {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} hasFields={isEmail && composer.hasEmailDefaults} />}
+      {isEmail && <EmailFields conversation={conversation} composer={composer} />}
       {form}
       {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>

@@ -12,6 +12,7 @@ export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').th
 
 const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
+export const EmailFields = lazy(() => channelParts().then(file => file.EmailFields))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
 
 const emailCard = () => import('../email-cards/card.tsx')

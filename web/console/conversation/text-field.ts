@@ -21,11 +21,11 @@ export function applyFormat(field: HTMLTextAreaElement, format: Format): void {
 }
 
 /** Runs a formatting shortcut or continues a list. Returns whether the key was handled. */
-export function handleFormatKey(event: KeyboardEvent): boolean {
+export function handleFormatKey(event: KeyboardEvent, enterAddsLine = false): boolean {
   const field = event.currentTarget as HTMLTextAreaElement
   const selection = selectionOf(field)
   const edit =
-    event.key === 'Enter' && event.shiftKey
+    event.key === 'Enter' && (event.shiftKey || enterAddsLine)
       ? continueList(field.value, selection)
       : formatForKey(event, selection)?.apply(field.value, selection)
   if (edit) applyEdit(field, edit)

@@ -6,6 +6,7 @@ import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { type Draft, FILE_NAMES, type Mode } from '../desk/drafts.ts'
+import { type Envelope, envelopeProblem } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
@@ -27,6 +28,10 @@ export function useComposerState(conversation: Conversation) {
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
+  const [emailDefaults, setEmailDefaults] = useState<Envelope | null>(null)
+  // Without either, the reply is a plain message, for which the node uses the thread's defaults.
+  const envelope = emailDefaults || draft.envelope ? { ...emailDefaults, ...draft.envelope } : undefined
+  const isAddressed = !envelope || !envelopeProblem(envelope)
   const canInvite = screen.can('invite')
   const canReply = conversation.isMine || canInvite
   const hasReply = draft.reply !== '' || conversation.state.uploads.reply.length > 0
@@ -75,9 +80,10 @@ export function useComposerState(conversation: Conversation) {
   const sendReply = () => {
     const text = drafts.get(session).reply.trim()
     const files = uploaded('reply')
-    if (!conversation.isMine || !conversation.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined }))
-      return
+    const options = { files, replyTo: target?.item.seq ?? undefined, email: envelope }
+    if (!conversation.isMine || !isAddressed || !conversation.sendMessage(text, options)) return
     clear('reply')
+    if (draft.envelope) drafts.setEnvelope(session, undefined)
     setTarget(previous => (previous === target ? null : previous))
   }
 
@@ -89,6 +95,10 @@ export function useComposerState(conversation: Conversation) {
     canReply,
     canInvite,
     hasReply,
+    envelope,
+    isAddressed,
+    hasEmailDefaults: emailDefaults !== null,
+    setEmailDefaults,
     /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */
     isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
     uploads: field === 'edit' ? [] : conversation.state.uploads[field],

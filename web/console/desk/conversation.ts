@@ -9,7 +9,7 @@ import { ApiError } from '../../protocol/api.ts'
 import { BotStream } from '../../protocol/bot-stream.ts'
 import { countOpenKeys, decryptAll } from '../../protocol/end-to-end/events.ts'
 import { SendGate } from '../../protocol/end-to-end/send-gate.ts'
-import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
+import type { EmailEnvelope, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { EventLog } from '../../protocol/log.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { Outbox, type OutboxEntry, randomId } from '../../protocol/outbox.ts'
@@ -77,6 +77,12 @@ export interface ConversationOptions {
   /** Returns the base URL of the connected node. */
   base(): string
   onChange(conversation: Conversation): void
+}
+
+interface MessageOptions {
+  files?: readonly string[]
+  replyTo?: number | undefined
+  email?: EmailEnvelope | undefined
 }
 
 export class Conversation extends Observable<ConversationState> {
@@ -422,7 +428,7 @@ export class Conversation extends Observable<ConversationState> {
   /** Returns false if the message is empty or too large, in which case the composer keeps it. */
   sendMessage(
     text: string,
-    { files = [], replyTo }: { files?: readonly string[]; replyTo?: number | undefined } = {},
+    { files = [], replyTo, email }: MessageOptions = {},
   ): boolean {
     if (isTooLong(text) || files.length > FILES_MAX) return false
     const sent = this.#uploads.reply.take(files)
@@ -431,6 +437,7 @@ export class Conversation extends Observable<ConversationState> {
     const body: SendBody = { text }
     if (sent.length) body.attachments = sent.map(({ id }) => id)
     if (replyTo) body.reply_to = replyTo
+    if (email) body.email = email
     this.#outbox.add(body, sent)
     return true
   }

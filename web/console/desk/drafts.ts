@@ -1,5 +1,6 @@
 // An agent's unsent text for each conversation. It is stored on the device and shared by all tabs.
 // Invariant: a reply and a note are separate texts, and nothing here copies one into the other.
+import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../protocol/store.ts'
 
@@ -11,11 +12,13 @@ export interface Draft {
   /** The names of the reply's files, and of the note's. The files themselves do not survive a reload. */
   fileNames: readonly string[]
   noteFileNames: readonly string[]
+  /** The fields of an email that the agent has changed. */
+  envelope?: EmailEnvelope | undefined
   /** The agent chose the note field or wrote in it. This is per tab, so one tab cannot switch another's field. */
   isNote: boolean
 }
 
-type Change = [session: string, mode: Mode, text: string]
+type Change = [session: string, mode: Mode, text: string] | [session: string, 'envelope', EmailEnvelope | undefined]
 
 const EMPTY: Draft = { reply: '', note: '', fileNames: [], noteFileNames: [], isNote: false }
 const WRITE_AFTER_MS = 300
@@ -63,6 +66,12 @@ export class Drafts extends Observable {
     if (!text) this.#flush()
   }
 
+  setEnvelope(session: string, envelope: EmailEnvelope | undefined): void {
+    this.#save(session, { envelope })
+    this.#tabs?.postMessage([session, 'envelope', envelope] satisfies Change)
+    this.#flush()
+  }
+
   setFileNames(session: string, mode: Mode, names: readonly string[]): void {
     this.#save(session, { [FILE_NAMES[mode]]: names })
     this.#flush()
@@ -94,7 +103,7 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = ['console draft', this.#account, session]
-      const isEmpty = !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length
+      const isEmpty = !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length && !draft.envelope
       return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()

@@ -70,10 +70,10 @@ export class Sender {
   }
 
   /** Returns null if the outcome is unknown, and `retry` after waiting out a rate limit. */
-  async #send({ cid, n: _, session: __, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
+  async #send({ cid, n: _, session: __, email, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
     try {
-      const path = `conversations/${this.#session}/events`
-      const { seq, ts, text } = await this.#api.write<SiteSchema<'SentView'>>('POST', path, body, cid)
+      const path = `conversations/${this.#session}/${email ? 'emails' : 'events'}`
+      const { seq, ts, text } = await this.#api.write<SiteSchema<'SentView'>>('POST', path, { ...body, ...email }, cid)
       return { ack: { session: this.#session, cid, seq, ts, text: text ?? undefined } }
     } catch (error) {
       const status = error instanceof ApiError ? error.status : 0

@@ -161,7 +161,7 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
 function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, input: TimelineInput) {
   if (!item) return
   const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
-  item.outbound = delivery.state === 'sent' ? { state } : delivery
+  item.outbound = delivery.state === 'sent' ? { state, ...(delivery.detail && { detail: delivery.detail }) } : delivery
 }
 
 const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']

@@ -32,6 +32,8 @@ export const adminMailboxEn = {
     'In Microsoft Entra, register an app with the permissions IMAP.AccessAsApp and SMTP.SendAsApp, and grant admin consent. In Exchange, give its service principal access to the mailbox.',
   'mailbox.redirect_uri': 'Redirect URI',
   'mailbox.servers': 'Servers',
+  'mailbox.signature': 'Signature',
+  'mailbox.signature_hint': "Added below agents' replies. You can use {agent} and {site}.",
   'mailbox.threads': 'One conversation per email thread',
   'mailbox.threads_hint': 'If this is off, all emails from a sender share one conversation.',
   'mailbox.sign_in': 'Allow access',

@@ -29,6 +29,8 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
     '在 Microsoft Entra 中注册应用，添加 IMAP.AccessAsApp 和 SMTP.SendAsApp 权限并授予管理员同意。在 Exchange 中授权其服务主体访问该邮箱。',
   'mailbox.redirect_uri': '重定向 URI',
   'mailbox.servers': '服务器',
+  'mailbox.signature': '签名',
+  'mailbox.signature_hint': '添加在客服回复的末尾。可使用 {agent} 和 {site}。',
   'mailbox.threads': '每个邮件线程一个会话',
   'mailbox.threads_hint': '关闭后，同一发件人的所有邮件共用一个会话。',
   'mailbox.sign_in': '授权访问',

@@ -8,6 +8,7 @@ use super::reply_text::SentText;
 use crate::inbound::derive_cid;
 use crate::{Account, outbound, wire};
 use host::{Error, File, Host};
+use knowledge::markdown::{Mode, to_plain_with};
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Event, EventBody, Party, Target};
@@ -71,7 +72,15 @@ pub(super) fn count_recent(events: &[Event], now_ms: u64) -> usize {
 pub(super) fn sent_text(account: &Account, session: SessionId, events: &[Event], sent_from: &str) -> SentText {
     let replies = events.iter().filter(|event| !matches!(event.body, EventBody::Message { from: Party::Visitor, .. }));
     let texts = replies.map(|event| super::outgoing::text_with_choices(outbound::content_of(account, event)));
-    let paragraphs: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
+    let mut paragraphs: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
+    if !paragraphs.is_empty() {
+        let signatures = events.iter().filter_map(|event| match &event.body {
+            EventBody::Headers(email) => Some(email.headers.signature.as_str()),
+            _ => None,
+        });
+        let signatures = signatures.chain([account.get("signature")]).filter(|text| !text.is_empty());
+        paragraphs.extend(signatures.map(|text| to_plain_with(text, Mode::Typed)));
+    }
     let address = if paragraphs.is_empty() { String::new() } else { sent_from.to_ascii_lowercase() };
     SentText { address, session: session.to_string(), paragraphs, ..SentText::default() }
 }

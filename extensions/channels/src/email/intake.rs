@@ -287,6 +287,7 @@ impl<H: Host> Intake<'_, H> {
         let mailboxes = email.mailboxes.iter().map(String::as_str);
         let own: Vec<&str> = mailboxes.chain([self.account.get("address"), self.sent_from]).collect();
         Box::new(EmailSend {
+            reply_to: None,
             from: Party::Visitor,
             device: device.to_owned(),
             parts: Vec::new(),

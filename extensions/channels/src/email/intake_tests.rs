@@ -74,7 +74,7 @@ fn work(messages: &[(Party, u64, &str)]) -> ChannelWork {
     ChannelWork {
         site: fixture().account.site,
         link: ChannelLink { to, ..ChannelLink::default() },
-        thread_cc: None,
+        email: None,
         messages: queue.collect(),
     }
 }

@@ -21,6 +21,7 @@ static SPEC: Spec = Spec {
         Field::secret("client_secret").optional(),
         Field::setting("trusted_authserv").optional(),
         Field::setting("threading").optional(),
+        Field::setting("signature").optional(),
     ],
     poll_interval: Some(Duration::from_secs(15)),
     ..Spec::DEFAULT
@@ -64,6 +65,11 @@ impl Mailbox {
     /// The user name for the account's servers.
     pub fn user(account: &Account) -> &str {
         Some(account.get("username")).filter(|user| !user.is_empty()).unwrap_or(account.get("address"))
+    }
+
+    /// Fills in the account's signature template. The result is Markdown, and may be empty.
+    pub fn signature(account: &Account, agent: &str, site: &str) -> String {
+        account.get("signature").replace("{{site}}", site).replace("{{agent.name}}", agent)
     }
 
     /// Whether each thread gets its own conversation. Otherwise each sender has one.

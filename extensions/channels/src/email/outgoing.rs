@@ -6,21 +6,21 @@ use super::headers::{address, one_line};
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
-use chat::ChannelWork;
+use chat::{ChannelWork, ReplyHeaders};
+use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use lettre::message::header::ContentTransferEncoding::Base64;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
-use lettre::message::{Mailbox, MultiPart, SinglePart};
+use lettre::message::{Mailbox, MessageBuilder, MultiPart, SinglePart};
 use lettre::{Address, Message};
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::attachment::Attachment;
 use proto::model::channel::{FailureReason, QueuedSend, ReplyAddress};
+use proto::model::thread::EMAIL_WAIT_MS;
 use sha2::{Digest, Sha256};
 
 /// Repeats our Message-ID for bounces, because Amazon SES replaces it.
 pub(super) const ID_HEADER: &str = "X-Everdesk-ID";
-/// For how long further messages may join an email, in milliseconds.
-const BATCH_MS: u64 = 30_000;
 /// Maximum total size of the files in one email, in bytes. Encoded, they stay below the usual limit of 25 MB.
 const FILES_BYTES_MAX: u64 = 17 << 20;
 
@@ -33,10 +33,17 @@ pub struct Batch {
     /// The choices of the last message, which are sent as numbered lines.
     pub choices: Vec<String>,
     pub files: Vec<Attachment>,
+    /// The agent whose signature the caller must set, because the messages have none.
+    pub signer: Option<Party>,
+    /// Markdown. May be empty.
+    pub signature: String,
     texts: Vec<String>,
+    /// Set for an email that an agent composed.
+    html: Option<String>,
     is_automatic: bool,
-    /// The other recipients. `None`: the session is not a thread.
-    cc: Option<Vec<String>>,
+    is_thread: bool,
+    /// `None` before version 5.
+    headers: Option<ReplyHeaders>,
 }
 
 impl Batch {
@@ -45,30 +52,43 @@ impl Batch {
     /// The first message cannot be sent.
     pub fn next(account: &Account, work: &ChannelWork, now_ms: u64) -> Result<Option<Batch>, Failure> {
         let queued_send = work.messages[0].0;
-        if now_ms < queued_send.since_ms + BATCH_MS {
+        if now_ms < queued_send.since_ms + EMAIL_WAIT_MS {
             return Ok(None);
         }
-        let (mut cc, is_for_all) = (work.thread_cc.clone(), work.messages[0].1.as_deref().is_some_and(is_reply));
-        let has_cc = cc.as_ref().is_some_and(|cc| !cc.is_empty());
-        // Automatic texts go only to the contact.
-        cc.iter_mut().filter(|_| !is_for_all).for_each(Vec::clear);
-        let mut batch =
-            Batch { queued_send, completes: 0, choices: vec![], files: vec![], texts: vec![], is_automatic: true, cc };
-        let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + BATCH_MS);
-        for event in due.map_while(|(_, event)| event.as_deref()) {
+        let headers = headers_at(work, 0);
+        let composed = headers.as_ref().and_then(|headers| headers.signature.clone());
+        let mut batch = Batch {
+            queued_send,
+            completes: 0,
+            choices: vec![],
+            files: vec![],
+            signer: None,
+            signature: composed.clone().unwrap_or_default(),
+            texts: vec![],
+            html: None,
+            is_automatic: true,
+            is_thread: work.email.as_ref().is_some_and(|email| email.is_thread),
+            headers,
+        };
+        let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + EMAIL_WAIT_MS);
+        for (at, event) in due.map_while(|(_, event)| event.as_deref()).enumerate() {
             // `rating::must_skip` sees only the first message.
             if batch.completes > 0 && crate::rating::is_request(event) {
                 break;
             }
             let content @ (_, choices, files) = &content_of(account, event);
             if batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX
-                || has_cc && is_reply(event) != is_for_all
+                || at > 0 && (composed.is_some() || headers_at(work, at) != batch.headers)
             {
                 break;
             }
             batch.texts.extend(Some(text_with_choices(content.clone())).filter(|text| !text.is_empty()));
             batch.files.extend_from_slice(files);
-            batch.is_automatic &= !matches!(event.body, EventBody::Message { from: Party::Agent(_), .. });
+            if let EventBody::Message { from: from @ Party::Agent(_), text, .. } = &event.body {
+                batch.is_automatic = false;
+                batch.signer = composed.is_none().then_some(*from);
+                batch.html = composed.is_some().then(|| to_html_with(text, Mode::Typed));
+            }
             (batch.choices, batch.completes) = (choices.to_vec(), batch.completes + 1);
         }
         match (batch.completes, &work.messages[0].1) {
@@ -97,8 +117,10 @@ impl Batch {
         files: Vec<OutboundFile>,
     ) -> Result<(Message, String), Failure> {
         let invalid = || Failure::Refused(FailureReason::Unreachable, "an email address is not valid".into());
-        let (mailbox, recipient) = address(account.get("address")).zip(address(&to.address)).ok_or_else(invalid)?;
-        let (text, thread, name) = (self.texts.join("\n\n") + "\n", Thread::parse(&to.thread), one_line(name));
+        let mailbox = address(account.get("address")).ok_or_else(invalid)?;
+        let usual = ReplyHeaders { to: vec![to.address.clone()], thread: to.thread.clone(), ..ReplyHeaders::default() };
+        let headers = self.headers.as_ref().unwrap_or(&usual);
+        let (text, thread, name) = (self.texts.join("\n\n") + "\n", Thread::parse(&headers.thread), one_line(name));
         let reference =
             Part::new(session, &self.queued_send, Body::Text { text: String::new(), choices: vec![] }).reference();
         let hash = Sha256::digest(format!("{} {} {text}", self.queued_send.since_ms, self.completes));
@@ -108,22 +130,28 @@ impl Batch {
         let prefix = if thread.references.is_empty() { "" } else { "Re: " };
         let mut builder = Message::builder()
             .from(Mailbox::new(Some(name.clone()).filter(|name| !name.is_empty()), from.clone()))
-            .to(Mailbox::new(None, recipient))
             .subject(format!("{prefix}{}", if thread.subject.is_empty() { &name } else { &thread.subject }))
             .message_id(Some(format!("<{id}>")))
             .raw_header(header(ID_HEADER, &id));
         if *from != mailbox {
             builder = builder.reply_to(Mailbox::new(None, mailbox));
         }
-        for other in self.cc.iter().flatten().filter_map(|other| address(other)) {
-            builder = builder.cc(Mailbox::new(None, other));
+        for one in &headers.to {
+            builder = builder.to(Mailbox::new(None, address(one).ok_or_else(invalid)?));
+        }
+        for one in headers.cc.iter().filter_map(|one| address(one)) {
+            builder = builder.cc(Mailbox::new(None, one));
+        }
+        // The builder moves these to the envelope.
+        for one in headers.bcc.iter().filter_map(|one| address(one)) {
+            builder = builder.bcc(Mailbox::new(None, one));
         }
         let mut references: Vec<String> = thread.references.iter().map(|id| format!("<{id}>")).collect();
         if let Some(last) = references.last() {
             builder = builder.in_reply_to(last.clone());
         }
         // Amazon SES replaces the Message-ID, and answers must still find the thread.
-        references.extend(self.cc.is_some().then(|| format!("<{id}>")));
+        references.extend(self.is_thread.then(|| format!("<{id}>")));
         if !references.is_empty() {
             builder = builder.references(references.join(" "));
         }
@@ -132,6 +160,18 @@ impl Batch {
             builder = builder.raw_header(header("Auto-Submitted", "auto-replied"));
             builder = builder.raw_header(header("X-Auto-Response-Suppress", "All"));
         }
+        Ok((self.with_body(builder, text, files).map_err(|_| invalid())?, id))
+    }
+
+    fn with_body(
+        &self,
+        builder: MessageBuilder,
+        mut text: String,
+        files: Vec<OutboundFile>,
+    ) -> Result<Message, lettre::error::Error> {
+        if !self.signature.is_empty() {
+            text = format!("{text}\n{}\n", to_plain_with(&self.signature, Mode::Typed));
+        }
         let attach = |all: MultiPart, file: OutboundFile| {
             let media = ContentType::parse(&file.media).unwrap_or(ContentType::TEXT_PLAIN);
             // Any other encoding could change the line breaks of a text file.
@@ -139,13 +179,30 @@ impl Batch {
                 lettre::message::Body::new_with_encoding(file.bytes, Base64).unwrap_or_else(lettre::message::Body::new);
             all.singlepart(lettre::message::Attachment::new(one_line(&file.name)).body(body, media))
         };
-        let message = match files.is_empty() {
-            true => builder.singlepart(SinglePart::plain(text)),
-            false => builder
-                .multipart(files.into_iter().fold(MultiPart::mixed().singlepart(SinglePart::plain(text)), attach)),
+        let mixed = match &self.html {
+            None if files.is_empty() => return builder.singlepart(SinglePart::plain(text)),
+            None => MultiPart::mixed().singlepart(SinglePart::plain(text)),
+            Some(html) => {
+                let signature = to_html_with(&self.signature, Mode::Typed);
+                let html = format!(r#"<div dir="auto" style="white-space: pre-wrap">{html}{signature}</div>"#);
+                let both = MultiPart::alternative_plain_html(text, html);
+                if files.is_empty() {
+                    return builder.multipart(both);
+                }
+                MultiPart::mixed().multipart(both)
+            }
         };
-        Ok((message.map_err(|_| invalid())?, id))
+        builder.multipart(files.into_iter().fold(mixed, attach))
     }
+}
+
+/// The headers of a queued message. Automatic texts go only to the contact.
+fn headers_at(work: &ChannelWork, at: usize) -> Option<ReplyHeaders> {
+    let mut headers = work.email.as_ref()?.headers.get(at)?.clone();
+    if !work.messages[at].1.as_deref().is_some_and(is_reply) {
+        headers.cc.clear();
+    }
+    Some(headers)
 }
 
 /// Whether an agent or an API key wrote the message.

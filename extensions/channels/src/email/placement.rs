@@ -138,8 +138,8 @@ impl<'a> Placement<'a> {
     }
 }
 
-/// Creates a thread for an email that an agent writes first. The same `key` gives the same thread. The session of `to`
-/// must exist.
+/// Creates a thread for an email that an agent writes first. The same `key` gives the same thread. Its parent must
+/// exist: by default, that is the session of `to`.
 /// # Errors
 /// The recipient is being erased, or a shard has no leader.
 pub async fn start_thread(
@@ -147,9 +147,10 @@ pub async fn start_thread(
     account: &Account,
     (to, subject): (&str, &str),
     key: &str,
+    parent: Option<SessionId>,
 ) -> Result<SessionId, Error> {
     let email = pin_of(account, "new", &format!("{to}\n{key}"));
-    let (visitor, parent) = (thread_visitor(account, email), Some(visitor_of(account, to).session));
+    let (visitor, parent) = (thread_visitor(account, email), parent.or_else(|| Some(visitor_of(account, to).session)));
     put_pin(host, account, Pin { email, message_id: Some(email), thread: visitor.session, parent, quota: None })
         .await?;
     let contact = Contact { address: to.to_owned(), name: String::new() };

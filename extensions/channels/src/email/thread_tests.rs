@@ -14,6 +14,9 @@ use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
 
+#[path = "send_tests.rs"]
+mod send_tests;
+
 const MIA: &str = "mia@example.org";
 const NOA: &str = "noa@example.org";
 const WITH_NOA: &str = "Cc: Noa <noa@example.org>\r\n";
@@ -352,10 +355,23 @@ fn flood_of_new_threads_loses_its_bots_and_is_then_deferred() {
 #[test]
 fn answer_to_a_new_thread_joins_it() {
     let desk = Desk::new();
-    let start = |key| ready(start_thread(&desk.host, &desk.account, (MIA, "Your refund"), key)).unwrap();
+    let start = |key| ready(start_thread(&desk.host, &desk.account, (MIA, "Your refund"), key, None)).unwrap();
     let thread = start("a");
     assert!(start("a") == thread && start("b") != thread);
     let (raw, _, id) = desk.reply(thread, "rest");
     assert!(raw.contains("Subject: Your refund") && !raw.contains("In-Reply-To"), "{raw}");
     assert_eq!(desk.receive(email(MIA, 1, &format!("References: <{id}> <x@ses.example>\r\n"), "Thanks")), thread);
+}
+
+#[test]
+fn answer_to_a_forward_stays_out_of_the_customers_thread() {
+    let (desk, supplier) = (Desk::new(), "sam@supplier.example");
+    let (thread, parent) = (desk.receive(email(MIA, 1, "", "The lamp is broken")), Some(desk.sender(MIA)));
+    let forward = ready(start_thread(&desk.host, &desk.account, (supplier, "Fwd: Lamp"), "key", parent)).unwrap();
+    let (raw, recipients, id) = desk.reply(forward, "rest");
+    assert!(recipients == [supplier] && !raw.contains("<1@example.org>"), "{raw}");
+    assert_eq!(desk.receive(email(supplier, 2, &format!("In-Reply-To: <{id}>\r\n"), "It costs us 3")), forward);
+    assert_eq!(desk.texts(thread), ["The lamp is broken"]);
+    assert_eq!(desk.reply(forward, "rest").1, [supplier]);
+    assert_eq!(ready(desk.host.find_message(forward, "")).unwrap().email.unwrap().thread.unwrap().parent, parent);
 }

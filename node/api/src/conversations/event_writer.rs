@@ -19,7 +19,9 @@ use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Command, Event, Party};
 use proto::model::action::Act;
 use proto::model::end_to_end::END_TO_END_SINCE;
+use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
+use proto::text::Text;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -91,7 +93,7 @@ impl<'a> EventWriter<'a> {
         kind: WriteKind,
     ) -> Result<SentView, Problem> {
         let (n, cid) = (0, self.cid(part).into());
-        let device = match &self.caller.who {
+        let device: Text = match &self.caller.who {
             Who::Agent { .. } => DEVICE.into(),
             // Each API key has its own device.
             Who::Key { .. } => format!("{DEVICE}:{}", hex::encode(&self.caller.hash[..8])).into(),
@@ -104,6 +106,22 @@ impl<'a> EventWriter<'a> {
             }
             WriteKind::Text { text, reply_to, attachments } => {
                 Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
+            }
+            WriteKind::Email { text, reply_to, attachments, headers } => {
+                let email = EmailSend {
+                    from,
+                    device: device.as_str().to_owned(),
+                    parts: vec![EmailPart { cid: self.cid(part), text, attachments }],
+                    headers: *headers,
+                    reply_to,
+                    html: None,
+                    recipients: Vec::new(),
+                    pins: Vec::new(),
+                    customer_attributes: Vec::new(),
+                    is_released: false,
+                    opening: Default::default(),
+                };
+                Command::SendEmail { session, site: self.caller.site, email: Box::new(email) }
             }
             WriteKind::Encrypted(_) if self.app.cluster.version() < END_TO_END_SINCE => {
                 return Err(Problem::refused(UPGRADE_PENDING_TEXT));
@@ -123,6 +141,8 @@ impl<'a> EventWriter<'a> {
             _ => problem,
         };
         let body = if matches!(command, Command::Send { .. }) { event_body(&command) } else { None };
+        // An email's headers follow its message.
+        let following = u64::from(matches!(command, Command::SendEmail { .. }));
         let sent = match call_session(self.app, session, ShardCall::Propose(command)).await.map_err(explain)? {
             ShardReply::Sent { seq, ts_ms, dup } => SentView { seq, ts: ts_ms, dup, text: None },
             ShardReply::Rewritten { seq, ts_ms, dup, text } => SentView { seq, ts: ts_ms, dup, text: Some(text) },
@@ -131,7 +151,7 @@ impl<'a> EventWriter<'a> {
         // The leader does not push the event to the node that sent it, so this node notifies its own sockets.
         match body.filter(|_| !sent.dup && sent.text.is_none()) {
             Some(body) => self.app.hub.deliver(session, &Event { seq: sent.seq, ts_ms: sent.ts, body }),
-            None => self.app.hub.deliver_up_to(session, sent.seq),
+            None => self.app.hub.deliver_up_to(session, sent.seq + following),
         }
         Ok(sent)
     }

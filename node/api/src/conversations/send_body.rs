@@ -5,6 +5,7 @@ use node_base::util::secrets;
 use proto::ids::{AgentId, AttachmentId};
 use proto::model::action::Act;
 use proto::model::end_to_end::{EncryptedContent, Envelope};
+use proto::model::thread::EmailHeaders;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -116,6 +117,7 @@ pub enum WriteKind {
     Act(Act),
     NoteWithFiles(NoteBody),
     Encrypted(Box<EncryptedContent>),
+    Email { text: String, reply_to: Option<u64>, attachments: Vec<AttachmentId>, headers: Box<EmailHeaders> },
 }
 
 impl WriteKind {
@@ -123,7 +125,7 @@ impl WriteKind {
     /// the same in every build.
     pub fn name(&self) -> String {
         let hash = match self {
-            WriteKind::Text { text, reply_to, attachments } => {
+            WriteKind::Text { text, reply_to, attachments } | WriteKind::Email { text, reply_to, attachments, .. } => {
                 let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
                 secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
             }

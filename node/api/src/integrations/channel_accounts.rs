@@ -318,8 +318,10 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         let field = spec.fields.iter().find(|field| field.name == name);
         let field = field.ok_or_else(|| Problem::refused(format!("fields must be among {}", names())))?;
         let (values, value) = (if field.is_secret { &mut account.secrets } else { &mut settings.fields }, value.trim());
-        if value.len() > TEXT_BYTES_MAX || value.contains(char::is_control) {
-            return Err(Problem::refused(format!("{name} must be one line of at most {TEXT_BYTES_MAX} bytes")));
+        let has_lines = name == "signature";
+        if value.len() > TEXT_BYTES_MAX || value.contains(|char: char| char.is_control() && !(has_lines && char == '\n')) {
+            let kind = if has_lines { "a text" } else { "one line" };
+            return Err(Problem::refused(format!("{name} must be {kind} of at most {TEXT_BYTES_MAX} bytes")));
         }
         values.insert(name.clone(), value.to_owned());
         values.retain(|_, value| !value.is_empty());

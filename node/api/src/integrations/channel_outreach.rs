@@ -13,6 +13,7 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets::mint_plain_token;
 use node_services::app::App;
 use node_services::channels::accounts::{self, LiveAccount};
+use node_services::channels::email::filtered::email_state;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
@@ -50,6 +51,10 @@ pub struct NewEmailBody {
     /// Whether the email starts a thread with a session of its own. Default: false, which uses the recipient's session.
     #[serde(default)]
     new_thread: bool,
+    /// The session of an email conversation that you forward. The email then starts a thread that belongs to the same
+    /// customer, who gets none of its emails.
+    #[schema(value_type = Option<String>)]
+    forward_of: Option<SessionId>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -88,21 +93,26 @@ pub async fn new_email(
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
-    if body.new_thread {
+    if body.new_thread || body.forward_of.is_some() {
         if app.cluster.version() < THREADS_SINCE {
             return Err(Problem::refused(UPGRADE_PENDING_TEXT));
         }
         let host = NodeHost(app.clone());
-        if known.is_none_or(|view| view.link.is_none()) {
+        let mut parent = None;
+        if let Some(source) = body.forward_of {
+            let state = email_state(&app, site, source).await?;
+            let state = state.ok_or_else(|| Problem::refused("forward_of: no such email conversation"))?;
+            parent = Some(state.thread.and_then(|thread| thread.parent).unwrap_or(source));
+        } else if known.is_none_or(|view| view.link.is_none()) {
             let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to.clone()) };
             recipient.to.is_verified = false;
             inbound::open(&host, &account, &recipient).await?;
         }
         let random = mint_plain_token("thread").map_err(|_| Problem::fault("failed to generate a random number"))?;
         let key = idempotency::key_of(request.headers())?.unwrap_or(random.expose());
-        let key = format!("{key}\n{subject}");
+        let key = format!("{key}\n{subject}\n{}", parent.unwrap_or(session));
         return Ok(Json(NewEmail {
-            session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key)).await?,
+            session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key, parent)).await?,
         }));
     }
     if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {

@@ -31,6 +31,12 @@ pub fn limit(command: Command) -> (Command, bool) {
         {
             (Command::RejectSend { session, from, device, n, cid }, true)
         }
+        Command::SendEmail { session, email, .. }
+            if email.parts.first().is_some_and(|part| too_large.contains(&part.text.len())) =>
+        {
+            let (device, cid) = (email.device.as_str().into(), email.parts[0].cid.as_str().into());
+            (Command::RejectSend { session, from: email.from, device, n: 0, cid }, true)
+        }
         command => (command, false),
     }
 }

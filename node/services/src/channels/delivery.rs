@@ -165,7 +165,7 @@ impl Worker {
             _ if channels::rating::must_skip(account.map(|live| &**live), work, now_ms()) => Ok(Some(skipped(work))),
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
-                Box::pin(email::send(&self.app, account, self.session, work)).await
+                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work)).await
             }
             Some(account) => self.send_part(account, work).await.map(Some),
         };

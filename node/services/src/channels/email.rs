@@ -23,23 +23,27 @@ use crate::extensions::NodeHost;
 use crate::transcript::clock_and_names;
 use actix_web::web::Data;
 use bytes::Bytes;
-use channels::email::{Arrival, Batch, Incoming, MailServer, accept, address, probe};
+use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, probe};
 use channels::inbound::Outcome;
 use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
 use chat::ChannelWork;
-use cluster::shard::now_ms;
+use cluster::shard::{Shard, now_ms};
 use host::{Error, Host};
 use lettre::{Address, Message};
 use node_base::util::circuit_breaker::State;
 use node_base::util::egress::CheckedAddresses;
 use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Command;
+use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
+use proto::peer::ShardReply;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How often a batch that is still open is checked.
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum length of the text that lists refused recipients, in bytes.
+const REFUSED_BYTES_MAX: usize = 14 << 10;
 /// The pause after a mailbox has reached its provider's sending limit.
 const QUOTA_PAUSE: Duration = Duration::from_secs(600);
 
@@ -134,7 +138,7 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
 /// Lets the cluster's mailer sign in with the tokens of the mailbox that `--smtp-oauth-mailbox` names.
 pub(super) fn provide_tokens(app: &Data<App>) {
     let Some(mailer) = &app.mailer else { return };
-    let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
+    let weak = Arc::downgrade(&app.clone().into_inner());
     mailer.set_token_source(Box::new(move |mailbox, was_rejected| {
         let app = weak.upgrade().map(Data::<App>::from);
         Box::pin(async move {
@@ -150,14 +154,24 @@ pub(super) fn provide_tokens(app: &Data<App>) {
 pub async fn send(
     app: &Data<App>,
     account: &LiveAccount,
-    session: SessionId,
+    (shard, session): (&Arc<Shard>, SessionId),
     work: &ChannelWork,
 ) -> Result<Option<ChannelChange>, Failure> {
-    let Some(batch) = Batch::next(account, work, now_ms())? else {
+    let Some(mut batch) = Batch::next(account, work, now_ms())? else {
         tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
         return Ok(None);
     };
     let (queued_send, completes) = (batch.queued_send, batch.completes);
+    if work.email.is_some() {
+        let sends = work.messages.iter().take(completes as usize).map(|(queued, _)| *queued).collect();
+        let (site, change) = (account.site, Box::new(ChannelChange::Start { sends }));
+        let start = Command::Channel { session, site, account: account.name.clone(), change };
+        // An undo came first, or this node no longer leads.
+        if !matches!(shard.propose_and_wait(&start).await, ShardReply::Done) {
+            tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
+            return Ok(None);
+        }
+    }
     if batch.is_empty() {
         return Ok(Some(ChannelChange::Sent {
             queued_send,
@@ -179,37 +193,62 @@ pub async fn send(
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let server = Box::pin(smtp_server(app, account, &from)).await?;
     let name = if server.is_some() { site.sender() } else { site.sender_name() };
+    if let Some(agent) = batch.signer {
+        batch.signature = signature(app, account, agent);
+    }
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
-    let sent = ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices: batch.choices };
+    let choices = batch.choices;
+    let sent = move |refused: Vec<String>| match refused.is_empty() {
+        true => ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices },
+        false => {
+            let mut detail = refused.iter().map(|one| printable(one)).collect::<Vec<_>>().join("; ");
+            detail.truncate(detail.floor_char_boundary(REFUSED_BYTES_MAX));
+            let addresses: Vec<&str> = refused.iter().filter_map(|one| one.split(':').next()).take(4).collect();
+            let recipients = addresses.join(", ");
+            ChannelChange::SentToSome { queued_send, completes, platform_id: id, choices, recipients, detail }
+        }
+    };
     Box::pin(deliver(app, account, session, (server, message), sent)).await
 }
 
-/// Sends an email and logs `sent`. Returns `sent` if the log has refused it.
+/// The mailbox's signature for an email by `author`. Without a display name, it has the site's name.
+pub fn signature(app: &App, account: &Account, author: Party) -> String {
+    let site = match site_email_settings(app, account.site) {
+        Ok((name, rules)) if rules.sender.is_empty() => name,
+        Ok((_, rules)) => rules.sender.clone(),
+        Err(_) => String::new(),
+    };
+    let name = match author {
+        Party::Agent(agent) => app.cluster.with_meta(|state| state.display_name(agent).map(str::to_owned)).flatten(),
+        _ => None,
+    };
+    Mailbox::signature(account, name.as_deref().unwrap_or(&site), &site)
+}
+
+/// Sends an email, and logs what `sent` makes of the refused recipients. Returns that if the log has refused it.
 async fn deliver(
     app: &Data<App>,
     account: &LiveAccount,
     session: SessionId,
     (server, message): (Option<Server>, Message),
-    sent: ChannelChange,
+    sent: impl FnOnce(Vec<String>) -> ChannelChange + Send + 'static,
 ) -> Result<Option<ChannelChange>, Failure> {
     let (site, task_app) = (account.site, app.clone());
     let live = accounts::find(app, site, &account.name).ok_or_else(|| Failure::retry("the channel was deleted"))?;
     let delivery = async move {
-        match server {
+        let refused = match server {
             Some(server) => {
                 Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(&live, &failure))?
             }
             None => send_through_cluster(&task_app, site, message).await?,
-        }
+        };
         count(&live, "out", "sent");
-        Ok::<(), Failure>(())
+        Ok::<ChannelChange, Failure>(sent(refused))
     };
-    let command = Command::Channel { session, site, account: account.name.clone(), change: Box::new(sent.clone()) };
-    let is_logged = in_flight::deliver(app, (Account::clone(account), session), Box::pin(delivery), command).await?;
-    Ok((!is_logged).then_some(sent))
+    in_flight::deliver(app, (Account::clone(account), session), Box::pin(delivery)).await
 }
 
-async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<(), Failure> {
+async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<Vec<String>, Failure> {
     let mailer = app.mailer.clone().ok_or_else(no_mailer)?;
     let is_trial = match mailer.state() {
         State::Closed => false,

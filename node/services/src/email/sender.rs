@@ -145,7 +145,7 @@ impl Mailer {
     /// `Failure`.
     pub async fn check(&self) -> Result<(), Failure> {
         let _permit = self.connections.acquire().await;
-        self.run(None).await
+        self.run(None).await.map(drop)
     }
 
     /// The address that emails come from. Its domain is also used in Message-IDs.
@@ -211,13 +211,14 @@ impl Mailer {
         if message.formatted().len() > EMAIL_BYTES_MAX {
             return Err(SendError { reason: "it is too long".to_owned(), fault: Fault::Email });
         }
-        self.send_in_task(message, email, is_trial).await
+        self.send_in_task(message, email, is_trial).await.map(drop)
     }
 
-    /// Like [`Mailer::send`], for an email whose size the caller has limited.
+    /// Like [`Mailer::send`], for an email whose size the caller has limited. Returns the refused recipients, like
+    /// [`Server::deliver`].
     /// # Errors
     /// `SendError`.
-    pub async fn send_with_files(self: Arc<Self>, message: Message, is_trial: bool) -> Result<(), SendError> {
+    pub async fn send_with_files(self: Arc<Self>, message: Message, is_trial: bool) -> Result<Vec<String>, SendError> {
         self.send_in_task(message, None, is_trial).await
     }
 
@@ -226,18 +227,19 @@ impl Mailer {
         message: Message,
         email: Option<Refused>,
         is_trial: bool,
-    ) -> Result<(), SendError> {
+    ) -> Result<Vec<String>, SendError> {
         let mailer = self.clone();
         let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
         let ended = || Err(SendError { reason: "this node is shutting down".to_owned(), fault: Fault::Transient });
         sending.await.unwrap_or_else(|_| ended())
     }
 
-    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
+    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<Vec<String>, SendError> {
         let _permit = self.connections.acquire().await;
         let started = Instant::now();
         let sent = Box::pin(self.run(Some(&message))).await;
-        let outcome = self.classify(sent, &message, email, is_trial);
+        let refused = sent.as_ref().cloned().unwrap_or_default();
+        let outcome = self.classify(sent.map(drop), &message, email, is_trial);
         let result = match &outcome {
             Ok(()) => "sent",
             Err(SendError { fault: Fault::Email, .. }) => "refused",
@@ -246,10 +248,10 @@ impl Mailer {
         };
         metrics::counter!("chat_email_sent_total", "result" => result).increment(1);
         metrics::histogram!("chat_email_send_seconds").record(started.elapsed().as_secs_f64());
-        outcome
+        outcome.map(|()| refused)
     }
 
-    async fn run(&self, message: Option<&Message>) -> Result<(), Failure> {
+    async fn run(&self, message: Option<&Message>) -> Result<Vec<String>, Failure> {
         let mut was_rejected = false;
         loop {
             let login = self.oauth_login(was_rejected).await?;

@@ -142,25 +142,29 @@ impl Server {
     /// # Errors
     /// `Failure`.
     pub async fn check(&self) -> Result<(), Failure> {
-        self.run(None, None).await
+        self.run(None, None).await.map(drop)
     }
 
-    /// Delivers an email. When this returns `Ok`, the server has accepted it.
+    /// Delivers an email. When this returns `Ok`, the server has accepted it for its first recipient, and for
+    /// all others but those in the result. Each entry is an address with the reason.
     /// # Errors
     /// `Failure`.
-    pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
+    pub async fn deliver(&self, message: &Message) -> Result<Vec<String>, Failure> {
         self.run(None, Some(message)).await
     }
 
     /// Signs in, with `login` instead of the server's own if it is given, and delivers `message` if it is given.
-    pub(super) async fn run(&self, login: Option<&Login>, message: Option<&Message>) -> Result<(), Failure> {
+    pub(super) async fn run(&self, login: Option<&Login>, message: Option<&Message>) -> Result<Vec<String>, Failure> {
         let (login, mut connection) = (login.or(self.login.as_ref()), self.open().await?);
-        let mut sent = sign_in(&mut connection, login).await;
+        let mut sent = sign_in(&mut connection, login).await.map(|()| Vec::new());
         if let Some(message) = message.filter(|_| sent.is_ok()) {
             sent = self.send_message(&mut connection, message).await;
         }
-        if let (Err(failure), Some(login)) = (&mut sent, login.filter(|login| !login.secret.is_empty())) {
-            failure.reason = login.redact(&failure.reason);
+        if let Some(login) = login.filter(|login| !login.secret.is_empty()) {
+            match &mut sent {
+                Ok(refused) => refused.iter_mut().for_each(|one| *one = login.redact(one)),
+                Err(failure) => failure.reason = login.redact(&failure.reason),
+            }
         }
         // The email's result is already known, so the response to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
@@ -193,7 +197,7 @@ impl Server {
         Ok(connection)
     }
 
-    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
+    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<Vec<String>, Failure> {
         let text = message.formatted();
         let envelope = message.envelope();
         let parameters = match text.is_ascii() {
@@ -202,13 +206,21 @@ impl Server {
         };
         let sender = Mail::new(envelope.from().cloned(), parameters);
         within(Stage::Sender, RESPONSE_TIMEOUT, connection.command(sender)).await?;
-        for to in envelope.to() {
+        let mut refused = Vec::new();
+        for (at, to) in envelope.to().iter().enumerate() {
             let recipient = Rcpt::new(to.clone(), Vec::new());
-            within(Stage::Recipient, RESPONSE_TIMEOUT, connection.command(recipient)).await?;
+            match within(Stage::Recipient, RESPONSE_TIMEOUT, connection.command(recipient)).await {
+                Ok(_) => {}
+                // 421 closes the connection.
+                Err(failure) if at > 0 && failure.code.is_some_and(|code| code != 421) && !failure.is_over_quota() => {
+                    refused.push(format!("{to}: {}", failure.reason));
+                }
+                Err(failure) => return Err(failure),
+            }
         }
         within(Stage::Text, RESPONSE_TIMEOUT, connection.command(Data)).await?;
         within(Stage::Text, DATA_TIMEOUT, connection.message(&text)).await?;
-        Ok(())
+        Ok(refused)
     }
 }
 

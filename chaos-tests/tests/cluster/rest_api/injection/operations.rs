@@ -71,7 +71,12 @@ const QUERIES: [&str; 17] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 60] = [
+const CLOSED: [&str; 65] = [
+    "conversations_email body attachments[]",
+    "conversations_email body bcc[]",
+    "conversations_email body cc[]",
+    "conversations_email body to[]",
+    "mailboxes_open body forward_of",
     "actions_set body body",
     "actions_set body url",
     "bots_set body texts[].language",
@@ -136,7 +141,9 @@ const CLOSED: [&str; 60] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 22] = [
+const SECRET: [&str; 24] = [
+    "conversations_email body subject",
+    "conversations_email body text",
     "actions_set body headers{value}",
     "knowledge_change body category",
     "plugins_set body secrets{value}",
@@ -391,7 +398,14 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "conversations_fill_template" => {
             vec![json!({ "name": "shipped", "language": "en", "variables": { "1": "Mia" } })]
         }
-        "mailboxes_open" => vec![json!({ "to": "ada@example.org", "subject": "Your order" })],
+        "mailboxes_open" => vec![
+            json!({ "to": "ada@example.org", "subject": "Your order" }),
+            json!({ "to": "ada@example.org", "subject": "Your order", "forward_of": "x" }),
+        ],
+        "conversations_email" => vec![
+            json!({ "text": "hello", "subject": "Order", "to": ["a@a.org"], "cc": ["b@a.org"], "bcc": ["c@a.org"] }),
+            json!({ "attachments": ["x"] }),
+        ],
         "channels_authorize" => vec![json!({ "code": "a", "redirect_uri": at.llm_url, "code_verifier": "b" })],
         "channels_test" => vec![json!({ "public_url": at.llm_url, "bot_token": "1:a" })],
         "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1",

@@ -158,7 +158,7 @@ fn long_text_is_split_at_4096_units_and_sent_as_utf8() {
     let parts = [0, 1].map(|parts_sent| {
         let messages = vec![(QueuedSend { seq: 5, attempt: 0, parts_sent, since_ms: 0 }, Some(event.clone()))];
         let work =
-            chat::ChannelWork { thread_cc: None, site: fixture.account.site, link: ChannelLink::default(), messages };
+            chat::ChannelWork { email: None, site: fixture.account.site, link: ChannelLink::default(), messages };
         match next_step(&fixture.account, &work, 0) {
             Step::Send { piece: Piece::Text { text, .. }, .. } => text,
             other => panic!("{other:?}"),

@@ -1,10 +1,12 @@
 //! The route that returns the headers of a session's emails, and the recipients of its next reply.
 
-use crate::tenant::Tenant;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::shard::now_ms;
 use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::channels::accounts;
 use node_services::channels::email::filtered::email_state;
+use node_services::channels::email::signature;
 use node_services::http::extractors::Answer;
 use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, own};
@@ -12,7 +14,7 @@ use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody};
-use proto::model::thread::{EmailAddress, EmailState, HeadersEvent};
+use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, THREADS_SINCE};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -52,6 +54,8 @@ pub struct EmailThreadView {
     parent: Option<SessionId>,
     /// Whether the contact's automatic emails open conversations.
     always_allowed: bool,
+    /// The Markdown that is added to your replies. May be empty. Null until an upgrade to format version 5 is finalized.
+    signature: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -94,10 +98,11 @@ pub struct EmailAddressView {
 
 pub async fn list(
     app: Data<App>,
-    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<SessionPath>,
     query: Query<EmailsQuery>,
 ) -> Answer<ConversationEmails> {
+    let site = caller.site;
     let session = own(&app, site, &path.session).await?.session;
     let (page, limit) = (query.before.map_or(Page::Latest, Page::Before), HISTORY_LIMIT_MAX as u32);
     let call = ShardCall::History { session, page, limit, site: Some(site) };
@@ -113,21 +118,24 @@ pub async fn list(
         None => state.clone(),
     };
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
+    let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
+    let account = account.filter(|_| app.cluster.version() >= THREADS_SINCE);
+    let signature = account.map(|account| signature(&app, &account, caller.party()));
     Ok(Json(ConversationEmails {
         emails: events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original)).collect(),
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
-        thread: state.map(|state| EmailThreadView::of(state, always_allowed)),
+        thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
     }))
 }
 
 impl EmailThreadView {
-    fn of(state: EmailState, always_allowed: bool) -> EmailThreadView {
+    fn of(state: EmailState, always_allowed: bool, signature: Option<String>) -> EmailThreadView {
         let (cc, participants, parent) = match state.thread {
             Some(thread) => (thread.cc, thread.participants, thread.parent),
             None => (Vec::new(), vec![state.contact.clone()], None),
         };
         let (mailbox, subject, to) = (state.account, state.subject, state.contact);
-        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed }
+        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed, signature }
     }
 }
 
@@ -135,7 +143,7 @@ impl EmailHeadersView {
     /// `None`: the event has no headers.
     pub(crate) fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
         let EventBody::Headers(email) = &event.body else { return None };
-        let HeadersEvent { of, last, headers, files, preview } = &**email;
+        let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
         let list = |all: &[EmailAddress]| -> Vec<EmailAddressView> { all.iter().map(view).collect() };
         let originals = files.iter().filter(|_| has_original);

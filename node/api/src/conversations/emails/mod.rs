@@ -2,7 +2,9 @@
 
 mod filtered;
 pub(crate) mod headers;
+mod send;
 
+use super::event_writer::SentView;
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -18,6 +20,12 @@ pub fn routes() -> Vec<Route<Access>> {
         })
         .query::<headers::EmailsQuery>()
         .answers::<headers::ConversationEmails>(200),
+        Route::post(emails, write, "conversations email", "Send an email with its recipients and subject", || {
+            web::post().to(send::send)
+        })
+        .unaudited()
+        .takes::<send::SendEmailBody>()
+        .answers::<SentView>(200),
         Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", || {
             web::get().to(filtered::list)
         })

@@ -115,10 +115,10 @@ async fn send(app: &Data<App>, account: &LiveAccount, id: Option<&str>) -> Resul
     let message = id.map(|id| probe::compose(&from, &to, id)).transpose()?;
     match (Box::pin(smtp_server(app, account, &from)).await?, message) {
         (Some(server), Some(message)) => {
-            Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(account, &failure))
+            Box::pin(server.deliver(&message)).await.map(drop).map_err(|failure| smtp_failure(account, &failure))
         }
         (Some(server), None) => Box::pin(server.check()).await.map_err(|failure| smtp_failure(account, &failure)),
-        (None, Some(message)) => send_through_cluster(app, account.site, message).await,
+        (None, Some(message)) => send_through_cluster(app, account.site, message).await.map(drop),
         (None, None) => {
             let checked = Box::pin(app.mailer.as_ref().ok_or_else(no_mailer)?.check()).await;
             checked

@@ -12,6 +12,7 @@ use futures_util::future::{Either, select};
 use parking_lot::Mutex;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Target};
+use proto::model::channel::ChannelChange;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -51,13 +52,13 @@ pub async fn wait_for_earlier_leader(app: &App, account: &Account, session: Sess
     let _ = status::put(app, account, &item, None::<&u64>).await;
 }
 
-/// Runs `delivery` in its own task, and then logs `sent` at the current leader. Returns whether it was logged.
+/// Runs `delivery` in its own task, and then logs its result at the current leader. Returns the result if the log has
+/// refused it.
 pub(super) async fn deliver(
     app: &Data<App>,
     (account, session): (Account, SessionId),
-    delivery: impl Future<Output = Result<(), Failure>> + Send + 'static,
-    sent: Command,
-) -> Result<bool, Failure> {
+    delivery: impl Future<Output = Result<ChannelChange, Failure>> + Send + 'static,
+) -> Result<Option<ChannelChange>, Failure> {
     if !SENDING.lock().insert(session) {
         return Err(Failure::retry("an earlier email is still being sent"));
     }
@@ -65,9 +66,12 @@ pub(super) async fn deliver(
     let task = app.runtime.spawn(async move {
         let (_sending, node, item) = (sending, task_app.cluster.clone(), lease_item(session));
         let mut work = Box::pin(async {
-            delivery.await?;
+            let sent = delivery.await?;
+            let (site, name, change) = (account.site, account.name.clone(), Box::new(sent.clone()));
+            let command = Command::Channel { session, site, account: name, change };
             let shard = node.router.shard_of(Target::Session(session));
-            Ok::<bool, Failure>(propose_until_answered(&node, shard, sent).await)
+            let is_logged = propose_until_answered(&node, shard, command).await;
+            Ok::<Option<ChannelChange>, Failure>((!is_logged).then_some(sent))
         });
         let mut has_lease = false;
         let renewals = async {

@@ -1,0 +1,136 @@
+//! Tests the headers of replies, and undo, against a real shard.
+
+use super::*;
+use chat::ChannelWork;
+use proto::ids::AgentId;
+use proto::model::thread::{EmailAddress, EmailHeaders, EmailPart, EmailSend};
+
+const BOSS: &str = "boss@example.org";
+
+impl Desk {
+    /// Composes an email to Mia with Noa in Cc and the boss in Bcc, and returns its seq.
+    fn compose(&self, session: SessionId, text: &str) -> u64 {
+        let one = |address: &str| vec![EmailAddress { address: address.into(), name: String::new() }];
+        let (to, cc, bcc, signature) = (one(MIA), one(NOA), one(BOSS), "The shop".into());
+        let email = Box::new(EmailSend {
+            from: Party::System,
+            device: "rest".into(),
+            parts: vec![EmailPart { cid: text.into(), text: text.into(), attachments: vec![] }],
+            headers: EmailHeaders { to, cc, bcc, signature, ..EmailHeaders::default() },
+            reply_to: None,
+            html: None,
+            recipients: vec![],
+            pins: vec![],
+            customer_attributes: vec![],
+            is_released: false,
+            opening: Default::default(),
+        });
+        let command = Command::SendEmail { session, site: self.account.site, email };
+        assert_eq!(chat::admission::Message::of(&command).map(|message| message.text), Some(text));
+        match self.host.apply(command).unwrap() {
+            proto::peer::ShardReply::Sent { seq, .. } => seq,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn write(&self, session: SessionId, text: &str, reply_to: Option<u64>) {
+        let (from, device, cid, text) = (Party::System, "rest".into(), text.into(), text.into());
+        self.host.apply(Command::Send { session, from, device, n: 0, cid, text, reply_to, attachments: vec![] }).unwrap();
+    }
+
+    fn undo(&self, session: SessionId, from: Party, seq: u64) -> Result<(), String> {
+        let (site, device, cid, act) = (Some(self.account.site), "rest".into(), "undo".into(), Act::Recall { seq });
+        let undone = self.host.apply(Command::Act { session, site, from, device, n: 0, cid, act });
+        undone.map(drop).map_err(|error| error.detail)
+    }
+
+    fn work(&self, session: SessionId) -> ChannelWork {
+        self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap()
+    }
+
+    /// What a leader would send next: the command that starts it, the email, its recipients and its Message-ID.
+    fn next_email(&self, session: SessionId) -> (ChannelChange, String, Vec<String>, String) {
+        let (work, from) = (self.work(session), address(MAILBOX).unwrap());
+        let batch = Batch::next(&self.account, &work, 60_000).unwrap().unwrap();
+        let (message, id) = batch.compose(&self.account, (session, &work.link.to), ("Shop", &from), vec![]).unwrap();
+        let start = ChannelChange::Start { sends: work.link.queue[..batch.completes as usize].to_vec() };
+        let recipients = message.envelope().to().iter().map(ToString::to_string).collect();
+        (start, String::from_utf8(message.formatted()).unwrap(), recipients, id)
+    }
+
+    fn log(&self, session: SessionId, change: ChannelChange) -> bool {
+        let (site, account) = (self.account.site, self.account.name.clone());
+        self.host.apply(Command::Channel { session, site, account, change: Box::new(change) }).is_ok()
+    }
+
+    /// Starts and completes the next email, and returns it.
+    fn send_next(&self, session: SessionId) -> String {
+        let (start, raw, _, id) = self.next_email(session);
+        let ChannelChange::Start { sends } = start.clone() else { unreachable!() };
+        let (queued_send, completes, platform_id) = (sends[0], sends.len() as u32, Some(id));
+        assert!(self.log(session, start));
+        assert!(self.log(session, ChannelChange::Sent { queued_send, completes, platform_id, choices: vec![] }));
+        raw
+    }
+}
+
+#[test]
+fn composed_email_hides_bcc_and_lets_only_cc_answer() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Hello"));
+    assert_eq!(desk.compose(thread, "Composed"), desk.compose(thread, "Composed"));
+    desk.write(thread, "Plain", None);
+    let (_, raw, recipients, id) = desk.next_email(thread);
+    assert_eq!(recipients, [MIA, NOA, BOSS]);
+    assert!(raw.contains("Subject: Re: Topic 1") && raw.contains("Composed\r\n\r\nThe shop"), "{raw}");
+    assert!(!raw.contains(BOSS) && !raw.contains("Plain"), "{raw}");
+    desk.send_next(thread);
+    assert_eq!(desk.next_email(thread).2, [MIA], "it was written before Noa was added");
+    desk.send_next(thread);
+    assert_eq!(desk.reply(thread, "rest").1, [MIA, NOA]);
+    let ours = format!("References: <{id}>\r\n");
+    assert_eq!(desk.receive(email(NOA, 2, &ours, "Yes")), thread);
+    assert_ne!(desk.receive(email(BOSS, 3, &ours, "No")), thread);
+}
+
+#[test]
+fn undone_email_is_never_sent_and_adds_no_recipient() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Hello"));
+    let seq = desk.compose(thread, "Mistake");
+    let start = desk.next_email(thread).0;
+    assert_eq!(desk.undo(thread, Party::Agent(AgentId(7)), seq), Err("TargetInvalid".into()));
+    assert_eq!(desk.undo(thread, Party::System, seq), Ok(()));
+    assert!(!desk.log(thread, start) && !desk.log(thread, ChannelChange::Resend { seq }));
+    assert!(desk.work(thread).messages.is_empty());
+    let (raw, recipients, _) = desk.reply(thread, "rest");
+    assert!(!raw.contains("Mistake") && recipients == [MIA], "{raw}");
+}
+
+#[test]
+fn started_email_cannot_be_undone_and_is_the_same_for_a_new_leader() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Hello"));
+    desk.write(thread, "First", None);
+    let (start, _, _, id) = desk.next_email(thread);
+    assert!(desk.log(thread, start.clone()));
+    assert_eq!(desk.undo(thread, Party::System, desk.work(thread).link.queue[0].seq), Err("TooLate".into()));
+    desk.write(thread, "Second", None);
+    let (again, raw, _, same) = desk.next_email(thread);
+    assert!(again == start && same == id && !raw.contains("Second") && desk.log(thread, again), "{raw}");
+}
+
+#[test]
+fn reply_keeps_its_subject_when_the_sender_starts_another_topic() {
+    let desk = Desk { account: mailbox("sender"), ..Desk::new() };
+    let session = desk.receive(email(MIA, 1, "", "Invoice"));
+    desk.write(session, "Before", None);
+    desk.receive(email(MIA, 2, "", "Lamp"));
+    desk.write(session, "After", None);
+    desk.write(session, "Quoting", Some(desk.headers(session)[0].of));
+    for (text, id) in [("Before", 1), ("After", 2), ("Quoting", 1)] {
+        let raw = desk.send_next(session);
+        let parts = [text.to_owned(), format!("Subject: Re: Topic {id}"), format!("In-Reply-To: <{id}@example.org>")];
+        assert!(parts.iter().all(|part| raw.contains(part.as_str())), "{raw}");
+    }
+}

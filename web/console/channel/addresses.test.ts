@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest'
+import { envelopeProblem } from '../desk/envelope.ts'
+import { splitAddresses } from './addresses.ts'
+
+it('splits pasted recipients, and keeps what is not an address', () => {
+  const pasted = '"Park, Dee" <Dee@Example.org>; a@b.example c@d.example，noa'
+  expect(splitAddresses(pasted)).toEqual(['dee@example.org', 'a@b.example', 'c@d.example', 'noa'])
+  expect(splitAddresses(' , ')).toEqual([])
+})
+
+it('holds back an email without a recipient, or with an invalid one', () => {
+  expect(envelopeProblem({ cc: ["o'neil+1@example.org"] })).toBeNull()
+  expect(envelopeProblem({ to: [], cc: ['a@b.example'] })).toBe('no_recipient')
+  expect(envelopeProblem({ bcc: ['noa'] })).toBe('invalid')
+  expect(envelopeProblem({ to: Array(51).fill('a@b.example') })).toBe('too_many')
+})

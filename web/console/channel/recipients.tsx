@@ -1,0 +1,63 @@
+import { useId, useRef } from 'preact/hooks'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { isComposing } from '../../ui/keys.ts'
+import { isAddress } from '../desk/envelope.ts'
+import { splitAddresses } from './addresses.ts'
+import { useChannelWords } from './words.ts'
+
+interface RecipientsProps {
+  label: string
+  addresses: readonly string[]
+  /** The addresses from which this thread has an email that passed DMARC. */
+  verified: readonly string[]
+  onChange: (addresses: readonly string[]) => void
+}
+
+/** A list of addresses as chips. Enter, a comma or leaving the field adds what was typed. */
+export function Recipients({ label, addresses, verified, onChange }: RecipientsProps) {
+  const t = useChannelWords()
+  const id = useId()
+  const field = useRef<HTMLInputElement>(null)
+  const add = (input: HTMLInputElement) => {
+    const added = splitAddresses(input.value)
+    input.value = ''
+    if (added.length) onChange([...new Set([...addresses, ...added])])
+  }
+  return (
+    <div class="envelope-row">
+      <label for={id}>{label}</label>
+      {addresses.map(address => {
+        const flag = !isAddress(address) ? 'invalid_tag' : verified.includes(address) ? null : 'unverified'
+        return (
+          <span key={address} class={`recipient ${flag === 'invalid_tag' ? 'is-invalid' : ''}`}>
+            <bdi>{address}</bdi>
+            {flag && <small title={t(`email.${flag}_hint`)}>{t(`email.${flag}`)}</small>}
+            <button
+              type="button"
+              aria-label={t('email.remove', { address })}
+              onClick={() => {
+                onChange(addresses.filter(other => other !== address))
+                field.current?.focus()
+              }}
+            >
+              <Icon path={close} size={12} />
+            </button>
+          </span>
+        )
+      })}
+      <input
+        id={id}
+        ref={field}
+        inputMode="email"
+        autocomplete="off"
+        onBlur={event => add(event.currentTarget)}
+        onKeyDown={event => {
+          if (isComposing(event) || !['Enter', ',', ';'].includes(event.key)) return
+          event.preventDefault()
+          add(event.currentTarget)
+        }}
+      />
+    </div>
+  )
+}

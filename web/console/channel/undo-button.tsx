@@ -1,0 +1,34 @@
+import { useState } from 'preact/hooks'
+import { ApiError } from '../../protocol/api.ts'
+import type { Conversation } from '../desk/conversation.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { useScreen } from '../use-screen.ts'
+import { undoEmail } from './email-drafts.ts'
+import { useChannelWords } from './words.ts'
+
+/** Takes back the agent's email while it is waiting. */
+export function UndoButton({ item, conversation }: { item: MessageItem; conversation: Conversation }) {
+  const t = useChannelWords()
+  const screen = useScreen()
+  const [state, setState] = useState<'ready' | 'running' | 'too_late' | 'failed'>('ready')
+  const undo = async () => {
+    if (state === 'running') return
+    setState('running')
+    try {
+      await undoEmail(screen.desk, conversation, item)
+      if (screen.state.activeSession === conversation.session) screen.write('reply')
+    } catch (error) {
+      setState(error instanceof ApiError && !error.isTemporary ? 'too_late' : 'failed')
+    }
+  }
+  return (
+    <>
+      {(state === 'too_late' || state === 'failed') && <span role="alert">{t(`email.undo_${state}`)}</span>}
+      {state !== 'too_late' && (
+        <button type="button" aria-disabled={state === 'running'} onClick={() => void undo()}>
+          {t('email.undo')}
+        </button>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,17 @@
+// The recipients and subject of a reply by email.
+import type { EmailEnvelope } from '../../protocol/frames.ts'
+
+export type Envelope = Required<EmailEnvelope>
+export const RECIPIENT_FIELDS = ['to', 'cc', 'bcc'] as const
+const RECIPIENTS_MAX = 50
+const ADDRESS = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*@[a-z\d-]+(\.[a-z\d-]+)+$/
+
+export const isAddress = (text: string) => ADDRESS.test(text)
+
+/** Why the email cannot be sent, or null. The node fills in the fields that are absent. */
+export function envelopeProblem(envelope: EmailEnvelope): 'no_recipient' | 'invalid' | 'too_many' | null {
+  const all = RECIPIENT_FIELDS.flatMap(field => envelope[field] ?? [])
+  if (envelope.to?.length === 0) return 'no_recipient'
+  if (!all.every(isAddress)) return 'invalid'
+  return all.length > RECIPIENTS_MAX ? 'too_many' : null
+}
