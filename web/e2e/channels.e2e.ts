@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockWechat } from './mock-wechat.ts'
-import { SmtpServer, textOf } from './smtp.ts'
+import { SmtpServer } from './smtp.ts'
 import { TestSite } from './test-site.ts'
 
 const WINDOW_CLOSED = 45015
@@ -80,7 +80,7 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByLabel('Subject').fill('Your refund')
   await agent.getByRole('button', { name: 'Write email' }).click()
   await agent.getByText('Assigned to you').waitFor()
-  const subject = agent.getByRole('textbox', { name: 'Subject' })
+  const subject = agent.locator('.envelope').getByRole('textbox', { name: 'Subject' })
   await expect.poll(() => subject.inputValue(), { timeout: 10_000 }).toBe('Your refund')
   await agent.getByRole('button', { name: 'Cc/Bcc' }).click()
   await agent.getByLabel('Cc', { exact: true }).fill('wrong@example.org')

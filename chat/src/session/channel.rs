@@ -35,7 +35,7 @@ use std::sync::Arc;
 /// that is always in memory.
 pub(crate) const PARKED_MS: u64 = u64::MAX;
 /// How many queued messages are read at a time.
-const PENDING_MAX: usize = 32;
+pub(super) const PENDING_MAX: usize = 32;
 /// How many events may follow a late message before its reply window is no longer corrected.
 const BACKDATE_SCAN_MAX: u64 = 256;
 
@@ -280,14 +280,25 @@ impl Session {
         work.event(self.site, id, event);
     }
 
-    fn record_sent(&mut self, id: SessionId, work: &mut Work, completes: u32, platform_id: Option<String>, detail: &str) {
+    fn record_sent(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        completes: u32,
+        platform_id: Option<String>,
+        detail: &str,
+    ) {
         let Some(link) = self.link.change() else { return };
         link.quota_used = link.quota_used.saturating_add(u32::from(platform_id.is_some()));
         link.queue[0].parts_sent += 1;
         let done: Vec<QueuedSend> = link.queue.drain(..link.queue.len().min(completes as usize)).collect();
         let Some(platform_id) = platform_id else { return };
         for one in done {
-            let sent = Delivery { platform_id: platform_id.clone(), detail: detail.into(), ..delivery(one.seq, DeliveryState::Sent) };
+            let sent = Delivery {
+                platform_id: platform_id.clone(),
+                detail: detail.into(),
+                ..delivery(one.seq, DeliveryState::Sent)
+            };
             self.append_delivery(id, work, sent);
         }
     }
@@ -430,7 +441,11 @@ impl Shard {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
         let is_by_agent = match &change {
-            ChannelChange::Failed { seq, .. } | ChannelChange::Bounced { seq, .. } if work.version >= TICKETS_SINCE => {
+            ChannelChange::Failed { seq, .. }
+            | ChannelChange::Bounced { seq, .. }
+            | ChannelChange::SentToSome { queued_send: QueuedSend { seq, .. }, .. }
+                if work.version >= TICKETS_SINCE =>
+            {
                 guard.is_agent_message(rows, id, *seq)?
             }
             _ => false,
@@ -480,33 +495,5 @@ impl Shard {
         }
         session.track_pending_work(id, work, &mut self.timers);
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))
-    }
-
-    /// Returns the pending work for messaging platforms. It is empty until the first `Tick` has loaded the timers.
-    pub fn channel_tasks(&self) -> Vec<(SessionId, ChannelTask)> {
-        let tasks = self.timers.from(PARKED_MS).flat_map(|(due, timer)| {
-            let TimerRow::Channel { has_sends, has_downloads } = timer else { return [None, None] };
-            let task = |task| (due.session, task);
-            [has_sends.then(|| task(ChannelTask::Send)), has_downloads.then(|| task(ChannelTask::Download))]
-        });
-        tasks.flatten().collect()
-    }
-
-    /// Returns the session's link and queued messages, or `None` if it has no link.
-    /// # Errors
-    /// `ApplyError` when rows cannot be read.
-    pub fn channel_work(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<ChannelWork>, ApplyError> {
-        let read = |session: &Session| -> Result<Option<ChannelWork>, ApplyError> {
-            let Some(link) = session.link.get() else { return Ok(None) };
-            let mut messages = Vec::new();
-            for queued in link.queue.iter().take(PENDING_MAX) {
-                let is_archived = queued.seq <= session.log.archived.last();
-                messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
-            }
-            let has_email = self.work.version >= THREADS_SINCE && session.has_mailbox();
-            let email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
-            Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages }))
-        };
-        self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }
 }

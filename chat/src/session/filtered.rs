@@ -32,7 +32,11 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::AttachmentInvalid));
         };
         let (at_ms, original_bytes) = (self.work.clock_ms, files.iter().map(|file| file.bytes).sum());
-        let seq = self.append_headers_event(rows, id, HeadersEvent { from: Party::Visitor, of: 0, last: 0, headers, files, preview })?;
+        let seq = self.append_headers_event(
+            rows,
+            id,
+            HeadersEvent { from: Party::Visitor, of: 0, last: 0, headers, files, preview },
+        )?;
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
             && let Some(thread) = &mut session.change().link.change_email().thread
         {

@@ -5,6 +5,7 @@ pub(crate) mod actions;
 pub(crate) mod bot;
 pub(crate) mod channel;
 mod channel_rating;
+mod channel_work;
 pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod earlier_erasures;

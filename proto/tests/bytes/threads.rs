@@ -56,7 +56,14 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
 }
 
 pub fn body_sample() -> (&'static str, EventBody) {
-    let event = HeadersEvent { from: Party::Visitor, of: 5, last: 6, headers: headers(), files: Vec::new(), preview: "hi".into() };
+    let event = HeadersEvent {
+        from: Party::Visitor,
+        of: 5,
+        last: 6,
+        headers: headers(),
+        files: Vec::new(),
+        preview: "hi".into(),
+    };
     ("headers", EventBody::Headers(Box::new(event)))
 }
 

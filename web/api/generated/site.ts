@@ -1167,6 +1167,7 @@ export interface components {
         readonly MailboxView: {
             readonly address: string;
             readonly name: string;
+            readonly threads: boolean;
         };
         readonly MailedLink: {
             readonly to: string;

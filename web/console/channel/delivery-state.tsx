@@ -38,12 +38,16 @@ export function DeliveryState(props: DeliveryStateProps) {
   const refused = state !== 'queued' && item.outbound?.detail
   return (
     <>
-    <p class="meta">
-      <Icon path={icon} size={14} />
-      {[t(word), props.author].filter(Boolean).join(' · ')}
-      {canUndo && item.kind === 'message' && <UndoButton item={item} conversation={conversation} />}
-    </p>
-    {refused && <p class="meta has-error undelivered"><b>{t('email.refused')}</b> <span lang="en">{refused}</span></p>}
+      <p class="meta">
+        <Icon path={icon} size={14} />
+        {[t(word), props.author].filter(Boolean).join(' · ')}
+        {canUndo && item.kind === 'message' && <UndoButton item={item} conversation={conversation} />}
+      </p>
+      {refused && (
+        <p class="meta has-error undelivered">
+          <b>{t('email.refused')}</b> <span lang="en">{refused}</span>
+        </p>
+      )}
     </>
   )
 }

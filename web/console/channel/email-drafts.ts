@@ -45,7 +45,12 @@ export async function undoEmail(desk: Desk, conversation: Conversation, item: Me
   const email = sent.emails.find(({ of }) => of === seq)
   const list = (all: Addresses) => all.map(({ address }) => address)
   if (email)
-    drafts.setEnvelope(session, { to: list(email.to), cc: list(email.cc), bcc: list(email.bcc), subject: email.subject })
+    drafts.setEnvelope(session, {
+      to: list(email.to),
+      cc: list(email.cc),
+      bcc: list(email.bcc),
+      subject: email.subject,
+    })
   drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n\n'))
   // The composer reports the names that have no file.
   drafts.setFileNames(session, 'reply', [...drafts.get(session).fileNames, ...item.files.map(({ name }) => name)])

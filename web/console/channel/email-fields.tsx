@@ -56,7 +56,12 @@ export function EmailFields({ conversation, composer }: { conversation: Conversa
           placeholder={defaults.subject}
           onInput={event => change({ subject: event.currentTarget.value })}
         />
-        <button type="button" class="btn small" aria-expanded={showsCopies} onClick={() => setShowsCopies(!showsCopies)}>
+        <button
+          type="button"
+          class="btn small"
+          aria-expanded={showsCopies}
+          onClick={() => setShowsCopies(!showsCopies)}
+        >
           {t('email.copies')}
         </button>
         <button type="button" class="btn small" onClick={() => setForwarding(true)}>
@@ -66,10 +71,18 @@ export function EmailFields({ conversation, composer }: { conversation: Conversa
       {signature && (
         <div class="envelope-row">
           <label>
-            <input type="checkbox" checked={envelope.signature} onChange={() => change({ signature: !envelope.signature })} />{' '}
+            <input
+              type="checkbox"
+              checked={envelope.signature}
+              onChange={() => change({ signature: !envelope.signature })}
+            />{' '}
             {t('email.signature')}
           </label>
-          {envelope.signature && <div class="signature truncate"><Markdown text={signature.replaceAll('\n', ' · ')} isTyped /></div>}
+          {envelope.signature && (
+            <div class="signature truncate">
+              <Markdown text={signature.replaceAll('\n', ' · ')} isTyped />
+            </div>
+          )}
         </div>
       )}
       {problem && <p role="alert">{t(`email.${problem}`)}</p>}

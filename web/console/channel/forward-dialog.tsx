@@ -30,7 +30,9 @@ export function ForwardDialog({ conversation, subject, onClose }: ForwardProps) 
     const path = `mailboxes/${encodeURIComponent(view?.link?.account ?? '')}/sessions`
     const body = { to: data.get('to'), subject: data.get('subject'), forward_of: conversation.session }
     const { session } = await desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
-    const texts = chosen.map(({ at, text }) => `${t('email.forwarded', { date: new Date(at).toLocaleString(t.locale) })}\n${text}`)
+    const texts = chosen.map(
+      ({ at, text }) => `${t('email.forwarded', { date: new Date(at).toLocaleString(t.locale) })}\n${text}`,
+    )
     desk.drafts.setText(session, 'reply', texts.join('\n\n'))
     await desk.conversation(session).refresh()
     screen.select(session)
@@ -39,7 +41,12 @@ export function ForwardDialog({ conversation, subject, onClose }: ForwardProps) 
   }
   const isTooMany = files.length > FILES_MAX
   return (
-    <FormDialog title={t('email.forward')} action={isTooMany ? null : t('email.write')} onSubmit={forward} onClose={onClose}>
+    <FormDialog
+      title={t('email.forward')}
+      action={isTooMany ? null : t('email.write')}
+      onSubmit={forward}
+      onClose={onClose}
+    >
       <label class="field">
         <span>{t('email.to')}</span>
         <input class="input" name="to" inputMode="email" required autocomplete="off" data-first />
@@ -63,7 +70,9 @@ export function ForwardDialog({ conversation, subject, onClose }: ForwardProps) 
           </label>
         ))}
       </fieldset>
-      <p class="hint" role="status">{isTooMany ? t('email.too_many_files', { n: FILES_MAX }) : t('email.forward_hint')}</p>
+      <p class="hint" role="status">
+        {isTooMany ? t('email.too_many_files', { n: FILES_MAX }) : t('email.forward_hint')}
+      </p>
     </FormDialog>
   )
 }

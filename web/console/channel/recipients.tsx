@@ -41,7 +41,7 @@ export function Recipients({ label, addresses, verified, onChange }: RecipientsP
                 field.current?.focus()
               }}
             >
-              <Icon path={close} size={12} />
+              <Icon path={close} size={14} />
             </button>
           </span>
         )

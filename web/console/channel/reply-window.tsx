@@ -62,15 +62,25 @@ export function ReplyWindow({
 }
 
 /** Replies go to the sender's address, even if an agent has edited the customer's email address. */
-function Envelope({ link: { address, subject }, shown, hasFields }: { link: ChannelLink; shown: string | null; hasFields: boolean }) {
+function Envelope({
+  link: { address, subject },
+  shown,
+  hasFields,
+}: {
+  link: ChannelLink
+  shown: string | null
+  hasFields: boolean
+}) {
   const t = useChannelWords()
   const isEdited = shown !== null && shown.toLowerCase() !== address
   return (
     <>
-      {!hasFields && <p dir="auto">
-        {t('reply_window.to', { address })}
-        {subject && ` · ${t('reply_window.subject', { subject: sanitizeName(subject) })}`}
-      </p>}
+      {!hasFields && (
+        <p dir="auto">
+          {t('reply_window.to', { address })}
+          {subject && ` · ${t('reply_window.subject', { subject: sanitizeName(subject) })}`}
+        </p>
+      )}
       {isEdited && <p class="is-ending">{t('reply_window.other_address', { address })}</p>}
     </>
   )

@@ -80,7 +80,10 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const bytes = text.length > COUNTER_FROM_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
   const canSend =
-    (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled && (isNote || (!state.unacceptedKey && composer.isAddressed))
+    (text.trim() !== '' || hasFile) &&
+    bytes <= TEXT_BYTES_MAX &&
+    !unfilled &&
+    (isNote || (!state.unacceptedKey && composer.isAddressed))
   useComposerFocus(composer, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, composer.field])
@@ -307,7 +310,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           class={`btn small ${isNote ? 'add' : 'primary'}`}
           aria-disabled={isBlocked || (!canSend && !isUploading)}
         >
-          {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')} <KeyHint of={isEmail ? `${keyLabels('ctrl')[0]} ↵` : '↵'} />
+          {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')}{' '}
+          <KeyHint of={isEmail ? `${keyLabels('ctrl')[0]} ↵` : '↵'} />
         </button>
       </div>
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
@@ -315,7 +319,14 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   )
   return (
     <>
-      {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} hasFields={isEmail && composer.hasEmailDefaults} />}
+      {link && (
+        <ReplyWindow
+          conversation={conversation}
+          link={link}
+          text={isNote ? '' : text}
+          hasFields={isEmail && composer.hasEmailDefaults}
+        />
+      )}
       {isEmail && <EmailFields conversation={conversation} composer={composer} />}
       {form}
       {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}

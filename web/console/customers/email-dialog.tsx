@@ -30,7 +30,8 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
   const screen = useScreen()
   const start = async (data: FormData) => {
     const path = `mailboxes/${encodeURIComponent(String(data.get('from')))}/sessions`
-    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject') }
+    const new_thread = mailboxes.some(({ name, threads }) => threads && name === data.get('from'))
+    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject'), new_thread }
     const { session } = await screen.desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
     await screen.desk.conversation(session).refresh()
     screen.select(session)

@@ -426,10 +426,7 @@ export class Conversation extends Observable<ConversationState> {
   // --- The agent's actions
 
   /** Returns false if the message is empty or too large, in which case the composer keeps it. */
-  sendMessage(
-    text: string,
-    { files = [], replyTo, email }: MessageOptions = {},
-  ): boolean {
+  sendMessage(text: string, { files = [], replyTo, email }: MessageOptions = {}): boolean {
     if (isTooLong(text) || files.length > FILES_MAX) return false
     const sent = this.#uploads.reply.take(files)
     if (!text.trim() && !sent.length) return false

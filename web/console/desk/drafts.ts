@@ -103,7 +103,8 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = ['console draft', this.#account, session]
-      const isEmpty = !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length && !draft.envelope
+      const isEmpty =
+        !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length && !draft.envelope
       return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()

@@ -130,7 +130,6 @@ impl Resources {
             "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
             "conversations assist" => json!({ "task": "summary" }),
             "filtered release" => json!({}),
-            "conversations email" => json!({ "text": "by somebody else" }),
             "conversations resend" => json!({ "seq": 1 }),
             "whatsapp open" => json!({ "phone": "+15550100199" }),
             "conversations fill-template" => json!({ "name": "shipped", "language": "en" }),

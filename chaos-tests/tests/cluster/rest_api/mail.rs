@@ -12,7 +12,6 @@ mod presentation;
 mod replies;
 /// Limits of inbound email, and what happens beyond them.
 mod reply_limits;
-mod sending;
 mod threads;
 mod write_only_keys;
 

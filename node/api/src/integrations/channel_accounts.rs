@@ -319,7 +319,9 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         let field = field.ok_or_else(|| Problem::refused(format!("fields must be among {}", names())))?;
         let (values, value) = (if field.is_secret { &mut account.secrets } else { &mut settings.fields }, value.trim());
         let has_lines = name == "signature";
-        if value.len() > TEXT_BYTES_MAX || value.contains(|char: char| char.is_control() && !(has_lines && char == '\n')) {
+        if value.len() > TEXT_BYTES_MAX
+            || value.contains(|char: char| char.is_control() && !(has_lines && char == '\n'))
+        {
             let kind = if has_lines { "a text" } else { "one line" };
             return Err(Problem::refused(format!("{name} must be {kind} of at most {TEXT_BYTES_MAX} bytes")));
         }

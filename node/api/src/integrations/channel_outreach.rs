@@ -38,6 +38,8 @@ pub struct MailboxView {
     /// The name of the channel account.
     name: String,
     address: String,
+    /// Whether each thread gets its own conversation.
+    threads: bool,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -66,7 +68,12 @@ pub struct NewEmail {
 }
 
 pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
-    let view = |one: Arc<LiveAccount>| MailboxView { name: one.name.clone(), address: one.get("address").to_owned() };
+    let has_threads = app.cluster.version() >= THREADS_SINCE;
+    let view = |one: Arc<LiveAccount>| MailboxView {
+        threads: has_threads && email::Mailbox::has_threads(&one),
+        name: one.name.clone(),
+        address: one.get("address").to_owned(),
+    };
     Ok(Json(Mailboxes { mailboxes: email_accounts(&app, site).await.into_iter().map(view).collect() }))
 }
 

@@ -32,7 +32,9 @@ impl Opening {
     pub fn with_bots(&mut self, bots: &Bots, shard: &Shard, command: &Command) -> Option<Command> {
         let (session, device) = match command {
             Command::Send { from: Party::Visitor, session, device, .. } => (*session, device.as_str()),
-            Command::SendEmail { session, email, .. } if email.from == Party::Visitor => (*session, email.device.as_str()),
+            Command::SendEmail { session, email, .. } if email.from == Party::Visitor => {
+                (*session, email.device.as_str())
+            }
             Command::Send { .. } | Command::Cursor { .. } => return None,
             // Any other command may close the conversation.
             _ => {

@@ -215,7 +215,7 @@ pub async fn send(
 pub fn signature(app: &App, account: &Account, author: Party) -> String {
     let site = match site_email_settings(app, account.site) {
         Ok((name, rules)) if rules.sender.is_empty() => name,
-        Ok((_, rules)) => rules.sender.clone(),
+        Ok((_, rules)) => rules.sender,
         Err(_) => String::new(),
     };
     let name = match author {

@@ -234,7 +234,12 @@ impl Mailer {
         sending.await.unwrap_or_else(|_| ended())
     }
 
-    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<Vec<String>, SendError> {
+    async fn deliver(
+        &self,
+        message: Message,
+        email: Option<Refused>,
+        is_trial: bool,
+    ) -> Result<Vec<String>, SendError> {
         let _permit = self.connections.acquire().await;
         let started = Instant::now();
         let sent = Box::pin(self.run(Some(&message))).await;

@@ -197,7 +197,11 @@ impl Server {
         Ok(connection)
     }
 
-    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<Vec<String>, Failure> {
+    async fn send_message(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        message: &Message,
+    ) -> Result<Vec<String>, Failure> {
         let text = message.formatted();
         let envelope = message.envelope();
         let parameters = match text.is_ascii() {

@@ -3,6 +3,7 @@
 mod connection;
 mod dovecot_oauth;
 mod provider;
+mod sending;
 
 use super::super::imap::ImapServer;
 use super::super::inbound_mail::{self, ACCOUNT, MAILBOX, add_mailbox};

@@ -1,7 +1,5 @@
 //! Tests composed emails on real nodes. They share one cluster, because each email waits 30 s.
 
-use super::super::inbound_mail::{MAILBOX, add_mailbox};
-use super::replies::deliver;
 use super::*;
 use std::time::Instant;
 
@@ -28,8 +26,9 @@ async fn wait_until_sent(mail: &MailSite, session: SessionId) -> anyhow::Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Result<()> {
-    let mut mail = MailSite::start().await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}" });
+    let mut mail = MailSite::with_flags(3, &LOOPBACK).await?;
+    let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}",
+        "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
     let (slow, lost) = (open_thread(&mail, &bearer, SLOW).await?, open_thread(&mail, &bearer, LOST).await?);
