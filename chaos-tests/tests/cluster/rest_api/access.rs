@@ -114,7 +114,7 @@ impl Resources {
             "triggers set" => json!({ "text": "by somebody else" }),
             "appearance set" => json!({ "name": "by somebody else" }),
             "me set-profile" | "agents set-profile" => json!({ "name": "by somebody else" }),
-            "conversations invite" => json!({ "text": "by somebody else" }),
+            "conversations invite" | "conversations email" => json!({ "text": "by somebody else" }),
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
