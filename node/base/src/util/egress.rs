@@ -336,7 +336,12 @@ impl Egress {
             previous.push(request.url().clone());
             *request.timeout_mut() = Some(deadline.saturating_duration_since(Instant::now()));
             let (client, copy) = (if is_direct { &self.client } else { proxied }, request.try_clone());
-            let response = client.execute(request).await.map_err(failed)?;
+            let is_unverified = !is_direct && proxy::may_change_address(request.url());
+            let response =
+                client.execute(request).await.map_err(|error| match is_unverified && error.is_connect() {
+                    true => FetchError::Failed(proxy::NO_TUNNEL.into()),
+                    false => failed(error),
+                })?;
             let Some(copy) = copy else { return Ok(response) };
             match self.redirects.next_request(&self.allowed, &previous, copy, &response) {
                 Ok(Some(next)) => request = next,

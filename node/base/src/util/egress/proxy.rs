@@ -23,6 +23,9 @@ const BUILT_IN_HOSTS: [&str; 7] = [
 
 const NEEDS_HTTPS: &str = "with --outbound-proxy, the URL must use https, or its host must be in --outbound-no-proxy";
 
+/// The only reason given for a failed tunnel. The real one could show an internal server's ports or certificate.
+pub(super) const NO_TUNNEL: &str = "the proxy did not reach a server with a valid certificate for this name";
+
 static CONFIGURED: OnceLock<Arc<OutboundProxy>> = OnceLock::new();
 
 /// An HTTP proxy, and the hosts that bypass it. It has no `Debug` output, because its URL can hold a password.
@@ -89,6 +92,12 @@ pub fn with_outbound_proxy(builder: ClientBuilder) -> ClientBuilder {
 pub(super) fn parse_url(url: &str) -> Result<Url, &'static str> {
     let url = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     url.ok_or("must be a URL such as http://10.0.0.9:3128")
+}
+
+/// Whether a user may control the address that the proxy finds for this URL. The HTTP client cannot open a tunnel to
+/// the checked address and still ask for the name's certificate.
+pub(super) fn may_change_address(url: &Url) -> bool {
+    url.domain().is_some_and(|name| !BUILT_IN_HOSTS.contains(&name))
 }
 
 /// Checks a host name before the proxy gets it. `Allowed::check` covers IP addresses.

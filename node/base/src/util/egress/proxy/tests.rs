@@ -67,6 +67,17 @@ async fn requests_go_to_the_proxy_with_its_credentials() {
 }
 
 #[tokio::test]
+async fn a_failed_tunnel_reveals_nothing_about_its_target() {
+    let receiver = Mock::start("200 OK").await;
+    // The first tunnel fails in the TLS handshake, and the second is never opened.
+    for status in ["200 OK", "503 Unavailable"] {
+        let proxy = Mock::start(status).await;
+        let result = post(&proxy.egress(&LOOPBACK, &[]), receiver.url("https://localhost")).await;
+        assert_eq!(result, Err(NO_TUNNEL.to_owned()), "{status}");
+    }
+}
+
+#[tokio::test]
 async fn unchecked_addresses_never_reach_the_proxy() {
     let (proxy, receiver) = (Mock::start("200 OK").await, Mock::start("200 OK").await);
     let egress = proxy.egress(&[], &[]);
