@@ -32,6 +32,11 @@ const KNOWN_FIELDS: &str = "message_id message_thread_id date edit_date chat fro
 
 /// `None`: the update is not a person's message or reaction.
 pub(super) fn parse(update: &Value) -> Option<InboundEvent> {
+    if update.get("business_message").is_some() {
+        let content =
+            Content::Skipped("it was sent to a Telegram Business account, and only chats with the bot are supported");
+        return Some(InboundEvent { content, ..InboundEvent::in_group() });
+    }
     let (edited, reacted) = (update.get("edited_message"), update.get("message_reaction"));
     let message = edited.or(reacted).or(update.get("message"))?;
     let user = &message[if reacted.is_some() { "user" } else { "from" }];

@@ -211,6 +211,14 @@ fn group_messages_are_left_out_and_channel_posts_ignored() {
 }
 
 #[test]
+fn a_business_message_is_left_out_with_its_reason() {
+    let update =
+        json!({ "business_message": { "message_id": 1, "chat": { "id": 7, "type": "private" }, "text": "Hi" } });
+    let content = super::events::parse(&update).unwrap().content;
+    assert!(matches!(content, Content::Skipped(reason) if reason.contains("Telegram Business")));
+}
+
+#[test]
 fn each_edit_has_own_id_and_references_original() {
     let recording = recording();
     let [original, first, second] = ["text", "edit", "second edit"].map(|name| recording.event(name));
