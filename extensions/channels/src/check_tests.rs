@@ -158,3 +158,25 @@ fn a_wecom_welcome_uses_the_code_of_its_event() {
     assert_eq!(ready(welcome::send(&fixture.host, &fixture.client(), &welcomes[0])), Ok(true));
     assert_calls(&fixture, "welcome");
 }
+
+fn coded_welcome() -> welcome::Welcome {
+    welcome::Welcome { user: "u1".into(), code: "c1".into(), at_ms: 0, text: "欢迎".into() }
+}
+
+#[test]
+fn a_blocked_user_gets_no_welcome() {
+    let fixture = fixture("wecom");
+    fixture.host.state().blocked_until_ms = Some(u64::MAX);
+    assert_eq!(ready(welcome::send(&fixture.host, &fixture.client(), &coded_welcome())), Ok(false));
+    assert!(fixture.requests().is_empty());
+}
+
+#[test]
+fn a_refused_welcome_code_is_no_problem_of_the_account() {
+    for (errcode, is_problem) in [(40_029, false), (48_002, true)] {
+        let (fixture, coded) = (fixture("wecom"), coded_welcome());
+        fixture.respond_json(200, json!({ "errcode": errcode }));
+        let failure = ready(welcome::send(&fixture.host, &fixture.client(), &coded)).unwrap_err();
+        assert_eq!(coded.is_account_problem(&failure), is_problem, "{failure}");
+    }
+}

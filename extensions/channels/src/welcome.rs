@@ -4,6 +4,7 @@
 use crate::admission::visitor_of;
 use crate::{Client, Failure};
 use host::Host;
+use proto::model::channel::FailureReason;
 
 /// The platforms accept a welcome for a minute at most. Older events, such as those of a first poll, get none.
 const AGE_MS_MAX: u64 = 60_000;
@@ -22,6 +23,15 @@ pub struct Welcome {
 impl Welcome {
     pub fn is_due(&self, now_ms: u64) -> bool {
         !self.text.is_empty() && now_ms.saturating_sub(self.at_ms) <= AGE_MS_MAX
+    }
+
+    /// Whether the account's page must show this failure. A user who has left or keeps clicking is no problem of the
+    /// account. Nor is a refused code: it works once, and a repeated poll or another node may have used it.
+    pub fn is_account_problem(&self, failure: &Failure) -> bool {
+        match failure {
+            Failure::Refused(reason, _) => *reason == FailureReason::Other && self.code.is_empty(),
+            _ => true,
+        }
     }
 }
 

@@ -34,6 +34,8 @@ pub struct FakeState {
     pub is_archived: bool,
     /// How many held messages each session reports.
     pub held: usize,
+    /// Until when every visitor is blocked, in milliseconds since 1970.
+    pub blocked_until_ms: Option<u64>,
     /// The session and reply address of each `ChannelChange::Open`, in order.
     pub links: Vec<(SessionId, ReplyAddress)>,
     /// The results of the next outbound requests.
@@ -93,6 +95,7 @@ impl Host for FakeHost {
             is_linked: state.links.iter().any(|(linked, _)| *linked == session),
             unarchived: if state.is_archived { 0 } else { u64::MAX },
             held: state.held,
+            blocked_until_ms: state.blocked_until_ms,
             ..InboundState::default()
         })
     }

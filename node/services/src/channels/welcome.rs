@@ -8,7 +8,6 @@ use actix_web::web::Data;
 use channels::Failure;
 use channels::welcome::{self, Welcome};
 use cluster::shard::now_ms;
-use proto::model::channel::FailureReason;
 use std::sync::Arc;
 
 /// A welcome is tried once, because platforms accept it only for seconds.
@@ -29,9 +28,10 @@ async fn send(app: Data<App>, account: Arc<LiveAccount>, welcome: Welcome) {
         Ok(false) => {}
         Err(failure) => {
             receive::count(&account, "out", "failed");
-            // A user who has left or keeps clicking is no problem of the account.
-            if !matches!(&failure, Failure::Refused(reason, _) if *reason != FailureReason::Other) {
+            if welcome.is_account_problem(&failure) {
                 status::report_error(&app, &account, &format!("a welcome was not sent: {failure}"));
+            } else {
+                tracing::info!(%failure, "the platform refused a welcome");
             }
         }
     }
