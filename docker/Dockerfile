@@ -35,8 +35,8 @@ RUN dpkg -s busybox-static libstdc++6 ca-certificates >/dev/null 2>&1 \
  || { apt-get update && apt-get install -y --no-install-recommends busybox-static libstdc++6 ca-certificates; }
 COPY --from=build /everdesk /rootfs/usr/local/bin/everdesk
 COPY docker/start.sh docker/rootfs.sh /rootfs/usr/local/lib/everdesk/
-# The binary embeds a list of common passwords, whose license must ship with it.
-COPY LICENSE node/services/src/passwords/common.LICENSE /rootfs/usr/share/doc/everdesk/
+# The binary embeds a list of common passwords and an AMR decoder, whose licenses must ship with it.
+COPY LICENSE node/services/src/passwords/common.LICENSE web/ui/amr.LICENSE /rootfs/usr/share/doc/everdesk/
 COPY docker/everdesk.toml /rootfs/usr/share/doc/everdesk/
 RUN sh /rootfs/usr/local/lib/everdesk/rootfs.sh /rootfs /owned
 

@@ -30,9 +30,9 @@ strip --strip-all -o "$work/everdesk" "$binary"
 version=$(env -i "$work/everdesk" --version) || fail "the stripped binary does not run"
 name=everdesk-${version##* }-linux-$(uname -m)
 install -D -m 755 "$work/everdesk" "$work/$name/everdesk"
-# The binary embeds a list of common passwords, whose license must ship with it.
+# The binary embeds a list of common passwords and an AMR decoder, whose licenses must ship with it.
 install -m 644 docker/systemd/everdesk.service docker/systemd/https.conf docker/everdesk.toml LICENSE \
-  node/services/src/passwords/common.LICENSE docs/operate/install.md docs/CONFIGURATION.md "$work/$name/"
+  node/services/src/passwords/common.LICENSE web/ui/amr.LICENSE docs/operate/install.md docs/CONFIGURATION.md "$work/$name/"
 
 # With the commit's date and a fixed owner, the same binary gives the same tarball.
 date=$(git log -1 --format=%ct 2>/dev/null || date +%s)
