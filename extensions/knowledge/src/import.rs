@@ -70,6 +70,8 @@ pub struct ImportOptions {
 pub struct Parsed {
     pub content: Content,
     pub imported: Imported,
+    /// By entry name, the optional fields that the file sets to their default, such as `"public": false`.
+    pub cleared: std::collections::BTreeMap<String, Vec<String>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

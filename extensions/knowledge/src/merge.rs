@@ -29,6 +29,8 @@ pub struct File<'a> {
     pub is_separate: bool,
     /// Whether entries get an [`Origin`]. See [`crate::NEW_FIELDS_SINCE`].
     pub has_origin: bool,
+    /// See [`crate::Parsed::cleared`]. Only `public` applies, because the other fields may hold edits.
+    pub cleared: &'a BTreeMap<String, Vec<String>>,
 }
 
 /// A page that a source lists.
@@ -63,11 +65,14 @@ pub fn key(name: &str) -> u32 {
     hash("name", &name.to_lowercase())
 }
 
-/// Gives an entry that replaces `stored` the new fields that it omits.
-pub fn keep_new_fields(stored: &Entry, entry: &mut Entry) {
+/// Gives an entry that replaces `stored` the new fields that it omits. See [`crate::Parsed::cleared`].
+pub fn keep_new_fields(stored: &Entry, entry: &mut Entry, cleared: &[String]) {
     if stored.new_field().is_some() {
         let mut fields = entry.fields();
-        stored.keep_new_fields(&mut fields);
+        let kept = stored.fields().into_iter().filter(|(field, _)| !cleared.contains(field));
+        for (field, value) in kept {
+            fields.entry(field).or_insert(value);
+        }
         *entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
     }
 }
@@ -83,7 +88,8 @@ pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: En
         let found = known
             .or_else(|| namesake().filter(|it| !(merger.claimed.contains(it) || file.is_separate && is_other(it))));
         merger.claimed.extend(found);
-        merger.add(found, page, &name, entry, file.has_origin);
+        let is_private = file.cleared.get(&name).is_some_and(|fields| fields.iter().any(|field| field == "public"));
+        merger.add(found, (page, &name), entry, file.has_origin, is_private);
     }
     merger.merged
 }
@@ -115,7 +121,7 @@ pub fn merge_pages(
         if found.is_some() || !page.known.contains(&key(name)) {
             let found = found.or_else(|| lost.remove(&key(name)));
             merger.claimed.extend(found);
-            merger.add(found, &page.address, name, entry.clone(), true);
+            merger.add(found, (&page.address, name), entry.clone(), true, false);
         }
     }
     let live = || own().filter(|(_, entry, origin)| entry.on && !origin.gone);
@@ -162,7 +168,14 @@ impl<'a> Merger<'a> {
     }
 
     /// Adds an imported entry, or updates the stored one that was `found` for it.
-    fn add(&mut self, found: Option<&str>, page: &str, name: &str, imported: Entry, has_origin: bool) {
+    fn add(
+        &mut self,
+        found: Option<&str>,
+        (page, name): (&str, &str),
+        imported: Entry,
+        has_origin: bool,
+        is_private: bool,
+    ) {
         let origin =
             Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), gone: false };
         let stored = self.stored;
@@ -172,6 +185,7 @@ impl<'a> Merger<'a> {
             Some(old) => self.update(&name, old, imported),
             None => Entry { source: None, ..imported },
         };
+        entry.public &= !is_private;
         let is_changed = old.is_some_and(|old| *old != entry);
         // If a file changes an entry of a website, that counts as an edit.
         if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {
@@ -199,7 +213,12 @@ impl<'a> Merger<'a> {
             if !is_set || !is_new || matches!(field.as_str(), "questions" | "source") {
                 continue;
             }
-            if origin.is_some() && fields.get(&field).is_some_and(|old| !was_imported(&field, &old.to_string())) {
+            // Without a record of an import, every value but the default may be an admin's.
+            let is_edit = |current: &Value| match &old.source {
+                Some(source) => !source.hashes.contains(&hash(&field, &current.to_string())),
+                None => defaults.get(&field) != Some(current),
+            };
+            if fields.get(&field).is_some_and(is_edit) {
                 self.merged
                     .warnings
                     .push(format!("\"{name}\" keeps your edit of `{field}`, although the import differs"));

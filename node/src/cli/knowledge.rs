@@ -11,7 +11,7 @@ const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Debug, clap::Subcommand)]
 pub enum KnowledgeCommand {
-    /// Import entries into a site's knowledge base from a CSV, xlsx, JSON, Markdown or HTML file.
+    /// Import entries into a site's knowledge base from a CSV, xlsx, JSON, Markdown, HTML, Word or PDF file.
     Import(ImportArgs),
     /// Train a model file from labeled questions.
     Train(matcher::cli::TrainArgs),
@@ -37,6 +37,15 @@ pub struct ImportArgs {
     /// Show what would be imported, without changing anything.
     #[arg(long)]
     dry_run: bool,
+    /// Keep edits, and what the file has no column for, instead of replacing entries.
+    #[arg(long)]
+    merge: bool,
+    /// Make a heading that is not a question the phrasing of its section.
+    #[arg(long)]
+    headings: bool,
+    /// The document's web address, against which relative links are resolved.
+    #[arg(long, value_name = "URL")]
+    base_url: Option<String>,
 }
 
 pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
@@ -48,7 +57,9 @@ pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
     }
 }
 
-fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> anyhow::Result<()> {
+fn import(
+    ImportArgs { file, url, api_key, bot, dry_run, merge, headings, base_url }: ImportArgs,
+) -> anyhow::Result<()> {
     let (mut bytes, bytes_max) = (Vec::new(), knowledge::FILE_BYTES_MAX as u64);
     let read = std::fs::File::open(&file).and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes));
     if read.with_context(|| format!("cannot read {}", file.display()))? as u64 > bytes_max {
@@ -59,7 +70,10 @@ fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> anyhow
     url.query_pairs_mut()
         .append_pair("file", &file.file_name().unwrap_or_default().to_string_lossy())
         .append_pair("dry_run", &dry_run.to_string())
-        .extend_pairs(bot.map(|bot| ("bot", bot)));
+        .extend_pairs(bot.map(|bot| ("bot", bot)))
+        .extend_pairs(merge.then_some(("mode", "merge")))
+        .extend_pairs(headings.then_some(("headings", "true")))
+        .extend_pairs(base_url.map(|base_url| ("base_url", base_url)));
     let request = super::call::http_agent(Some(IMPORT_TIMEOUT)).put(url.as_str());
     let request = request.header("authorization", format!("Bearer {}", api_key.trim()));
     let mut response = request.send(&bytes).context("cannot reach the node: check --url")?;

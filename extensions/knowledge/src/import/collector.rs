@@ -7,7 +7,7 @@ use super::{
 };
 use crate::entry::json_bytes;
 use crate::{ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Display;
 
 /// Maximum number of warnings per import. Further ones are only counted.
@@ -25,6 +25,8 @@ pub struct Draft {
     pub entry: Entry,
     /// Whether the entry comes from Everdesk's own export. If it is valid, it is imported unchanged.
     pub is_exact: bool,
+    /// See [`Parsed::cleared`].
+    pub cleared: Vec<String>,
 }
 
 #[derive(Default)]
@@ -100,6 +102,7 @@ impl Collector {
             Some(at) => {
                 self.by_name.insert(name, at);
                 self.drafts[at].is_exact = false;
+                self.drafts[at].cleared.extend(draft.cleared);
                 self.drafts[at].entry.questions.extend(draft.entry.questions);
             }
             None if entry.answer.is_empty() => {
@@ -122,10 +125,10 @@ impl Collector {
             content => content,
         };
         let mut names = UsedNames::default();
-        let mut entries = Vec::new();
+        let (mut entries, mut cleared) = (Vec::new(), BTreeMap::new());
         let mut passages = 0;
         for draft in std::mem::take(&mut self.drafts) {
-            let (place, is_exact) = (draft.place.clone(), draft.is_exact);
+            let (place, is_exact, fields) = (draft.place.clone(), draft.is_exact, draft.cleared.clone());
             let (base, parts) = self.fit(draft);
             for (part, entry) in parts.into_iter().enumerate() {
                 if let Err(error) = entry.validate() {
@@ -138,6 +141,7 @@ impl Collector {
                     self.warn(&place, message);
                 }
                 passages += usize::from(entry.questions.is_empty() && !is_exact);
+                cleared.extend((!fields.is_empty()).then(|| (name.clone(), fields.clone())));
                 entries.push((name, entry));
             }
         }
@@ -154,7 +158,7 @@ impl Collector {
                  or a heading for each question"
             )));
         }
-        Ok(Parsed { content, imported: Imported { entries, warnings: self.into_warnings(passages) } })
+        Ok(Parsed { content, imported: Imported { entries, warnings: self.into_warnings(passages) }, cleared })
     }
 
     fn into_warnings(mut self, passages: usize) -> Vec<String> {
@@ -170,7 +174,7 @@ impl Collector {
 
     /// Returns the name of a draft, and its entry or passages.
     fn fit(&mut self, draft: Draft) -> (String, Vec<Entry>) {
-        let Draft { place, title, mut entry, is_exact } = draft;
+        let Draft { place, title, mut entry, is_exact, .. } = draft;
         let label = if title.is_empty() { entry.questions.first().unwrap_or(&title) } else { &title };
         let name = to_name(label);
         if is_exact {

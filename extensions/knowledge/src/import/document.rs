@@ -254,6 +254,6 @@ impl Reader<'_> {
         questions.extend(heading.filter(is_phrasing));
         let place = format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1));
         let entry = Entry { questions, answer: body, ..Entry::default() };
-        self.out.add(Draft { place, title, entry, is_exact: false })
+        self.out.add(Draft { place, title, entry, ..Draft::default() })
     }
 }

@@ -144,7 +144,10 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
         match Entry::deserialize(Value::Object(fields.map(|(key, value)| (key.clone(), value.clone())).collect())) {
             Ok(entry) if object.get("similar").is_none_or(|similar| strings(similar).is_empty()) => {
                 let title = object.get("name").and_then(Value::as_str).unwrap_or(key).to_owned();
-                return Ok(Some(Draft { is_exact: !title.is_empty(), title, entry, ..draft }));
+                let stored = entry.fields();
+                let is_cleared = |key: &&String| !READ_ONLY.contains(&key.as_str()) && !stored.contains_key(*key);
+                let cleared = object.keys().filter(is_cleared).cloned().collect();
+                return Ok(Some(Draft { is_exact: !title.is_empty(), title, entry, cleared, ..draft }));
             }
             Err(error) if object.contains_key("actions") || object.contains_key("bots") => {
                 out.warn(
@@ -178,6 +181,7 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
     out.count(0, draft.entry.questions.len().saturating_sub(questions.len() + similar.len()), 0)?;
     let answer = texts(if has(Role::Answer) { Role::Answer } else { Role::Content }).join("\n\n");
     draft.entry.answer = html::to_answer(&answer, out)?;
+    draft.cleared.extend((object.get("public") == Some(&Value::Bool(false))).then(|| "public".to_owned()));
     draft.entry.on = !texts(Role::On).iter().any(|value| columns::is_off(value));
     Ok(Some(draft))
 }

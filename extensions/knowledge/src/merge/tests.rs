@@ -25,7 +25,7 @@ fn store(base: &mut Base, merged: Merged) -> [usize; 4] {
 }
 
 fn upload(base: &mut Base, name: &str, is_separate: bool, entries: Entries) -> [usize; 4] {
-    let merged = merge_file(base, &File { name, is_separate, has_origin: true }, entries);
+    let merged = merge_file(base, &File { name, is_separate, has_origin: true, cleared: &BTreeMap::new() }, entries);
     store(base, merged)
 }
 
@@ -36,18 +36,43 @@ fn refresh(base: &mut Base, pages: &[Page], missing: Missing) -> [usize; 4] {
 
 #[test]
 fn a_corrected_sheet_keeps_what_it_has_no_column_for() {
+    let mut base = Base::new();
+    assert_eq!(upload(&mut base, "faq.csv", false, entries(&[("Open?", "Yse")])), [1, 0, 0, 0]);
+    let entry = base.get_mut("Open?").unwrap();
+    entry.questions.push("Hours?".into());
+    (entry.actions, entry.bots, entry.on) = (vec![Action::Label("a".into())], vec!["shop".into()], false);
+    let expected = Entry { answer: "Yes".into(), source: None, ..entry.clone() };
+    assert_eq!(upload(&mut base, "faq (1).csv", false, entries(&[("Open?", "Yes")])), [0, 1, 0, 0]);
+    assert_eq!(Entry { source: None, ..base["Open?"].clone() }, expected);
+}
+
+#[test]
+fn an_answer_without_a_record_of_an_import_is_kept() {
     for has_origin in [false, true] {
-        let (mut base, file) = (Base::new(), File { name: "faq.csv", is_separate: false, has_origin });
-        let merged = merge_file(&base, &file, entries(&[("Open?", "Yse")]));
-        assert_eq!(store(&mut base, merged), [1, 0, 0, 0]);
-        let entry = base.get_mut("Open?").unwrap();
-        entry.questions.push("Hours?".into());
-        (entry.actions, entry.bots, entry.on) = (vec![Action::Label("a".into())], vec!["shop".into()], false);
-        let expected = Entry { answer: "Yes".into(), source: None, ..entry.clone() };
-        let merged = merge_file(&base, &File { name: "faq (1).csv", ..file }, entries(&[("Open?", "Yes")]));
-        assert_eq!(store(&mut base, merged), [0, 1, 0, 0]);
-        assert_eq!(base["Open?"].source.is_some(), has_origin);
-        assert_eq!(Entry { source: None, ..base["Open?"].clone() }, expected);
+        let mut base: Base = entries(&[("Open?", "Mine")]).into_iter().collect();
+        for answer in ["First", "Second"] {
+            let file = File { name: "faq.csv", is_separate: false, has_origin, cleared: &BTreeMap::new() };
+            let merged = merge_file(&base, &file, entries(&[("Open?", answer)]));
+            assert_eq!(store(&mut base, merged), [0, 0, 0, 1]);
+            assert_eq!((base["Open?"].answer.as_str(), base["Open?"].source.is_some()), ("Mine", has_origin));
+        }
+    }
+}
+
+#[test]
+fn only_an_explicit_false_unpublishes() {
+    let old = Entry { public: true, category: "Shop".into(), ..entries(&[("A", "a")]).remove(0).1 };
+    let base = Base::from([("A".to_owned(), old.clone())]);
+    for (field, public) in [("", true), (r#", "public": false"#, false)] {
+        let json = format!(r#"[{{"name": "A", "questions": ["A"], "answer": "a"{field}}}]"#);
+        let crate::Parsed { imported, cleared, .. } =
+            crate::parse(&crate::ImportOptions::default(), json.as_bytes()).unwrap();
+        let mut replaced = imported.entries[0].1.clone();
+        keep_new_fields(&old, &mut replaced, cleared.get("A").map_or(&[][..], Vec::as_slice));
+        let file = File { name: "faq.json", is_separate: false, has_origin: false, cleared: &cleared };
+        let merged = merge_file(&base, &file, imported.entries).entries.remove(0).1;
+        let expected = Entry { public, ..old.clone() };
+        assert_eq!((&replaced, &merged), (&expected, &expected));
     }
 }
 

@@ -15,7 +15,7 @@ use node_services::bots::entry_writes::to_items;
 use node_services::bots::{Bots, document_parser};
 use node_services::http::extractors::Answer;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use url::Url;
 use utoipa::{IntoParams, ToSchema};
 
@@ -83,7 +83,7 @@ pub async fn import(
     let options = ImportOptions { file_name, headings, base_url, is_fetched: false };
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
     let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
-    let Parsed { content, imported: Imported { mut entries, mut warnings } } =
+    let Parsed { content, imported: Imported { mut entries, mut warnings }, cleared } =
         document_parser::parse(&options, &bytes).await?;
     let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
     let is_merged = mode == Some(ImportMode::Merge) && content != Content::Export;
@@ -94,8 +94,12 @@ pub async fn import(
         }
         let (count, is_separate) = (entries.len(), headings && content == Content::Document);
         let merged = match is_merged {
-            true => merge_file(&stored.entries, &File { name: &options.file_name, is_separate, has_origin }, entries),
-            false => replace(&stored, entries)?,
+            true => merge_file(
+                &stored.entries,
+                &File { name: &options.file_name, is_separate, has_origin, cleared: &cleared },
+                entries,
+            ),
+            false => replace(&stored, entries, &cleared)?,
         };
         let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
         let Merged { entries, added, changed, warnings: more, .. } = merged;
@@ -124,14 +128,18 @@ fn checked_base_url(text: &str) -> Result<String, Problem> {
 }
 
 /// Lets each entry replace the stored one with its name.
-fn replace(base: &KnowledgeBase, mut entries: Entries) -> Result<Merged, Problem> {
+fn replace(
+    base: &KnowledgeBase,
+    mut entries: Entries,
+    cleared: &BTreeMap<String, Vec<String>>,
+) -> Result<Merged, Problem> {
     let stored: HashMap<String, _> = base.entries.iter().map(|known| (known.0.to_lowercase(), known)).collect();
     let (mut added, mut changed) = (0, 0);
     for (name, entry) in &mut entries {
         match stored.get(&name.to_lowercase()).copied() {
             Some((spelling, old)) => {
+                keep_new_fields(old, entry, cleared.get(name.as_str()).map_or(&[][..], Vec::as_slice));
                 name.clone_from(spelling);
-                keep_new_fields(old, entry);
                 changed += usize::from(*old != *entry);
             }
             None => added += 1,
