@@ -26,6 +26,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
   const [file, setFile] = useState<File | null>(null)
   const [bot, setBot] = useState('')
   const [headings, setHeadings] = useState(true)
+  const [replaces, setReplaces] = useState(false)
   const [address, setAddress] = useState('')
   const [result, setResult] = useState<ImportResult | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
@@ -36,7 +37,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
     const query = new URLSearchParams({
       file: chosen.name,
       dry_run: String(isDryRun),
-      mode: 'merge',
+      mode: replaces ? 'replace' : 'merge',
       headings: String(headings),
       ...(bot && { bot }),
       ...(baseUrl && { base_url: baseUrl }),
@@ -60,7 +61,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       clearTimeout(timer)
       isCurrent = false
     }
-  }, [file, bot, headings, baseUrl])
+  }, [file, bot, headings, baseUrl, replaces])
   const run = async (chosen: File) => {
     setStage('importing')
     try {
@@ -121,6 +122,14 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
                 onText={setAddress}
               />
             </>
+          )}
+          {file && (
+            <Switch
+              label={t('knowledge.overwrite')}
+              hint={t('knowledge.overwrite_hint')}
+              isOn={replaces}
+              onSwitch={setReplaces}
+            />
           )}
           {bots.length > 1 && (
             <SelectField

@@ -356,6 +356,8 @@ export const adminBotsEn = {
   'sources.review': 'Review entries',
   'sources.from': 'From {name}',
   'sources.gone_from': 'No longer in {name}',
+  'knowledge.overwrite': 'Overwrite my edits',
+  'knowledge.overwrite_hint': 'Entries with the same name are replaced, including their phrasings and actions.',
   'knowledge.base_url': 'Web address of the document (optional)',
   'knowledge.base_url_hint': 'Keeps links such as /returns working.',
   'bots.text_sign_in': 'Asking to sign in',

@@ -321,6 +321,8 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'sources.review': '查看条目',
   'sources.from': '来自 {name}',
   'sources.gone_from': '{name} 中已删除',
+  'knowledge.overwrite': '覆盖我的修改',
+  'knowledge.overwrite_hint': '同名条目将被替换，包括其问法和动作',
   'knowledge.base_url': '文档的网址（选填）',
   'knowledge.base_url_hint': '用于补全 /returns 这类相对链接',
   'bots.text_sign_in': '提示登录',
