@@ -122,7 +122,7 @@ export const adminChannelsEn = {
   'left_out.bounce': 'It is a bounce that matches no sent message.',
   'left_out.unreadable': 'The email could not be read.',
   'left_out.erased': "The sender's data was erased after it arrived.",
-  'left_out.group': 'It was sent in a group chat. Only private chats are supported.',
+  'left_out.group': 'It was sent in a group chat or to a Telegram Business account. Neither is supported.',
   'left_out.unknown_user': 'It is a reaction or a notice from an unknown user.',
   'left_out.other': 'It could not be stored.',
   'credential.app_id': 'App ID',

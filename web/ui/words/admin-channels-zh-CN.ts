@@ -118,7 +118,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'left_out.bounce': '这是一封退信，但与已发送的消息都不匹配。',
   'left_out.unreadable': '无法读取这封邮件。',
   'left_out.erased': '消息到达后，发送者的数据已被删除。',
-  'left_out.group': '消息来自群聊。目前仅支持单聊。',
+  'left_out.group': '消息来自群聊或发给了 Telegram Business 账号，两者均不支持',
   'left_out.unknown_user': '这是未知用户的表情回应或通知。',
   'left_out.other': '无法保存这条消息。',
   'credential.app_id': 'App ID',
