@@ -104,6 +104,12 @@ impl Entry {
         !self.ask.is_empty() || !self.call.is_empty()
     }
 
+    /// Whether storing the entry changes which action runs, which values it gets, or which results are shown.
+    pub fn changes_call(&self, stored: Option<&Entry>) -> bool {
+        let is_same = |old: &Entry| old.call == self.call && old.ask == self.ask && old.answer == self.answer;
+        !self.call.is_empty() && !stored.is_some_and(is_same)
+    }
+
     pub(crate) fn check_flow(&self) -> Result<(), String> {
         if self.ask.len() > PROMPTS_MAX {
             return Err(format!("an entry can ask for at most {PROMPTS_MAX} values"));
@@ -158,6 +164,21 @@ mod tests {
         assert_eq!(["I have no receipt", ""].map(|question| gift.value_in_question(question)), [None, None]);
         assert_eq!(size.value_in_question("Do you have a large one?").as_deref(), Some("Large"));
         assert_eq!(Prompt { pattern: "[a-z]+".into(), ..free }.value_in_question("where is it"), None);
+    }
+
+    #[test]
+    fn only_the_action_values_and_answer_change_a_call() {
+        let stored = Entry { answer: "Sent.".into(), call: "orders".into(), ..Entry::default() };
+        assert!(stored.changes_call(None));
+        for (entry, is_changed) in [
+            (Entry { call: "refunds".into(), ..stored.clone() }, true),
+            (Entry { answer: "{{result.address}}".into(), ..stored.clone() }, true),
+            (Entry { ask: vec![Prompt::default()], ..stored.clone() }, true),
+            (Entry { questions: vec!["Where is it?".into()], on: false, ..stored.clone() }, false),
+            (Entry::default(), false),
+        ] {
+            assert_eq!(entry.changes_call(Some(&stored)), is_changed, "{entry:?}");
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use super::identity::verified_visitor;
 use super::*;
+use crate::rest_api::create_key;
 use chaos_tests::http::header;
 use std::collections::BTreeSet;
 
@@ -18,6 +19,26 @@ fn results() -> Value {
     json!([{ "name": "status", "pointer": "/status" }])
 }
 
+async fn check_desk_key_has_no_access(shop: &Shop) -> anyhow::Result<()> {
+    let (addr, owner) = (&shop.cluster.node(1).client, &shop.owner.token);
+    let key = create_key(addr, owner, "sync", &["desk:write"]).await?;
+    let tested = shop.request(&key, "POST", "/v1/bots/helper/test", json!({ "text": QUESTION })).await?;
+    ensure!(tested.status == 200 && !tested.text().contains("/hook/"), "{}", tested.text());
+    let entry = json!({ "questions": ["Track it"], "call": "orders", "answer": "{{result.status}}" });
+    let mut named = entry.clone();
+    named["name"] = "Other".into();
+    for (path, body, status) in [
+        ("/v1/knowledge/Other", entry, 403),
+        ("/v1/knowledge?file=entries.json", json!([named]), 403),
+        ("/v1/knowledge/Order", json!({ "questions": [QUESTION], "answer": "{{result.status}}" }), 403),
+        ("/v1/knowledge/Order", json!({ "questions": [QUESTION], "answer": "It is {{result.status}}." }), 200),
+    ] {
+        let response = shop.request(&key, "PUT", path, body).await?;
+        ensure!(response.status == status, "{path}: {}", response.text());
+    }
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_verified_visitor_gets_their_own_result() -> anyhow::Result<()> {
     let (shop, orders) = (Shop::start(1).await?, MockLlm::start().await?);
@@ -29,6 +50,7 @@ async fn each_verified_visitor_gets_their_own_result() -> anyhow::Result<()> {
 
     let tested = shop.post("/v1/bots/helper/test", json!({ "text": QUESTION })).await?;
     ensure!(tested["answer"].to_string().contains("/hook/test-user/"), "{tested}");
+    check_desk_key_has_no_access(&shop).await?;
     let anonymous = shop.ask_first(QUESTION).await?.message;
     ensure!(anonymous["choices"] == json!(["Talk to a person"]) && orders.requests().is_empty(), "{anonymous}");
 

@@ -4,17 +4,20 @@
 use super::{NamePath, change_connector, merged};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path};
-use bots::HttpAction;
+use bots::{HttpAction, KnowledgeBase};
 use cluster::node::UPGRADE_PENDING_TEXT;
+use knowledge::Entry;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope, Who};
 use node_services::bots::Bots;
 use node_services::bots::actions::{StoredAction, check_headers};
 use node_services::http::extractors::Answer;
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::catch_up;
-use proto::log::command::{MetaCommand, SecretBytes};
+use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -44,6 +47,23 @@ pub struct BotActionView {
 pub struct BotActionList {
     /// The actions, sorted by name.
     pub actions: Vec<BotActionView>,
+}
+
+pub(crate) fn read_access() -> Access {
+    Access::new(AgentRole::Supervisor, Scope::ReadActions)
+}
+
+pub(crate) fn write_access() -> Access {
+    Access::new(AgentRole::Admin, Scope::WriteActions)
+}
+
+/// An entry decides what an action receives and shows, so changing that needs the right to change actions.
+pub(super) fn check_call(who: &Who, base: &KnowledgeBase, name: &str, entry: &Entry) -> Result<(), Problem> {
+    if entry.changes_call(base.entries.get(name)) && !write_access().allows(who) {
+        let text = format!("{name}: to set or change an entry that calls an action, a key needs actions:write");
+        return Err(Problem::new(StatusCode::FORBIDDEN, text));
+    }
+    Ok(())
 }
 
 fn view(StoredAction { name, settings, headers }: StoredAction) -> BotActionView {

@@ -1,17 +1,18 @@
 //! The routes that list, read and change the entries of the knowledge base.
 //! Invariant: names that differ only in letter case are the same entry.
 
-use super::{NamePath, current_base, reports};
+use super::{NamePath, actions, current_base, reports};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use bots::KnowledgeBase;
 use knowledge::Entry;
 use matcher::normalize;
 use node_base::http::problem::Problem;
 use node_base::util::background;
 use node_services::app::App;
+use node_services::auth::access::Caller;
 use node_services::bots::Bots;
 use node_services::bots::entry_writes::to_items;
 use node_services::http::extractors::Answer;
@@ -158,6 +159,7 @@ pub async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<NamePath>,
     Named(mut body): Named<Value>,
 ) -> Answer<SavedEntry> {
@@ -170,6 +172,7 @@ pub async fn set(
     let entry: Entry = json_errors::from_value(&body)?;
     entry.validate().map_err(Problem::refused)?;
     let name = name?;
+    actions::check_call(&caller.who, &base, &name, &entry)?;
     let items = to_items(app.cluster.version(), &base, [(&name, &entry)].into_iter())?;
     store(&app, &bots, site, items).await?;
     let (entry_name, questions) = (name.clone(), entry.questions.clone());

@@ -1,16 +1,16 @@
 //! Imports a file into the knowledge base. Invariant: a file that does not fit is refused before anything is stored.
 
 use super::entries::{EntryView, store};
-use super::{busy, current_base, read_file, run, settings, work_with_permit};
-use crate::tenant::Tenant;
+use super::{actions, busy, current_base, read_file, run, settings, work_with_permit};
 use actix_web::HttpRequest;
-use actix_web::web::{Data, Json, Payload, Query};
+use actix_web::web::{Data, Json, Payload, Query, ReqData};
 use bots::KnowledgeBase;
 use chat::text::is_same;
 use knowledge::merge::{Entries, File, Merged, keep_new_fields, merge_file};
 use knowledge::{Content, ImportOptions, Imported, Parsed};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::Caller;
 use node_services::bots::entry_writes::to_items;
 use node_services::bots::{Bots, document_parser};
 use node_services::http::extractors::Answer;
@@ -69,11 +69,12 @@ pub struct ImportResult {
 pub async fn import(
     app: Data<App>,
     bots: Data<Bots>,
-    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     query: Query<ImportQuery>,
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ImportResult> {
+    let Caller { site, who, .. } = caller.into_inner();
     let ImportQuery { file, dry_run, bot, mode, headings, base_url } = query.into_inner();
     let all = settings::all(&app, &bots, site).await;
     let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
@@ -101,6 +102,7 @@ pub async fn import(
             ),
             false => replace(&stored, entries, &cleared)?,
         };
+        merged.entries.iter().try_for_each(|(name, entry)| actions::check_call(&who, &stored, name, entry))?;
         let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
         let Merged { entries, added, changed, warnings: more, .. } = merged;
         let omitted = more.len().saturating_sub(MERGE_WARNINGS_MAX);

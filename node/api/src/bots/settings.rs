@@ -1,14 +1,15 @@
 //! The routes that create, test and remove bots, and upload their model files.
 //! Invariant: settings that nodes could not use are never stored.
 
-use super::{NamePath, batch_work, change_connector, current_base, merged, read_file, run};
+use super::{NamePath, actions, batch_work, change_connector, current_base, merged, read_file, run};
 use crate::names::Named;
 use crate::tenant::Tenant;
-use actix_web::web::{Data, Json, Path, Payload};
+use actix_web::web::{Data, Json, Path, Payload, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::Caller;
 use node_services::bots::settings::{Bot, BotSettings, StoredBot};
 use node_services::bots::{Bots, ModelStatus, model_chunks};
 use node_services::http::extractors::Answer;
@@ -200,6 +201,7 @@ pub async fn test(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<NamePath>,
     Json(BotTestBody { text }): Json<BotTestBody>,
 ) -> Answer<BotTest> {
@@ -207,10 +209,11 @@ pub async fn test(
     if text.trim().is_empty() || text.len() > chat::limits::TEXT_BYTES_MAX {
         return Err(Problem::refused("text must be 1 to 16384 bytes"));
     }
+    let can_read_actions = actions::read_access().allows(&caller.who);
     let (answer, ranking) = run(&app, &bots, site, |bots, site| async move {
         let base = bots.refresh(&site).await?;
         bots.wait_for_training(&site, TEST_WAIT).await;
-        Some(Box::pin(bots.test(&site, &bot, &base, text)).await)
+        Some(Box::pin(bots.test(&site, &bot, &base, text, can_read_actions)).await)
     })
     .await?;
     let answer = answer.unwrap_or_default();

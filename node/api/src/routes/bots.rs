@@ -124,7 +124,7 @@ pub(crate) fn source_routes() -> Vec<Route<Access>> {
 }
 
 pub(crate) fn action_routes() -> Vec<Route<Access>> {
-    let (read, write) = (Access::new(Supervisor, Scope::ReadActions), Access::new(Admin, Scope::WriteActions));
+    let (read, write) = (actions::read_access(), actions::write_access());
     let one = "/v1/bot-actions/{name}";
     vec![
         Route::get("/v1/bot-actions", read, "actions list", "List bot actions", || web::get().to(actions::list))

@@ -165,6 +165,7 @@ impl Bots {
         bot: &Bot,
         base: &KnowledgeBase,
         text: String,
+        can_read_actions: bool,
     ) -> (Option<BotAnswer>, Ranking) {
         let (message, mut dialog) = (Message::new(1, &text), Dialog::default());
         dialog.note_language(&text);
@@ -179,7 +180,11 @@ impl Bots {
             question: Question { messages: vec![message], dialog, browser_language: String::new() },
             conversation: None,
         };
-        (run.answer(base).await.map(|response| response.answer), run.rank(&run.question.messages[0].text).await)
+        let mut answer = run.answer(base).await.map(|response| response.answer);
+        if let Some(answer) = answer.as_mut().filter(|_| !can_read_actions && run.action.get().is_some()) {
+            answer.text = "This entry calls an action. To see its request, a key needs actions:read.".to_owned();
+        }
+        (answer, run.rank(&run.question.messages[0].text).await)
     }
 
     /// Adds a private note with a summary after a handoff, if the bot has an LLM. The handoff never waits for it.
