@@ -1,6 +1,7 @@
 //! Tests bots across a failover, a restore and an upgrade.
 
 use super::*;
+use crate::rest_api::admin_call;
 use chaos_tests::cluster::SITE;
 use chaos_tests::replicas::check_same_state;
 
@@ -87,4 +88,32 @@ async fn bots_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
     shop.ask_first(HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     ensure!(shop.state(&early).await? == "waiting" && bot_messages(&shop.events(&early).await?).is_empty());
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn version_4_conversations_continue_after_the_upgrade() -> anyhow::Result<()> {
+    let cluster = crate::released::start(4).await?;
+    let site = json!({ "name": "upgraded" });
+    let add_site = async || admin_call(&cluster, "POST", "/admin/v1/sites", &site).await.ok();
+    wait::until("the site is created", DEFAULT_TIMEOUT, add_site).await?;
+    let shop = Shop::on(cluster, "upgraded").await?;
+    shop.add_entries().await?;
+    shop.set_bot("helper", json!({})).await?;
+    let feedback = json!({ "feedback": true });
+    let refused = shop.request(&shop.owner.token, "PUT", "/v1/bots/helper", feedback.clone()).await?;
+    ensure!(refused.text().contains("upgrade finalize"), "{}", refused.text());
+    let (answered, missed) = (shop.visitor().await?, shop.visitor().await?);
+    shop.ask(&answered, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
+    let suggested = shop.ask(&missed, UNKNOWN[0]).await?;
+    suggested.expect_suggestions()?;
+
+    shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
+    let set_feedback = async || shop.set_bot("helper", feedback.clone()).await.ok();
+    wait::until("the new version is in force", DEFAULT_TIMEOUT, set_feedback).await?;
+    let thanked = shop.ask(&answered, "thanks").await?;
+    ensure!(thanked.record["step"].is_null() && thanked.record["handoff"].is_null(), "{thanked:?}");
+    shop.ask(&answered, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
+    // The last choice of the version 4 message asks for a person.
+    let last = items(&suggested.message["choices"]).len().to_string();
+    shop.ask(&missed, &last).await?.expect_handoff("requested")
 }
