@@ -111,6 +111,15 @@ fn choices_are_picked_by_label_number_or_ordinal() {
 }
 
 #[test]
+fn menu_prefers_entries_in_the_visitors_language() {
+    let mut shop = Shop { menu: vec!["停车".into(), "Dogs".into()], ..shop() };
+    assert_eq!(play(&shop, &[("hi", "Hi!")]).answer.choices, [DOG]);
+    assert_eq!(play(&shop, &[("在吗", "您好")]).answer.choices, ["自行车停哪里"]);
+    shop.menu.remove(0);
+    assert_eq!(play(&shop, &[("在吗", "您好")]).answer.choices, [DOG]);
+}
+
+#[test]
 fn yes_picks_the_only_suggestion() {
     let (shop, mut suggested) = (shop(), Response::default());
     suggested.answer.record.step = Some(Step::Suggestions);

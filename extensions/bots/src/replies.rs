@@ -171,8 +171,11 @@ impl<S: Services> Turn<'_, S> {
     }
 
     pub(crate) fn greet(&self, mut response: Response) -> Response {
-        for name in self.bot.menu {
-            if let Some(label) = self.entry(name).and_then(|entry| self.label(entry)) {
+        let menu = self.bot.menu.iter().filter_map(|name| Some((name, self.entry(name)?)));
+        let is_readable = |entry: &Entry| detect::is_chinese(&entry.answer) == (self.texts.language == "zh");
+        let has_readable = menu.clone().any(|(_, entry)| is_readable(entry));
+        for (name, entry) in menu.filter(|(_, entry)| !has_readable || is_readable(entry)) {
+            if let Some(label) = self.label(entry) {
                 response.offer(label, ChoiceTarget::Entry(name.clone()));
             }
         }

@@ -17,7 +17,7 @@ const SITE: &str = "demo";
 const BOT: &str = "demo-shop";
 /// Lower than the default, because people try the demo with loose rewordings.
 const THRESHOLD: f64 = 0.2;
-const MENU: [&str; 4] = ["Order tracking", "Returns", "Shipping cost", "Gear rental"];
+const MENU: [&str; 6] = ["Order tracking", "Returns", "Gear rental", "物流查询", "退换货", "装备租赁"];
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// Stores the entries and the bot, as soon as the new cluster accepts them.
