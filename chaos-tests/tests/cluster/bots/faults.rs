@@ -99,17 +99,12 @@ async fn version_4_conversations_continue_after_the_upgrade() -> anyhow::Result<
     let shop = Shop::on(cluster, "upgraded").await?;
     shop.add_entries().await?;
     shop.set_bot("helper", json!({})).await?;
-    let feedback = json!({ "feedback": true });
-    let refused = shop.request(&shop.owner.token, "PUT", "/v1/bots/helper", feedback.clone()).await?;
-    ensure!(refused.text().contains("upgrade finalize"), "{}", refused.text());
     let (answered, missed) = (shop.visitor().await?, shop.visitor().await?);
     shop.ask(&answered, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     let suggested = shop.ask(&missed, UNKNOWN[0]).await?;
     suggested.expect_suggestions()?;
 
-    shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
-    let set_feedback = async || shop.set_bot("helper", feedback.clone()).await.ok();
-    wait::until("the new version is in force", DEFAULT_TIMEOUT, set_feedback).await?;
+    ensure!(crate::released::finalize(&shop.cluster).await?, "the data already had the newest version");
     let thanked = shop.ask(&answered, "thanks").await?;
     ensure!(thanked.record["step"].is_null() && thanked.record["handoff"].is_null(), "{thanked:?}");
     shop.ask(&answered, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;

@@ -244,7 +244,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
 }
 
 /// Activates the newest version in every shard. Returns false if it was active already.
-async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
+pub async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
     let mut has_finalized = false;
     let finalized = wait::until("every shard has the newest version", WAIT_TIMEOUT, async || {
         let status = admin_call(cluster, "GET", "/admin/v1/upgrade", &Value::Null).await.ok()?;
