@@ -24,6 +24,8 @@ const COMMON_ENTRIES: [(&str, &str, &str); 3] = [
 ];
 /// The question of the entry that also has an action.
 const RARE_QUESTION: &str = "Please delete every saved payment card";
+/// No entry matches it. Without its question mark, the bot would wait for the next line instead of missing it.
+pub(super) const UNKNOWN_QUESTION: &str = "Does linen shrink?";
 const RARE_ONCE_IN: u64 = 12;
 const READ_ATTEMPTS: usize = 20;
 const RETRY_AFTER: Duration = Duration::from_millis(300);

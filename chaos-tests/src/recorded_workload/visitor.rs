@@ -58,6 +58,7 @@ pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: u
             }
             match rng.below(400) {
                 0..160 if shared.config.has_bot => client.send_text(session, Some(bot::known_question(&mut rng))).await,
+                160..250 if shared.config.has_bot => client.send_text(session, Some(bot::UNKNOWN_QUESTION)).await,
                 0..270 => client.send(session).await,
                 270..300 => {
                     if let Some(action) = actions.choose(session, &mut rng) {
