@@ -14,7 +14,7 @@ import { AccessDenied } from './access-denied.tsx'
 import { LoadError } from './components/feedback.tsx'
 import { Layout } from './layout.tsx'
 import { startOnboarding } from './onboarding.tsx'
-import { pagesFor } from './sections.ts'
+import { groupsFor } from './sections.ts'
 import { SetupPage, setupLinkFromUrl } from './setup-page.tsx'
 import { type Problem, toProblem } from './site/problem.ts'
 import { Site } from './site/site.ts'
@@ -75,6 +75,6 @@ export function App({ nodes, locale }: AppProps) {
   const account = loadAccount()
   if (problem && account) return <LoadError problem={problem} onRetry={() => open(account)} />
   if (!site) return account ? null : <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />
-  const hasPages = pagesFor(site.role).length > 0
+  const hasPages = groupsFor(site.role).length > 0
   return <SiteContext.Provider value={site}>{hasPages ? <Layout /> : <AccessDenied />}</SiteContext.Provider>
 }

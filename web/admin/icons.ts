@@ -1,6 +1,5 @@
 // Icons that only the admin pages use. Each is one stroked SVG path on a 20 by 20 grid.
 
-export const chart = 'M3.4 16.6V9.8M8 16.6V4M12.6 16.6v-5M17 16.6V7'
 export const copy =
   'M8.6 7h6.6a1.6 1.6 0 0 1 1.6 1.6v6.6a1.6 1.6 0 0 1-1.6 1.6H8.6A1.6 1.6 0 0 1 7 15.2V8.6A1.6 1.6 0 0 1 8.6 7ZM4.6 13h-.2A1.4 1.4 0 0 1 3 11.6V4.6a1.4 1.4 0 0 1 1.4-1.4h7a1.4 1.4 0 0 1 1.4 1.4v.2'
 export const external =
@@ -8,10 +7,6 @@ export const external =
 export const grip = 'M6.9 5h.6M6.9 10h.6M6.9 15h.6M12.5 5h.6M12.5 10h.6M12.5 15h.6'
 export const link =
   'M8.4 11.6a3 3 0 0 0 4.3 0l3-3a3 3 0 0 0-4.3-4.3l-1 1M11.6 8.4a3 3 0 0 0-4.3 0l-3 3a3 3 0 0 0 4.3 4.3l1-1'
-export const palette =
-  'M10 2.9a7.1 7.1 0 1 0 0 14.2c1.3 0 1.5-.9 1-1.7-.7-1.2.1-2.4 1.4-2.4h2.2c1.6 0 2.5-1.1 2.5-2.8C17.1 6 13.9 2.9 10 2.9ZM6.4 10h.01M8.2 6.6h.01M12.2 6.6h.01'
-export const route =
-  'M2.8 10a1.8 1.8 0 1 0 3.6 0 1.8 1.8 0 1 0-3.6 0M13.6 4.8a1.8 1.8 0 1 0 3.6 0 1.8 1.8 0 1 0-3.6 0M13.6 15.2a1.8 1.8 0 1 0 3.6 0 1.8 1.8 0 1 0-3.6 0M6.4 10h2.2c2.2 0 1.8-5.2 5-5.2M8.6 10c2.2 0 1.8 5.2 5 5.2'
 export const robot =
   'M6 6.6h8A2.4 2.4 0 0 1 16.4 9v5a2.4 2.4 0 0 1-2.4 2.4H6A2.4 2.4 0 0 1 3.6 14V9A2.4 2.4 0 0 1 6 6.6ZM10 6.6V3.4M7.6 10.6v1.6M12.4 10.6v1.6'
 export const arrowUp = 'M10 16V4.4M5 9.2l5-5 5 5'

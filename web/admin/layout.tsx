@@ -8,7 +8,7 @@ import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
-import { type Page, pagesFor, sections } from './sections.ts'
+import { groupsFor, sections } from './sections.ts'
 import { SettingSearch } from './setting-search.tsx'
 import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
@@ -17,12 +17,10 @@ import { useWords } from './words.ts'
 /** The navigation and the open section. */
 export function Layout() {
   const t = useWords()
-  const pages = pagesFor(useSite().role)
   const sectionId = useHashRoute()
   const [isMenuOpen, setMenuOpen] = useState(false)
   const main = useRef<HTMLElement>(null)
   const section = sections.find(({ id }) => id === sectionId)
-  const page = pages.find(each => each.sections.some(({ id }) => id === sectionId))
   useEffect(() => {
     setMenuOpen(false)
     main.current?.scrollTo(0, 0)
@@ -32,7 +30,7 @@ export function Layout() {
     addEventListener('keydown', closeOnEscape)
     return () => removeEventListener('keydown', closeOnEscape)
   }, [])
-  if (!page) return null
+  if (!section) return null
   return (
     <div class={`admin ${isMenuOpen ? 'has-menu' : ''}`}>
       <header class="topbar">
@@ -45,37 +43,27 @@ export function Layout() {
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="truncate">{t(page.name)}</span>
+        <span class="truncate">{t(section.name)}</span>
       </header>
-      <Navigation pages={pages} page={page} />
-      <main class="pane" ref={main} aria-label={t(page.name)}>
+      <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} />
+      <main class="pane" ref={main}>
         <Onboarding section={sectionId} />
-        {page.sections.length > 1 && (
-          <nav class="segmented page-tabs" aria-label={t(page.name)}>
-            {page.sections.map(({ id, name }) => (
-              <a
-                key={id}
-                href={`#${id}`}
-                class={id === sectionId ? 'active' : ''}
-                aria-current={id === sectionId ? 'page' : undefined}
-              >
-                {t(name)}
-              </a>
-            ))}
-          </nav>
-        )}
-        {section && <section.View key={section.id} />}
+        <section.View key={section.id} />
       </main>
       <ConfirmDialog />
     </div>
   )
 }
 
-function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
+function Navigation({ sectionId, onPick }: { sectionId: string; onPick: () => void }) {
   const t = useWords()
   const site = useSite()
+  const nav = useRef<HTMLElement>(null)
+  useEffect(() => {
+    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest' })
+  }, [sectionId])
   return (
-    <nav class="sidebar" aria-label={t('admin.title')}>
+    <nav ref={nav} class="sidebar" aria-label={t('admin.title')}>
       <MenuRoot
         buttonClass="current-user"
         label={site.account.site}
@@ -103,23 +91,29 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
         )}
       </MenuRoot>
       <SettingSearch />
-      <h2>{t('admin.site')}</h2>
-      {pages.map(each => (
-        <a
-          key={each.name}
-          href={`#${each.sections[0].id}`}
-          class={`nav-item ${each === page ? 'active' : ''}`}
-          aria-current={each === page ? 'page' : undefined}
-        >
-          <Icon path={each.icon} size={16} />
-          <span>{t(each.name)}</span>
-        </a>
-      ))}
-      <span class="spacer" />
       <a class="nav-item" href="../console/">
         <Icon path={external} size={16} />
         <span>{t('admin.open_console')}</span>
       </a>
+      {groupsFor(site.role).map(group => (
+        <div key={group.name} class="nav-group">
+          <h2>
+            <Icon path={group.icon} size={16} />
+            {t(group.name)}
+          </h2>
+          {group.sections.map(({ id, name }) => (
+            <a
+              key={id}
+              href={`#${id}`}
+              class={`nav-item ${id === sectionId ? 'active' : ''}`}
+              aria-current={id === sectionId ? 'page' : undefined}
+              onClick={onPick}
+            >
+              <span>{t(name)}</span>
+            </a>
+          ))}
+        </div>
+      ))}
     </nav>
   )
 }

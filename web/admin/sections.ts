@@ -1,11 +1,11 @@
 // All admin pages. Each section has its own URL, and its code is loaded when it is opened.
 
 import type { Role } from '../api/types.ts'
-import { bubble, clock, mail } from '../ui/action-icons.ts'
-import { bolt, shield, tag, users } from '../ui/console-icons.ts'
+import { bubble } from '../ui/action-icons.ts'
+import { bolt, chart, inbox, shield, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { findLast } from '../ui/list.ts'
-import { chart, link, palette, robot, route } from './icons.ts'
+import { link, robot } from './icons.ts'
 import type { AdminKey } from './words.ts'
 
 export interface Section {
@@ -17,10 +17,11 @@ export interface Section {
   View: ReturnType<typeof lazy<object>>
 }
 
-export interface Page {
+/** A heading in the navigation. Groups are not part of URLs, so a section can move without breaking links. */
+export interface Group {
   name: AdminKey
   icon: string
-  sections: readonly [Section, ...Section[]]
+  sections: readonly Section[]
 }
 
 export const ADMINS: readonly Role[] = ['admin', 'owner']
@@ -34,44 +35,64 @@ const section = (id: string, name: AdminKey, load: Parameters<typeof lazy<object
   View: lazy<object>(load),
 })
 
-export const pages: readonly [Page, ...Page[]] = [
+export const groups: readonly Group[] = [
   {
-    name: 'nav.appearance',
-    icon: palette,
-    sections: [
-      section('appearance', 'tab.widget', () => import('./appearance/appearance.tsx').then(file => file.Appearance)),
-      section('install', 'tab.install', () => import('./appearance/install.tsx').then(file => file.Install)),
-      section('link', 'tab.link', () => import('./appearance/chat-link.tsx').then(file => file.ChatLink)),
-    ],
-  },
-  {
-    name: 'nav.channels',
+    name: 'group.channels',
     icon: bubble,
     sections: [
       section('channels', 'nav.channels', () => import('./channels/channels.tsx').then(file => file.Channels)),
+      section('appearance', 'nav.appearance', () =>
+        import('./appearance/appearance.tsx').then(file => file.Appearance),
+      ),
+      section('install', 'tab.install', () => import('./appearance/install.tsx').then(file => file.Install)),
+      section('link', 'tab.link', () => import('./appearance/chat-link.tsx').then(file => file.ChatLink)),
+      section('mail', 'nav.mail', () => import('./integrations/mail.tsx').then(file => file.Mail)),
     ],
   },
   {
-    name: 'nav.people',
+    name: 'group.team',
     icon: users,
     sections: [
       section('people', 'tab.people', () => import('./people/people.tsx').then(file => file.People)),
       section('teams', 'tab.teams', () => import('./people/teams.tsx').then(file => file.Teams)),
-      section('sign-in', 'tab.sign_in', () => import('./people/sign-in.tsx').then(file => file.SignIn)),
     ],
   },
   {
-    name: 'nav.routing',
-    icon: route,
-    sections: [section('routing', 'nav.routing', () => import('./routing/routing.tsx').then(file => file.Routing))],
+    name: 'group.automation',
+    icon: bolt,
+    sections: [
+      section('routing', 'nav.routing', () => import('./routing/routing.tsx').then(file => file.Routing)),
+      section('sla', 'nav.sla', () => import('./sla/sla.tsx').then(file => file.Sla), SUPERVISORS),
+      section(
+        'triggers',
+        'tab.triggers',
+        () => import('./replies/triggers.tsx').then(file => file.Triggers),
+        SUPERVISORS,
+      ),
+      section('macros', 'tab.macros', () => import('./replies/macros.tsx').then(file => file.Macros), SUPERVISORS),
+    ],
   },
   {
-    name: 'nav.sla',
-    icon: clock,
-    sections: [section('sla', 'nav.sla', () => import('./sla/sla.tsx').then(file => file.Sla), SUPERVISORS)],
+    name: 'group.security',
+    icon: shield,
+    sections: [
+      section('sign-in', 'tab.sign_in', () => import('./people/sign-in.tsx').then(file => file.SignIn)),
+      section('visitors', 'tab.visitors', () => import('./data/visitors.tsx').then(file => file.Visitors)),
+      section('retention', 'tab.retention', () => import('./data/retention.tsx').then(file => file.Retention)),
+      section('encryption', 'tab.encryption', () =>
+        import('./encryption/encryption.tsx').then(file => file.Encryption),
+      ),
+      section(
+        'blocklist',
+        'tab.blocklist',
+        () => import('./data/blocklist.tsx').then(file => file.Blocklist),
+        SUPERVISORS,
+      ),
+      section('audit', 'tab.audit', () => import('./data/audit.tsx').then(file => file.Audit)),
+    ],
   },
   {
-    name: 'nav.bots',
+    name: 'group.bots',
     icon: robot,
     sections: [
       section('bots', 'nav.bots', () => import('./bots/bots.tsx').then(file => file.Bots)),
@@ -83,63 +104,16 @@ export const pages: readonly [Page, ...Page[]] = [
     ],
   },
   {
-    name: 'nav.replies',
-    icon: bolt,
+    name: 'group.inbox',
+    icon: inbox,
     sections: [
-      section(
-        'triggers',
-        'tab.triggers',
-        () => import('./replies/triggers.tsx').then(file => file.Triggers),
-        SUPERVISORS,
-      ),
       section('canned', 'tab.canned', () => import('./replies/canned.tsx').then(file => file.Canned), SUPERVISORS),
-      section('macros', 'tab.macros', () => import('./replies/macros.tsx').then(file => file.Macros), SUPERVISORS),
-    ],
-  },
-  {
-    name: 'nav.labels',
-    icon: tag,
-    sections: [
       section('labels', 'tab.labels', () => import('./labels/labels.tsx').then(file => file.Labels), SUPERVISORS),
       section('attributes', 'tab.attributes', () => import('./labels/attributes.tsx').then(file => file.Attributes)),
     ],
   },
   {
-    name: 'nav.integrations',
-    icon: link,
-    sections: [
-      section('webhooks', 'tab.webhooks', () => import('./integrations/webhooks.tsx').then(file => file.Webhooks)),
-      section('plugins', 'tab.plugins', () => import('./plugins/plugins.tsx').then(file => file.Plugins)),
-      section('api-keys', 'tab.api_keys', () => import('./integrations/api-keys.tsx').then(file => file.ApiKeys)),
-      section('identity', 'tab.identity', () => import('./integrations/identity.tsx').then(file => file.Identity)),
-      section('api', 'api.title', () => import('./integrations/api.tsx').then(file => file.Api)),
-    ],
-  },
-  {
-    name: 'nav.mail',
-    icon: mail,
-    sections: [section('mail', 'nav.mail', () => import('./integrations/mail.tsx').then(file => file.Mail))],
-  },
-  {
-    name: 'nav.data',
-    icon: shield,
-    sections: [
-      section('audit', 'tab.audit', () => import('./data/audit.tsx').then(file => file.Audit)),
-      section('retention', 'tab.retention', () => import('./data/retention.tsx').then(file => file.Retention)),
-      section('encryption', 'tab.encryption', () =>
-        import('./encryption/encryption.tsx').then(file => file.Encryption),
-      ),
-      section('visitors', 'tab.visitors', () => import('./data/visitors.tsx').then(file => file.Visitors)),
-      section(
-        'blocklist',
-        'tab.blocklist',
-        () => import('./data/blocklist.tsx').then(file => file.Blocklist),
-        SUPERVISORS,
-      ),
-    ],
-  },
-  {
-    name: 'nav.reports',
+    name: 'group.insights',
     icon: chart,
     sections: [
       section(
@@ -156,16 +130,26 @@ export const pages: readonly [Page, ...Page[]] = [
       ),
     ],
   },
+  {
+    name: 'group.developers',
+    icon: link,
+    sections: [
+      section('api-keys', 'tab.api_keys', () => import('./integrations/api-keys.tsx').then(file => file.ApiKeys)),
+      section('webhooks', 'tab.webhooks', () => import('./integrations/webhooks.tsx').then(file => file.Webhooks)),
+      section('plugins', 'tab.plugins', () => import('./plugins/plugins.tsx').then(file => file.Plugins)),
+      section('identity', 'tab.identity', () => import('./integrations/identity.tsx').then(file => file.Identity)),
+      section('api', 'api.title', () => import('./integrations/api.tsx').then(file => file.Api)),
+    ],
+  },
 ]
 
-export const sections = pages.flatMap(page => page.sections as readonly Section[])
+export const sections = groups.flatMap(group => group.sections)
 
-/** The pages and sections that a role may use. */
-export const pagesFor = (role: Role): Page[] =>
-  pages.flatMap(page => {
-    const [first, ...others] = page.sections.filter(({ roles }) => roles.includes(role))
-    return first ? [{ ...page, sections: [first, ...others] }] : []
-  })
+/** The groups and sections that a role may use. */
+export const groupsFor = (role: Role): Group[] =>
+  groups
+    .map(group => ({ ...group, sections: group.sections.filter(({ roles }) => roles.includes(role)) }))
+    .filter(group => group.sections.length > 0)
 
 /** Returns the section for a URL fragment, or the role's start page if the section is unknown or not allowed. */
 export function sectionForHash(hash: string, role: Role): string {

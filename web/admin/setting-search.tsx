@@ -1,20 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
 import { search } from '../ui/console-icons.ts'
-import { matchesQuery } from '../ui/find-text.ts'
 import { Icon } from '../ui/icon.tsx'
-import { KeyboardHints } from '../ui/keyboard-hints.tsx'
 import { keyLabels } from '../ui/keys.ts'
-import { type Group, type Option, Picker } from '../ui/picker.tsx'
-import { pagesFor } from './sections.ts'
-import { settingsBySection } from './settings-index.ts'
-import { useSite } from './site/use-site.ts'
+import { lazy } from '../ui/lazy.tsx'
 import { useWords } from './words.ts'
 
-/** How long to wait for a setting to appear, because its section may have to load code and data first. */
-const REVEAL_TIMEOUT_MS = 3000
-const SETTINGS_MAX = 12
+const SearchDialog = lazy(() => import('./search/search-dialog.tsx').then(file => file.SearchDialog))
 
-/** Finds any section or setting by name. */
+/** Finds any section or setting by name or keyword. */
 export function SettingSearch() {
   const t = useWords()
   const [isOpen, setOpen] = useState(false)
@@ -24,6 +17,7 @@ export function SettingSearch() {
       event.preventDefault()
       if (!document.querySelector('dialog[open]')) setOpen(true)
     }
+    void SearchDialog.preload()
     addEventListener('keydown', open)
     return () => removeEventListener('keydown', open)
   }, [])
@@ -37,91 +31,4 @@ export function SettingSearch() {
       {isOpen && <SearchDialog onClose={() => setOpen(false)} />}
     </>
   )
-}
-
-function SearchDialog({ onClose }: { onClose: () => void }) {
-  const t = useWords()
-  const pages = pagesFor(useSite().role)
-  const [query, setQuery] = useState('')
-  const sectionOptions: Option[] = pages.flatMap(page =>
-    page.sections.map(({ id, name }) => ({
-      key: id,
-      text: t(name),
-      icon: page.icon,
-      hint: name === page.name ? undefined : t(page.name),
-      pick: () => navigate(id),
-    })),
-  )
-  const settings: Option[] = pages.flatMap(page =>
-    page.sections.flatMap(({ id, name }) =>
-      (settingsBySection[id] ?? []).map(setting => {
-        const [label, targetLabel] = typeof setting === 'string' ? [setting, setting] : setting
-        return {
-          key: `${id} ${label}`,
-          text: t(label),
-          icon: page.icon,
-          hint: t(name),
-          pick: () => {
-            navigate(id)
-            revealSetting(t(targetLabel))
-          },
-        }
-      }),
-    ),
-  )
-  const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
-  const groups: Group[] = [
-    { title: t('admin.sections'), options: matching(sectionOptions) },
-    { title: t('admin.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
-  ]
-  const pick = (option: Option) => {
-    onClose()
-    // The closing dialog must restore the focus first.
-    setTimeout(option.pick)
-  }
-  return (
-    <Picker
-      label={t('admin.search')}
-      icon={search}
-      groups={groups}
-      query={query}
-      onQuery={setQuery}
-      onPick={pick}
-      onClose={onClose}
-    >
-      <KeyboardHints />
-    </Picker>
-  )
-}
-
-function navigate(section: string) {
-  location.hash = section
-}
-
-/** Waits for the element with this label to appear, then scrolls to it and focuses it. */
-function revealSetting(label: string) {
-  const deadline = Date.now() + REVEAL_TIMEOUT_MS
-  const tryReveal = () => {
-    const found = findByLabel(label)
-    if (!found) {
-      if (Date.now() < deadline) requestAnimationFrame(tryReveal)
-      return
-    }
-    found.scrollIntoView({ block: 'center' })
-    const field = found instanceof HTMLLabelElement ? found.control : null
-    const nearby = found
-      .closest('.switch-row, fieldset, .field')
-      ?.querySelector<HTMLElement>('input, button, select, textarea')
-    ;(field ?? nearby ?? found).focus()
-  }
-  tryReveal()
-}
-
-/** Finds the element with this text in the open section, ignoring any hint that follows the text. */
-function findByLabel(text: string): HTMLElement | null {
-  const texts = document.createTreeWalker(document.querySelector('main') ?? document.body, NodeFilter.SHOW_TEXT)
-  while (texts.nextNode()) {
-    if (texts.currentNode.textContent?.trim() === text) return texts.currentNode.parentElement
-  }
-  return null
 }

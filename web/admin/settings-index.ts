@@ -4,7 +4,7 @@ import type { AdminKey } from './words.ts'
 /** A label. A setting inside a dialog is a pair: the label to search for, and the label on the page to scroll to. */
 type Setting = AdminKey | readonly [AdminKey, AdminKey]
 
-/** The settings of each section, by section ID. Other sections can be found only by their name. */
+/** The settings of each section, by section ID. Other sections can be found by their name and keywords. */
 export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   appearance: [
     'appearance.name',
@@ -31,7 +31,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   channels: ['channels.new'],
   people: ['teammate.invite', ['csv.people', 'csv.import']],
   teams: [['team.new_title', 'team.new']],
-  'sign-in': ['auth.require', 'auth.sso'],
+  'sign-in': ['auth.require', 'auth.sso', 'retention.idle_timeout', 'retention.session_lifetime'],
   routing: [
     'routing.title',
     'routing_test.title',
@@ -56,7 +56,5 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
     'retention.archive_after',
     'retention.archive_files_after',
     'retention.file_size',
-    'retention.idle_timeout',
-    'retention.session_lifetime',
   ],
 }

@@ -1,10 +1,12 @@
 // An admin sets up a bot in the admin pages, and each setting changes what visitors get in the widget.
+
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { openAdminPage } from './browser.ts'
 import { until } from './cluster.ts'
 import { removeDemoBot } from './demo-bot.ts'
 import { openWidget, TestSite, writeInWidget } from './test-site.ts'
@@ -55,7 +57,7 @@ afterAll(() => site.stop())
 
 const dialog = () => admin.getByRole('dialog').last()
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
-const openTab = (name: string) => admin.getByRole('main').getByRole('link', { name, exact: true }).click()
+const follow = (name: string) => admin.getByRole('main').getByRole('link', { name, exact: true }).click()
 
 async function submit(button = 'Save') {
   await click(button)
@@ -101,7 +103,7 @@ async function expectNoBot(path: string, question: string) {
 }
 
 test('importing entries and creating a bot makes the bot answer', async () => {
-  await openTab('Add entries')
+  await follow('Add entries')
   await click('Import')
   const rows = FAQ.flatMap(([title, answer, ...questions]) =>
     questions.map(question => `${title};${question};${answer}`),
@@ -114,7 +116,7 @@ test('importing entries and creating a bot makes the bot answer', async () => {
   await dialog().getByText('Imported 3 entries').waitFor()
   await submit('Done')
 
-  await openTab('Create a bot')
+  await follow('Create a bot')
   await click('New bot')
   await dialog().getByLabel('Name', { exact: true }).fill('Shop assistant')
   await submit()
@@ -167,13 +169,13 @@ test('a link opens an entry, and visitors get its new answer', async () => {
   await dialog().getByLabel('Answer', { exact: true }).fill('Delivery now takes two days.')
   await submit()
   await admin.getByText('3 entries').waitFor()
-  await openTab('Bots')
+  await openAdminPage(admin, 'Bots')
   await expectTestResult('How fast is delivery?', 'two days')
   await visit('/repairs', 'How fast is delivery?', getsAnswer('Delivery now takes two days.'))
 })
 
 test('a phrasing that another entry already uses triggers a warning', async () => {
-  await openTab('Knowledge base')
+  await openAdminPage(admin, 'Knowledge base')
   await click('New entry')
   await dialog().getByLabel('Title').fill('Cards')
   await dialog().getByLabel('Phrasings').fill('do you accept credit cards')
@@ -194,7 +196,7 @@ test('an export can be imported without changes', async () => {
 })
 
 test('a damaged model file is rejected, and the bot keeps answering', async () => {
-  await openTab('Bots')
+  await openAdminPage(admin, 'Bots')
   await click('More actions for Shop assistant')
   await admin.getByRole('menuitem', { name: 'Model file' }).click()
   await chooseFile('shop.model', 'not a model')
@@ -243,7 +245,7 @@ test('switching the bot off hands off its conversations and sends new ones to ag
 
 test('the reports and the entries count what the bot did', async () => {
   const row = admin.getByRole('row').filter({ hasText: 'Shop assistant' })
-  await admin.getByRole('link', { name: 'Reports' }).click()
+  await openAdminPage(admin, 'Reports')
   await row.waitFor()
   // Six conversations, five answers, none resolved, and all handed off when the bot was switched off.
   await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '0', '6'])
@@ -272,7 +274,7 @@ test('a large knowledge base is paged and searched', async () => {
 
 test("an LLM's key is kept until it is removed, and a bot can select the LLM", async () => {
   const saved = async () => (await site.api<{ connectors: object[] }>('GET', 'connectors')).connectors
-  await openTab('LLMs')
+  await openAdminPage(admin, 'LLMs')
   await click('Connect an LLM')
   await dialog().getByLabel('Name').fill('main')
   await dialog().getByLabel('Endpoint URL').fill('https://llm.example/v1')
@@ -289,12 +291,12 @@ test("an LLM's key is kept until it is removed, and a bot can select the LLM", a
   await submit()
   await expect.poll(() => saved()).toMatchObject([{ has_key: false }])
 
-  await openTab('Bots')
+  await openAdminPage(admin, 'Bots')
   await click('Edit Shop assistant')
   await dialog().getByText('LLM', { exact: true }).click()
   await dialog().getByLabel('LLM to use').selectOption('main')
   await submit()
-  await openTab('LLMs')
+  await openAdminPage(admin, 'LLMs')
   await admin.getByText('Used by Shop assistant').waitFor()
   expect(errors).toEqual([])
 })

@@ -1,8 +1,10 @@
 // Tests the effect of admin settings: the widget's appearance, the chat link, email invitations and report exports.
+
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { encode } from 'uqr'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openAdminPage } from './browser.ts'
 import { avoidMidnight, PASSWORD, until } from './cluster.ts'
 import { SmtpServer, textOf } from './smtp.ts'
 import { openWidget, TestSite, WITHIN_MS } from './test-site.ts'
@@ -20,7 +22,7 @@ afterAll(async () => {
   smtp?.stop()
 })
 
-const follow = (name: string) => admin.getByRole('link', { name, exact: true }).click()
+const follow = (name: string) => openAdminPage(admin, name)
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).click()
 const field = (name: string) => admin.getByLabel(name, { exact: true })
 
@@ -85,11 +87,11 @@ test('the chat link opens the chat, and the QR code contains it', async () => {
 })
 
 test('a teammate joins through an emailed invitation', async () => {
-  await follow('Email')
+  await follow('Email notifications')
   await admin.getByRole('switch', { name: 'Send email notifications' }).click()
   await click('Save')
   await admin.getByText('Saved').waitFor()
-  await follow('Teams and teammates')
+  await follow('Teammates')
   await click('Invite teammate')
   await field('Username').fill('clover')
   await field('Email address').fill('clover@shop.example')
@@ -141,7 +143,7 @@ test("a switch hides the team's pictures in the widget", async () => {
     return panel.locator('.avatars').count()
   }
   expect(await countAvatarGroups({ agents: [{ name: 'Olga' }] })).toBe(1)
-  await follow('Appearance')
+  await follow('Widget appearance')
   await admin.getByRole('switch', { name: 'Show your teammates before a chat starts' }).click()
   await click('Publish')
   expect(await countAvatarGroups({ appearance: { hide_agents: true } })).toBe(0)

@@ -1,7 +1,7 @@
 // An owner sets up a site on a real node, and a new teammate signs in.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch, openPage } from './browser.ts'
+import { launch, openAdminPage, openPage } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
 
 let browser: Browser
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 const get = async (path: string) =>
   (await fetch(`${base}v1/${path}`, { headers: { Authorization: `Bearer ${token}` } })).json()
-const open = (name: string) => page.getByRole('link', { name, exact: true }).click()
+const open = (name: string) => openAdminPage(page, name)
 const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
 const dialog = () => page.getByRole('dialog').last()
 const waitForSave = () => until('the dialog closes', 10_000, async () => (await page.getByRole('dialog').count()) === 0)
@@ -54,10 +54,10 @@ test('visitors see the appearance once it is published', async () => {
 
 test('leaving with unsaved changes asks first', async () => {
   await page.getByLabel('Greeting').fill('Not published')
-  await open('Teams and teammates')
+  await open('Teammates')
   await button('Keep editing').click()
   await expect.poll(() => page.getByLabel('Greeting').inputValue()).toBe('Not published')
-  await open('Teams and teammates')
+  await open('Teammates')
   await button('Discard changes').click()
   await page.getByRole('heading', { name: 'Teammates' }).waitFor()
 })
@@ -144,7 +144,6 @@ test('business hours can be set', async () => {
 })
 
 test('canned replies can be imported from a spreadsheet', async () => {
-  await open('Triggers and replies')
   await open('Canned replies')
   await button('Import').click()
   const text = 'Replies\r\nText;Shortcut\r\n"Schöne Grüße; bis bald";hi\r\n;;\r\nNo shortcut;\r\n'
@@ -173,7 +172,7 @@ test('triggers, macros, labels and attributes can be created', async () => {
   await dialog().getByRole('textbox', { name: 'Reply' }).fill('Goodbye!')
   await button('Save').click()
   await waitForSave()
-  await open('Labels and attributes')
+  await open('Labels')
   await button('New label').click()
   await dialog().getByLabel('Name', { exact: true }).fill('refund')
   await button('Save').click()
@@ -213,7 +212,6 @@ test('editing a macro keeps its transfer to an agent', async () => {
 })
 
 test('keys are shown once, and can be revoked', async () => {
-  await open('Webhooks and keys')
   await open('API keys')
   await button('New key').click()
   await dialog().getByLabel('Name', { exact: true }).fill('crm')
@@ -230,17 +228,29 @@ test('keys are shown once, and can be revoked', async () => {
   await until('the key is refused', 10_000, async () => (await requestWithKey()).status === 401)
 })
 
+test('the search opens a page by keyword, and sign-in durations keep other settings', async () => {
+  const before = await get('settings')
+  await page.keyboard.press('Control+k')
+  await page.getByRole('combobox', { name: 'Search settings' }).fill('2FA')
+  await page.getByRole('option', { name: 'Sign-in and 2FA' }).first().click()
+  await page.locator('section', { hasText: 'Sign-in duration' }).getByRole('button', { name: 'Edit' }).click()
+  await dialog().getByLabel('Sign out inactive teammates').fill('9')
+  await dialog().getByRole('button', { name: 'Save' }).click()
+  await expect.poll(() => get('settings')).toEqual({ ...(before as object), login_idle_days: 9 })
+  await dialog().waitFor({ state: 'detached' })
+})
+
 test('all other pages load without errors', async () => {
-  for (const [name, title] of [
-    ['Email', 'Email'],
-    ['Data and audit log', 'Audit log'],
-    ['Retention and sign-in', 'Retention and sign-in'],
-    ['Export and erase', 'Export and erase'],
-    ['Blocklist', 'Blocklist'],
-    ['Reports', 'Reports'],
-  ] as const) {
+  for (const name of [
+    'Email notifications',
+    'Audit log',
+    'Data retention',
+    'Export or erase a customer',
+    'Blocklist',
+    'Reports',
+  ]) {
     await open(name)
-    await page.getByRole('heading', { name: title, exact: true }).waitFor()
+    await page.getByRole('heading', { level: 1, name, exact: true }).waitFor()
     await until(`${name} is loaded`, 10_000, async () => (await page.locator('.skeleton').count()) === 0)
     expect(await page.getByRole('alert').allInnerTexts(), name).toEqual(expect.not.arrayContaining([/./]))
   }

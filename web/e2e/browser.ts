@@ -69,3 +69,7 @@ export async function openPage(context: BrowserContext): Promise<{ page: Page; e
   })
   return { page, errors }
 }
+
+/** Opens an admin page from the navigation. */
+export const openAdminPage = (page: Page, name: string) =>
+  page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link', { name, exact: true }).click()

@@ -1,9 +1,11 @@
 // An admin installs the example plug-ins, and each setting changes what the widget and the console show.
+
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
 import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openAdminPage } from './browser.ts'
 import { removeDemoBot } from './demo-bot.ts'
 import { replyField } from './desk.ts'
 import { saveDialog, startConversation, TestSite, writeInWidget } from './test-site.ts'
@@ -58,9 +60,7 @@ async function addPair(button: string, name: string, value: string) {
 }
 
 test('senders see their messages as the filter stored them', async () => {
-  await click('Add plug-in')
-  await chooseSample('card-filter')
-  await admin.getByRole('switch', { name: 'Filter messages' }).click()
+  await admin.getByRole('button', { name: 'Card number filter' }).click()
   await saveDialog(admin)
   await admin.getByText('Running').waitFor()
 
@@ -135,7 +135,7 @@ test('a bot answers with a plug-in that uses its host, setting and secret', asyn
   await saveDialog(admin)
 
   await site.api('PUT', 'bots/orders', {})
-  await admin.getByRole('link', { name: 'Bots' }).click()
+  await openAdminPage(admin, 'Bots')
   await click('Edit orders')
   await admin.getByLabel('order-lookup').check()
   await saveDialog(admin)

@@ -1,6 +1,6 @@
 // The admin pages offer only what a node allows the user's role to do.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { pagesFor } from '../admin/sections.ts'
+import { groupsFor } from '../admin/sections.ts'
 import { adminEn } from '../ui/words/admin-en.ts'
 import { TestSite } from './test-site.ts'
 
@@ -44,18 +44,18 @@ test('a password link is offered only for an active teammate with a lower role',
 })
 
 test.each([
-  ['supervisor', ['SLA', 'Triggers and replies', 'Labels and attributes', 'Data and audit log', 'Reports']],
-  ['viewer', ['Reports']],
+  ['supervisor', ['SLA', 'Triggers', 'Macros', 'Blocklist', 'Canned replies', 'Labels', 'Reports', 'Experiments']],
+  ['viewer', ['Reports', 'Experiments']],
 ] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {
   await site.cluster.agent(role, role)
   const page = await site.logIn('/desk/admin/#people', role)
   await page.getByRole('heading', { name: 'Reports' }).waitFor()
   const links = page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link')
-  await expect.poll(() => links.allInnerTexts()).toEqual([...pages, 'Open console'])
+  await expect.poll(() => links.allInnerTexts()).toEqual(['Open console', ...pages])
   const refused: string[] = []
   page.on('response', response => response.status() === 403 && refused.push(response.url()))
   await page.reload()
-  for (const { id, name } of pagesFor(role).flatMap(({ sections }) => sections)) {
+  for (const { id, name } of groupsFor(role).flatMap(({ sections }) => sections)) {
     await page.goto(`${site.base}admin/#${id}`)
     await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
     await page.locator('.skeleton').first().waitFor({ state: 'detached' })

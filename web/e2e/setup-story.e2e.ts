@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch } from './browser.ts'
+import { launch, openAdminPage } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
 import { TestProxy } from './proxy.ts'
 import { openWidget } from './test-site.ts'
@@ -58,7 +58,7 @@ function visit(path: string, check: (page: Page) => Promise<unknown>): Promise<P
   })
 }
 
-const follow = (name: string) => admin.getByRole('link', { name, exact: true }).click()
+const follow = (name: string) => openAdminPage(admin, name)
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
 const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true })
 const widget = (page: Page) => page.frameLocator('iframe')
@@ -97,7 +97,7 @@ test('the setup link leads to a named site and its install code', async () => {
   await field('Label (English)').fill('Order number')
   await admin.getByRole('switch', { name: 'Required' }).click()
   await submit('Done')
-  await follow('Next: Installation')
+  await admin.getByRole('link', { name: 'Next: Installation' }).click()
   const snippet = await admin.locator('pre').innerText()
   for (const path of ['/', '/cart', '/sizes'])
     shop.pages[path] = { body: `<!doctype html><title>Tents</title><p>Tents</p>${snippet}` }
@@ -109,7 +109,7 @@ test('the setup link leads to a named site and its install code', async () => {
 })
 
 test('a trigger greets a new visitor', async () => {
-  await follow('Triggers and replies')
+  await follow('Triggers')
   await click('New trigger')
   await field('Name').fill('Sizes')
   await field('Message').fill('Need help with sizes?')
@@ -130,7 +130,6 @@ test('a custom field is required, and its answer reaches the agent', async () =>
 })
 
 test('a rule routes visitors by their page', async () => {
-  await follow('Teams and teammates')
   await follow('Teams')
   await click('New team')
   await field('Name').fill('Checkout')

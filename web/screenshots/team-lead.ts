@@ -18,7 +18,6 @@ export async function setUpTeam(studio: Studio, owner: Page): Promise<Page> {
 
 async function createTeams(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'nav.people', 'link')
   await studio.click(admin, 'tab.teams', 'link')
   const { support, wholesale } = studio.shop.teams
   for (const team of [support, wholesale]) {
@@ -70,7 +69,6 @@ async function addRule(studio: Studio, admin: Page): Promise<void> {
 
 async function addReplies(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'nav.replies', 'link')
   await studio.click(admin, 'tab.canned', 'link')
   for (const [shortcut, text] of studio.shop.canned) {
     await studio.click(admin, 'canned.new')
@@ -115,9 +113,7 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
   await studio.click(main, 'action.take_over')
   await studio.see(main, 'activity.transferred_to_you', { before: studio.shop.agent.name })
 
-  await studio.click(owner, 'seat.online')
-  await studio.click(owner, 'action.admin', 'menuitem')
-  await studio.click(owner, 'nav.reports', 'link')
+  await studio.click(owner, 'inbox.reports', 'link')
   await studio.see(owner, 'reports.per_day', { name: studio.t('reports.opened') })
   await studio.save('reports', owner)
   await studio.click(owner, 'reports.export_csv')

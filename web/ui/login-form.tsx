@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact'
+import { type ComponentChildren, Fragment } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Icon } from './icon.tsx'
 import { desk } from './icons.ts'
@@ -57,6 +57,13 @@ export function LoginForm(props: LoginFormProps) {
       setSubmitting(false)
     }
   }
+  // An error is shown below the last field that it concerns.
+  const errorField = fields.filter(({ name }) => error?.fields?.includes(name)).at(-1)
+  const message = (
+    <p class="hint error" id="login-error" role="alert">
+      {error?.text}
+    </p>
+  )
   return (
     <main class="login">
       <form
@@ -69,11 +76,12 @@ export function LoginForm(props: LoginFormProps) {
         <h1>{title}</h1>
         {children}
         {fields.map(field => (
-          <Field key={field.name} {...field} isInvalid={error?.fields?.includes(field.name) ?? false} />
+          <Fragment key={field.name}>
+            <Field {...field} isInvalid={error?.fields?.includes(field.name) ?? false} />
+            {field === errorField && message}
+          </Fragment>
         ))}
-        <p class="hint error" id="login-error" role="alert">
-          {error?.text}
-        </p>
+        {!errorField && message}
         {submitLabel && (
           <button ref={button} type="submit" class="btn primary" aria-disabled={isSubmitting}>
             {submitLabel}

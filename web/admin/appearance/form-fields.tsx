@@ -1,8 +1,7 @@
 import { useState } from 'preact/hooks'
 import { more, pen } from '../../ui/action-icons.ts'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { localized } from '../../ui/locale.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { Switch } from '../components/form.tsx'
@@ -76,7 +75,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
                             {t('action.move_down')}
                           </MenuItem>
                         )}
-                        <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, index))}>
+                        <MenuItem icon={trash} onPick={() => setCustom(removeAt(custom, index))}>
                           {t('action.remove')}
                         </MenuItem>
                       </>

@@ -1,6 +1,5 @@
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { SelectField, TextField } from '../components/form.tsx'
 import { removeAt, replaceAt } from '../list.ts'
 import { useWords } from '../words.ts'
@@ -55,7 +54,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
               aria-label={t('action.remove_named', { name: topic || t('appearance.topic', { n: index + 1 }) })}
               onClick={() => setTopics(removeAt(topics, index))}
             >
-              <Icon path={close} size={16} />
+              <Icon path={trash} size={16} />
             </button>
           </div>
         ))}

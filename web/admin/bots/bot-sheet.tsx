@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { removeAt } from '../list.ts'
@@ -181,7 +180,7 @@ function EntityFields({ draft, change }: DraftProps) {
               aria-label={t('action.remove_named', { name: pattern.attribute || t('bots.pattern_regex') })}
               onClick={() => change({ patterns: removeAt(patterns, index) })}
             >
-              <Icon path={close} size={16} />
+              <Icon path={trash} size={16} />
             </button>
           </div>
         ))}

@@ -1,7 +1,6 @@
 import type { SiteResponse } from '../../api/schemas.ts'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { SelectField } from '../components/form.tsx'
 import { removeAt, replaceAt } from '../list.ts'
 import type { Desk } from '../people/people-data.ts'
@@ -67,7 +66,7 @@ export function EntryActions({
             aria-label={t('action.remove_named', { name: t(NAMES[kind]) })}
             onClick={() => onChange(removeAt(rows, index))}
           >
-            <Icon path={close} size={16} />
+            <Icon path={trash} size={16} />
           </button>
         </div>
       ))}

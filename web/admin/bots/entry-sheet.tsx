@@ -4,6 +4,7 @@ import { CheckboxGroup, Collapsible, Switch, TextField } from '../components/for
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { AnswerField } from './answer-field.tsx'
 import { titleOf } from './bot.ts'
 import { CategoryField } from './category-field.tsx'
 import {
@@ -99,13 +100,8 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         onText={next => change({ questions: next })}
       />
       <div class="two-columns answer-editor">
-        <TextField
-          label={t('knowledge.answer')}
-          hint={t('knowledge.answer_hint')}
+        <AnswerField
           error={isTooLarge({ name, ...body }) ? t('knowledge.too_large') : undefined}
-          isMultiline
-          rows={6}
-          required
           value={draft.answer}
           onText={answer => change({ answer })}
         />

@@ -1,8 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import { HelpCenterLink } from '../appearance/help-center-link.tsx'
 import type { AppearanceSettings } from '../appearance/settings.ts'
@@ -258,7 +257,7 @@ function EntryRow({
           aria-label={t('action.remove_named', { name })}
           onClick={onRemove}
         >
-          <Icon path={close} size={16} />
+          <Icon path={trash} size={16} />
         </button>
       </span>
     </li>

@@ -1,7 +1,6 @@
 import type { ComponentChildren } from 'preact'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { useWords } from '../words.ts'
 
 interface RowsProps {
@@ -34,7 +33,7 @@ export function Remove({ name, onClick }: { name: string; onClick: () => void })
   const t = useWords()
   return (
     <button type="button" class="icon-button" aria-label={t('action.remove_named', { name })} onClick={onClick}>
-      <Icon path={close} size={16} />
+      <Icon path={trash} size={16} />
     </button>
   )
 }

@@ -6,7 +6,7 @@ import { MailboxCheck } from './mailbox-check.tsx'
 import { type Method, methodOf, PRESETS, PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
 import { MailboxSignIn, useRedirectUri } from './mailbox-sign-in.tsx'
 import { useMailboxWords } from './mailbox-words.ts'
-import { type Account, changesServer, type Draft, type Field } from './platforms.ts'
+import { type Account, ADDRESS_FIELD, changesServer, type Draft, type Field } from './platforms.ts'
 import { LastMessage } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
@@ -107,7 +107,7 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
         </>
       )}
       <div class="two-columns">
-        {input({ name: 'address' })}
+        {input(ADDRESS_FIELD)}
         {(method === 'password' ? [password] : OAUTH_FIELDS[method]).map(input)}
       </div>
       <Collapsible key={provider} title={t('mailbox.servers')} isOpen={provider === 'other'}>

@@ -19,7 +19,7 @@ export interface Field {
   /** Generates a random value. Only set for secrets that the admin chooses, not those that the platform issues. */
   generate?: () => string
   /** The format that the node requires, and the error for other values. */
-  format?: readonly [RegExp, 'channel_account.digits' | 'channel_account.aes_key']
+  format?: readonly [RegExp, 'channel_account.digits' | 'channel_account.aes_key' | 'channel_account.email']
 }
 
 const randomBytes = (count: number) => crypto.getRandomValues(new Uint8Array(count))
@@ -30,6 +30,7 @@ const signingSecret = () => `whsec_${btoa(String.fromCharCode(...randomBytes(32)
 const secret = (name: FieldName): Field => ({ name, isSecret: true })
 const generated = (name: FieldName, length: number): Field => ({ ...secret(name), generate: () => randomText(length) })
 const digits = (name: FieldName): Field => ({ name, format: [/^\d+$/, 'channel_account.digits'] })
+export const ADDRESS_FIELD: Field = { name: 'address', format: [/^[^\s@<>,;]+@[^\s@<>,;]+$/, 'channel_account.email'] }
 const aesKey: Field = { ...generated('aes_key', 43), format: [/^[A-Za-z0-9+/]{43}$/, 'channel_account.aes_key'] }
 const optional = (field: Field): Field => ({ ...field, isOptional: true })
 
@@ -48,7 +49,7 @@ export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
     optional({ name: 'template_language' }),
   ],
   email: [
-    { name: 'address' },
+    ADDRESS_FIELD,
     optional({ name: 'imap_server' }),
     optional({ name: 'smtp_server' }),
     optional({ name: 'username' }),

@@ -1,13 +1,13 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
+import { type Feature, FirstStep } from './first-step.tsx'
 import { TextField } from './form.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from './section.tsx'
 
@@ -34,8 +34,8 @@ interface EditableListProps<Value, Row> {
   edit: (row: Row | null, onClose: () => void, others: readonly Row[]) => ComponentChildren
   /** Extra buttons for a row, shown before its edit and remove buttons. */
   actions?: (row: Row) => ComponentChildren
-  /** Replaces the default empty state and the button that adds a row. `add` opens the form for a new row. */
-  empty?: (add: () => void) => ComponentChildren
+  /** The feature to introduce while the list is empty, or a custom introduction. `add` opens the form for a new row. */
+  empty: Feature | ((add: () => void) => ComponentChildren)
   /** Hides the buttons that add, edit and remove rows. */
   isReadOnly?: boolean
   /** Shown next to the button that adds a row. */
@@ -76,15 +76,16 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
     }
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
   }
+  const add = () => open({ row: null })
   const others = resource.value ? rows(resource.value).filter(row => row !== opened?.row) : []
-  const isIntroShown = empty && resource.value && rows(resource.value).length === 0
+  const isIntroShown = resource.value && rows(resource.value).length === 0
   const isMatch = (row: Row) => matchesQuery(`${nameOf(row)} ${searchTextOf?.(row) ?? ''}`, query)
   return (
     <>
       <SectionTitle text={t(title)}>
         {children}
         {!isIntroShown && !props.isReadOnly && (
-          <button type="button" class="btn primary small" onClick={() => open({ row: null })}>
+          <button type="button" class="btn primary small" onClick={add}>
             <Icon path={plus} size={14} />
             {t(addLabel)}
           </button>
@@ -95,14 +96,16 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
       <AsyncContent path={path} resource={resource}>
         {value => {
           const all = rows(value)
-          if (isIntroShown) return empty(() => open({ row: null }))
+          if (isIntroShown && typeof empty === 'function') return empty(add)
+          if (isIntroShown && typeof empty === 'string')
+            return <FirstStep feature={empty} addLabel={addLabel} onAdd={props.isReadOnly ? undefined : add} />
           const matches = all.filter(isMatch)
           return (
             <>
               {all.length >= SEARCH_ROWS_MIN && (
                 <TextField label={t('action.search')} value={query} onText={setQuery} />
               )}
-              {matches.length === 0 && <EmptyState title={t(all.length ? 'empty.no_results' : 'common.empty')} />}
+              {matches.length === 0 && <EmptyState title={t('empty.no_results')} />}
               <ul class="rows">
                 {matches.map(row => (
                   <li key={nameOf(row)}>
@@ -126,7 +129,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                           aria-label={t('action.remove_named', { name: nameOf(row) })}
                           onClick={() => void remove(row)}
                         >
-                          <Icon path={close} size={16} />
+                          <Icon path={trash} size={16} />
                         </button>
                       )}
                     </span>

@@ -31,6 +31,7 @@ interface Attributes {
   disabled?: boolean
   /** Turn this off for secrets, because some browsers send the text to a spell-checking service. */
   spellcheck?: boolean
+  onKeyDown?: (event: KeyboardEvent) => void
 }
 
 type TextProps = FieldProps & {

@@ -59,25 +59,27 @@ export function Sheet({
       </header>
       <form
         ref={form}
-        class="form"
+        class={`sheet-form ${save || staysOpen ? 'is-editable' : ''}`}
         onSubmit={async event => {
           event.preventDefault()
           if (!save) onClose()
           else if ((await act(save)) && !staysOpen) onClose()
         }}
       >
-        {children}
-        <ErrorMessage problem={problem} />
-        <p class="form-actions">
-          {save && (
-            <button type="button" class="btn" onClick={() => void requestClose()}>
-              {t('cancel')}
+        <div class="form">{children}</div>
+        <div class="sheet-footer">
+          <ErrorMessage problem={problem} />
+          <p class="form-actions">
+            {save && (
+              <button type="button" class="btn" onClick={() => void requestClose()}>
+                {t('cancel')}
+              </button>
+            )}
+            <button type="submit" class="btn primary" aria-disabled={state === 'busy'}>
+              {submitLabel ?? t(save ? 'action.save' : 'action.done')}
             </button>
-          )}
-          <button type="submit" class="btn primary" aria-disabled={state === 'busy'}>
-            {submitLabel ?? t(save ? 'action.save' : 'action.done')}
-          </button>
-        </p>
+          </p>
+        </div>
       </form>
     </Modal>
   )

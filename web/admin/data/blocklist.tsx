@@ -20,6 +20,7 @@ export function Blocklist() {
       title="tab.blocklist"
       description="blocklist.description"
       addLabel="blocklist.add"
+      empty="blocklist"
       path="blocklist"
       rows={({ blocked }) => blocked}
       nameOf={({ name }) => name}

@@ -5,21 +5,16 @@ import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
-import { type AdminKey, useWords } from '../words.ts'
+import { useWords } from '../words.ts'
 import { activeSwitches, availableSwitches, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
 import { StorageUse } from './storage-use.tsx'
 
-type Settings = Expiry & SiteResponse<'SettingsView', Days | 'archive_files_after_hours' | 'file_mib_max'>
+type Settings = Expiry &
+  SiteResponse<'SettingsView', 'archive_after_days' | 'archive_files_after_hours' | 'file_mib_max'>
 
-type Days = 'archive_after_days' | 'login_idle_days' | 'login_max_days'
 const DAYS_MAX = 36_500
-const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
-  ['archive_after_days', 'retention.archive_after', 'retention.archive_after_hint'],
-  ['login_idle_days', 'retention.idle_timeout', 'retention.no_limit_hint'],
-  ['login_max_days', 'retention.session_lifetime', 'retention.no_limit_hint'],
-]
 
-/** The retention periods of conversations and logins. */
+/** The retention periods of conversations and files. */
 export function Retention() {
   const t = useWords()
   const resource = useResource<Settings>('settings')
@@ -53,15 +48,13 @@ function Form({ settings }: { settings: Settings }) {
       cancelLabel: t('cancel'),
     }
     if ((isShorter || alsoErased) && !(await site.confirm(question))) return false
-    const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value
+    const { retention_days, archive_after_days, archive_files_after_hours } = value
     return site.write('PUT', 'settings', {
       retention_days,
       ...Object.fromEntries(switches.map(name => [name, value[name]])),
       archive_after_days,
       archive_files_after_hours,
       file_mib_max: value.file_mib_max,
-      login_idle_days,
-      login_max_days,
     })
   }
   const draft = useDraft(settings, save)
@@ -92,19 +85,16 @@ function Form({ settings }: { settings: Settings }) {
             }}
           />
         ))}
-      {FIELDS.map(([name, label, hint]) => (
-        <TextField
-          key={name}
-          label={t(label)}
-          hint={t(hint)}
-          type="number"
-          required
-          min={0}
-          max={DAYS_MAX}
-          value={String(value[name])}
-          onText={days => change({ [name]: Number(days) })}
-        />
-      ))}
+      <TextField
+        label={t('retention.archive_after')}
+        hint={t('retention.archive_after_hint')}
+        type="number"
+        required
+        min={0}
+        max={DAYS_MAX}
+        value={String(value.archive_after_days)}
+        onText={days => change({ archive_after_days: Number(days) })}
+      />
       <TextField
         label={t('retention.archive_files_after')}
         hint={t('retention.archive_files_after_hint')}

@@ -25,6 +25,7 @@ export function Experiments() {
         title="tab.experiments"
         description="experiments.description"
         addLabel="experiments.new"
+        empty="experiments"
         path="experiments"
         isReadOnly={isReadOnly}
         rows={({ experiments }) => experiments}

@@ -3,8 +3,9 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
+import { FirstStep } from '../components/first-step.tsx'
 import { CheckboxGroup, SelectField, TextField } from '../components/form.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -29,17 +30,19 @@ export function ApiKeys() {
   return (
     <>
       <SectionTitle text={t('tab.api_keys')}>
-        <button type="button" class="btn primary small" onClick={() => open('new')}>
-          <Icon path={plus} size={14} />
-          {t('api_key.new')}
-        </button>
+        {resource.value?.keys.length !== 0 && (
+          <button type="button" class="btn primary small" onClick={() => open('new')}>
+            <Icon path={plus} size={14} />
+            {t('api_key.new')}
+          </button>
+        )}
       </SectionTitle>
       <p class="description">{t('api_key.description')}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path="keys" resource={resource}>
         {({ keys }) => (
           <>
-            {keys.length === 0 && <EmptyState title={t('common.empty')} />}
+            {keys.length === 0 && <FirstStep feature="api_keys" addLabel="api_key.new" onAdd={() => open('new')} />}
             <ul class="rows">
               {keys.map(({ name, scopes, created_ms, expires_ms, expired, can_set_passwords }) => (
                 <li key={name}>

@@ -28,6 +28,7 @@ export function Webhooks() {
         title="tab.webhooks"
         description="webhook.description"
         addLabel="webhook.new"
+        empty="webhooks"
         path="webhooks"
         rows={({ webhooks }) => webhooks}
         nameOf={({ name }) => name}

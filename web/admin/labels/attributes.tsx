@@ -18,6 +18,7 @@ export function Attributes() {
       title="tab.attributes"
       description="attribute.description"
       addLabel="attribute.new"
+      empty="attributes"
       path="attributes"
       rows={({ attributes }) => attributes}
       nameOf={({ name, title, whose }) => `${title || name} (${t(`attribute.${whose}`)})`}

@@ -14,6 +14,7 @@ export function Labels() {
       title="tab.labels"
       description="labels.description"
       addLabel="labels.new"
+      empty="labels"
       path="labels"
       rows={({ labels }) => labels}
       nameOf={({ label }) => label}

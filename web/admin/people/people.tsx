@@ -73,7 +73,7 @@ export function People() {
             {agents.length >= SEARCH_ROWS_MIN && (
               <TextField label={t('action.search')} value={query} onText={setQuery} />
             )}
-            <div class="table">
+            <div class="table people-table">
               <table>
                 <thead>
                   <tr>

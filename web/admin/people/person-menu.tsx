@@ -1,8 +1,7 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
 import { mail, more, stop, undo } from '../../ui/action-icons.ts'
-import { logout, shield } from '../../ui/console-icons.ts'
-import { close } from '../../ui/icons.ts'
+import { logout, shield, trash } from '../../ui/console-icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { link } from '../icons.ts'
 import { useSite } from '../site/use-site.ts'
@@ -111,7 +110,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
             </MenuItem>
           )}
           {!isMe && (
-            <MenuItem icon={close} onPick={() => void remove()}>
+            <MenuItem icon={trash} onPick={() => void remove()}>
               {t('action.remove')}
             </MenuItem>
           )}

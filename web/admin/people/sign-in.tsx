@@ -7,6 +7,7 @@ import { Warning } from '../components/warning.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { SignInDuration } from './sign-in-duration.tsx'
 import { useAuthWords } from './words.ts'
 
 type Settings = SiteResponse<'SignInSettings'>
@@ -32,6 +33,7 @@ export function SignIn() {
       <AsyncContent path="sign-in" resource={resource}>
         {settings => <Form settings={settings} />}
       </AsyncContent>
+      <SignInDuration />
     </>
   )
 }

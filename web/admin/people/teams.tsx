@@ -26,15 +26,21 @@ export function Teams() {
   return (
     <>
       <SectionTitle text={t('tab.teams')}>
-        <button type="button" class="btn primary small" onClick={() => open(NEW_TEAM)}>
-          <Icon path={plus} size={14} />
-          {t('team.new')}
-        </button>
+        {resource.value?.teams.length !== 0 && (
+          <button type="button" class="btn primary small" onClick={() => open(NEW_TEAM)}>
+            <Icon path={plus} size={14} />
+            {t('team.new')}
+          </button>
+        )}
       </SectionTitle>
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
-            <EmptyState title={t('team.empty')} text={t('team.empty_description')} />
+            <EmptyState title={t('team.empty')} text={t('team.empty_description')}>
+              <button type="button" class="btn primary" onClick={() => open(NEW_TEAM)}>
+                {t('team.new')}
+              </button>
+            </EmptyState>
           ) : (
             <div class="table">
               <table>

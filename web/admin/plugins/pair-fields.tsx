@@ -1,8 +1,7 @@
 import { useId } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { HttpWarning } from '../../ui/http-warning.tsx'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { removeAt, replaceAt } from '../list.ts'
 import type { Pair } from './plugin.ts'
 import { usePluginWords } from './words.ts'
@@ -56,7 +55,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             aria-label={t('action.remove_named', { name: pair.name })}
             onClick={() => onChange(removeAt(pairs, index))}
           >
-            <Icon path={close} size={16} />
+            <Icon path={trash} size={16} />
           </button>
           <HttpWarning id={`${id}-${index}`} value={pair.value} />
         </div>

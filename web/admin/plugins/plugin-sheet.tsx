@@ -9,21 +9,24 @@ import { slowRequest } from '../site/slow-request.ts'
 import { useSite } from '../site/use-site.ts'
 import { PairFields } from './pair-fields.tsx'
 import { allowsPublicHttp, bodyOf, draftOf, type Plugin, type PluginDraft, parseHosts, pluginPath } from './plugin.ts'
+import { downloadSample, type Sample, sampleDraft } from './samples.ts'
 import { usePluginWords } from './words.ts'
 
 const MODULE_MIB_MAX = 1
 
 interface Props {
   plugin: Plugin | null
+  /** Provides the module and settings of a new plug-in. */
+  sample: Sample | null
   others: readonly Plugin[]
   onClose: () => void
 }
 
 /** Adds a plug-in, or changes its module and settings. */
-export function PluginSheet({ plugin, others, onClose }: Props) {
+export function PluginSheet({ plugin, sample, others, onClose }: Props) {
   const t = usePluginWords()
   const site = useSite()
-  const [initial] = useState(() => draftOf(plugin))
+  const [initial] = useState(() => (sample ? sampleDraft(sample) : draftOf(plugin)))
   const [draft, setDraft] = useState(initial)
   const [file, setFile] = useState<File | null>(null)
   const [fileError, setFileError] = useState<string | null>(null)
@@ -40,12 +43,13 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     change({ name: isSuggested ? nameOf(chosen) : draft.name })
   }
   const save = async () => {
-    const error = exists || file ? fileError : t('plugin.no_file')
+    const module = sample ? await downloadSample(sample) : file
+    const error = sample ? (module ? null : t('error.unreachable')) : exists || file ? fileError : t('plugin.no_file')
     setFileError(error)
     if (error) return false
     const path = pluginPath(draft.name)
-    if (file) {
-      await slowRequest(site, 'PUT', `${path}/module`, new Blob([file], { type: 'application/wasm' }))
+    if (module) {
+      await slowRequest(site, 'PUT', `${path}/module`, new Blob([module], { type: 'application/wasm' }))
       setUploaded(true)
       await site.refresh(['plugins'])
     }
@@ -53,7 +57,9 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
   }
   return (
     <Sheet title={plugin?.name ?? t('plugins.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
-      <FileDrop label={t(plugin ? 'plugin.replace' : 'plugin.choose_file')} accept=".wasm" onFile={choose} />
+      {!sample && (
+        <FileDrop label={t(plugin ? 'plugin.replace' : 'plugin.choose_file')} accept=".wasm" onFile={choose} />
+      )}
       {plugin ? (
         <ModuleSummary {...plugin.module} />
       ) : (

@@ -3,12 +3,14 @@ import { titleOf } from '../bots/bot.ts'
 import type { Bots } from '../bots/types.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
+import { Example, FirstStep, useFirstStepWords } from '../components/first-step.tsx'
 import { RowSwitch } from '../components/form.tsx'
 import { DeadLetters } from '../integrations/dead-letters.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { ErrorsSheet } from './errors-sheet.tsx'
 import { type Plugin, type PluginList, type PluginStatus, pluginPath } from './plugin.ts'
 import { PluginSheet } from './plugin-sheet.tsx'
+import { SAMPLES, type Sample } from './samples.ts'
 import './plugins.css'
 import { usePluginWords } from './words.ts'
 
@@ -19,6 +21,8 @@ type SheetName = 'undelivered' | 'errors'
 
 /** The site's plug-ins, with their state and errors. */
 export function Plugins() {
+  const t = useFirstStepWords()
+  const [sample, setSample] = useState<Sample | null>(null)
   const [opened, open] = useState<{ sheet: SheetName; name: string } | null>(null)
   const close = () => open(null)
   return (
@@ -33,7 +37,32 @@ export function Plugins() {
         pathOf={({ name }) => pluginPath(name)}
         removeWarning="plugins.remove_warning"
         renderRow={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
-        edit={(plugin, onClose, others) => <PluginSheet plugin={plugin} others={others} onClose={onClose} />}
+        empty={add => (
+          <FirstStep feature="plugins" addLabel="plugins.new" onAdd={add}>
+            {SAMPLES.map(each => (
+              <Example
+                key={each.name}
+                title={t(`plugin_sample.${each.name}`)}
+                text={t(`plugin_sample.${each.name}_about`)}
+                onPick={() => {
+                  setSample(each)
+                  add()
+                }}
+              />
+            ))}
+          </FirstStep>
+        )}
+        edit={(plugin, onClose, others) => (
+          <PluginSheet
+            plugin={plugin}
+            sample={sample}
+            others={others}
+            onClose={() => {
+              setSample(null)
+              onClose()
+            }}
+          />
+        )}
       />
       {opened?.sheet === 'undelivered' && (
         <DeadLetters name={opened.name} ownerPath={pluginPath(opened.name)} onClose={close} />

@@ -27,6 +27,7 @@ export function Canned() {
       title="tab.canned"
       description="canned.description"
       addLabel="canned.new"
+      empty="canned"
       path="canned"
       rows={({ canned }) => canned.filter(({ mine }) => !mine)}
       nameOf={({ shortcut, team }) => (team ? `/${shortcut} (${teamName(team)})` : `/${shortcut}`)}

@@ -1,9 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { MacroView } from '../../api/types.ts'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -59,6 +58,7 @@ export function Macros() {
       title="tab.macros"
       description="macro.description"
       addLabel="macro.new"
+      empty="macros"
       path="macros"
       rows={({ macros }) => macros}
       nameOf={({ name }) => name}
@@ -151,7 +151,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
               aria-label={t('action.remove_named', { name: t(`macro.${step.kind}`) })}
               onClick={() => setSteps(removeAt(steps, index))}
             >
-              <Icon path={close} size={16} />
+              <Icon path={trash} size={16} />
             </button>
           </div>
         ))}

@@ -4,15 +4,7 @@ import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import {
-  CHOICES,
-  type ConditionFields,
-  NEW_TRIGGER,
-  PAIRS,
-  parseConditions,
-  type Trigger,
-  toConditionFields,
-} from './trigger.ts'
+import { CHOICES, type ConditionFields, PAIRS, parseConditions, type Trigger, toConditionFields } from './trigger.ts'
 
 const DEFAULT_REPEAT_DAYS = 7
 const MORE_NUMBERS = ['site_s', 'visits_min', 'visits_max'] as const
@@ -21,14 +13,16 @@ const MORE: readonly (keyof ConditionFields)[] = [...MORE_NUMBERS, ...MORE_LISTS
 
 interface Props {
   trigger: Trigger | null
+  /** The values that a new trigger starts with. */
+  example: Trigger
   others: readonly Trigger[]
   onClose: () => void
 }
 
-export function TriggerSheet({ trigger, others, onClose }: Props) {
+export function TriggerSheet({ trigger, example, others, onClose }: Props) {
   const t = useWords()
   const site = useSite()
-  const [initial] = useState(trigger ?? NEW_TRIGGER)
+  const [initial] = useState(trigger ?? example)
   const [draft, setDraft] = useState(initial)
   const [initialWhen] = useState(() => toConditionFields(initial.when))
   const [when, setWhen] = useState(initialWhen)

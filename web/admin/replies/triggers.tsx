@@ -1,15 +1,25 @@
+import { useState } from 'preact/hooks'
 import { EditableList } from '../components/editable-list.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
+import { Example, FirstStep, useFirstStepWords } from '../components/first-step.tsx'
 import { RowSwitch } from '../components/form.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import type { Trigger } from './trigger.ts'
+import { NEW_TRIGGER, type Trigger, type TriggerConditions } from './trigger.ts'
 import { TriggerSheet } from './trigger-sheet.tsx'
 
 const pathOf = ({ name }: Trigger) => `triggers/${encodeURIComponent(name)}`
 
+const EXAMPLES: readonly (readonly ['pricing' | 'checkout' | 'returning', TriggerConditions])[] = [
+  ['pricing', { page: ['*/pricing*'], page_s: 30, online: true }],
+  ['checkout', { page: ['*/checkout*'], page_s: 60, online: true }],
+  ['returning', { visits_min: 3, page_s: 10, online: true }],
+]
+
 /** The triggers that prompt visitors before they write, and how often visitors replied. */
 export function Triggers() {
+  const t = useFirstStepWords()
+  const [example, setExample] = useState(NEW_TRIGGER)
   return (
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
@@ -22,7 +32,37 @@ export function Triggers() {
       pathOf={pathOf}
       removeWarning="trigger.remove_warning"
       renderRow={trigger => <TriggerRow trigger={trigger} />}
-      edit={(row, onClose, others) => <TriggerSheet trigger={row} others={others} onClose={onClose} />}
+      empty={add => (
+        <FirstStep feature="triggers" addLabel="trigger.new" onAdd={add}>
+          {EXAMPLES.map(([key, when]) => (
+            <Example
+              key={key}
+              title={t(`trigger_example.${key}`)}
+              text={t(`trigger_example.${key}_about`)}
+              onPick={() => {
+                setExample({
+                  ...NEW_TRIGGER,
+                  name: t(`trigger_example.${key}`),
+                  text: t(`trigger_example.${key}_text`),
+                  when,
+                })
+                add()
+              }}
+            />
+          ))}
+        </FirstStep>
+      )}
+      edit={(row, onClose, others) => (
+        <TriggerSheet
+          trigger={row}
+          example={example}
+          others={others}
+          onClose={() => {
+            setExample(NEW_TRIGGER)
+            onClose()
+          }}
+        />
+      )}
     />
   )
 }

@@ -2,9 +2,8 @@
 
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { SelectField } from '../components/form.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { removeAt } from '../list.ts'
@@ -60,7 +59,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             aria-label={t('action.remove_named', { name: factName(row.fact) || t('routing.field') })}
             onClick={() => onChange(removeAt(rows, index))}
           >
-            <Icon path={close} size={16} />
+            <Icon path={trash} size={16} />
           </button>
         </div>
       ))}

@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
+import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { removeAt, replaceAt } from '../list.ts'
@@ -153,7 +152,7 @@ function TimeRanges({ name, isNameHidden, open, onChange, onRemove }: TimeRanges
               aria-label={t('action.remove_named', { name: `${name} ${range.from}` })}
               onClick={() => onChange(removeAt(open, index))}
             >
-              <Icon path={close} size={14} />
+              <Icon path={trash} size={14} />
             </button>
           </span>
         ))}

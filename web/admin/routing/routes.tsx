@@ -1,8 +1,8 @@
 import { Fragment } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { more, pen } from '../../ui/action-icons.ts'
+import { trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { arrowDown, arrowUp, grip } from '../icons.ts'
@@ -85,7 +85,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
                       {t('action.move_down')}
                     </MenuItem>
                   )}
-                  <MenuItem icon={close} onPick={() => onChange(removeAt(routes, index))}>
+                  <MenuItem icon={trash} onPick={() => onChange(removeAt(routes, index))}>
                     {t('action.remove')}
                   </MenuItem>
                 </>

@@ -1,4 +1,5 @@
 import type { AdminResponse } from '../../api/schemas.ts'
+import { AgentName } from '../components/agent-name.tsx'
 import { useResource } from '../components/use-resource.ts'
 import { formatNumber, formatSpan } from '../format.ts'
 import { useWords } from '../words.ts'
@@ -13,7 +14,13 @@ export function CpuTables({ uses }: { uses: readonly CpuUse[] }) {
   const sites = useResource<AdminResponse<'Sites'>>('sites?limit=1000').value?.sites
   const nameOf = ({ site, agent }: CpuUse) => {
     const name = sites?.find(each => each.site === site)?.name ?? site
-    return agent ? `${agent} (${name})` : name
+    return agent ? (
+      <>
+        <AgentName agent={agent} /> ({name})
+      </>
+    ) : (
+      name
+    )
   }
   const sums = sumByOwner(uses)
   return (

@@ -73,8 +73,8 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
         }}
       >
         <TextField
-          label={name}
-          hint={descriptionKey ? t(descriptionKey) : setting.about}
+          label={descriptionKey ? t(descriptionKey, { level: name.split('_')[1] ?? '' }) : setting.about}
+          hint={t('settings.name', { name })}
           value={text}
           onText={setText}
           placeholder={setting.default ?? t('settings.set_by_flags')}

@@ -114,6 +114,10 @@ export function responsesAt(now: number): Record<string, unknown> {
         setting('of_a_newer_build', null, '3', 10),
       ],
     },
+    'GET agents': {
+      agents: [{ agent: 'a1', name: 'fern', role: 'owner', site: 'site1', suspended: false }],
+      next: null,
+    },
     'GET sites': {
       sites: [
         { site: 'site1', name: 'demo', closed: false },

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
+import { AgentName } from '../components/agent-name.tsx'
 import { ErrorMessage } from '../components/error-message.tsx'
 import { TextField } from '../components/fields.tsx'
 import { Section } from '../components/section.tsx'
@@ -79,7 +80,15 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
     <section class="card card-section" aria-labelledby="trace-title">
       <h2 id="trace-title">
         {t('trace.message_title', { seq: `${seq}` })}{' '}
-        <span class="muted">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
+        <span class="muted">
+          {shard} ·{' '}
+          {from && (
+            <>
+              <PartyName party={from} /> ·{' '}
+            </>
+          )}
+          {formatTime(t, ts_ms)}
+        </span>
       </h2>
       {steps.length === 0 && <p class="description">{t('trace.expired')}</p>}
       <ol class="trace-steps">
@@ -90,7 +99,14 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
           >
             <i class="node-swatch" />
             <span>{t(`trace.${step}`)}</span>
-            <span class="muted truncate">{party ? `${node}, ${party}` : node}</span>
+            <span class="muted truncate">
+              {node}
+              {party && (
+                <>
+                  , <PartyName party={party} />
+                </>
+              )}
+            </span>
             <span class="duration-bar">
               <i
                 style={{
@@ -111,3 +127,5 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
     </section>
   )
 }
+
+const PartyName = ({ party }: { party: string }) => (/^a\d+$/.test(party) ? <AgentName agent={party} /> : <>{party}</>)

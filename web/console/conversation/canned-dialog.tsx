@@ -11,7 +11,7 @@ import { Modal } from '../../ui/modal.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import { useScreen } from '../use-screen.ts'
 import './canned-dialog.css'
-import { handleFormatKey } from './text-field.ts'
+import { handleFormatKey } from '../../ui/format/text-field.ts'
 
 const SHORTCUT = /^(?!\.+$)[\p{L}\p{M}\p{N}._-]+$/u
 const SHORTCUT_BYTES_MAX = 64

@@ -2,11 +2,11 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { autosize, handleFormatKey } from '../../ui/format/text-field.ts'
 import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import { autosize, handleFormatKey } from './text-field.ts'
 
 interface NoteFormProps {
   item: MessageItem

@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
 import { bubble, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
-import { eye, filter, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
+import { chart, eye, filter, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
@@ -35,7 +35,7 @@ export function Sidebar() {
       <StatusMenu />
       <button type="button" class="search-button" onClick={() => screen.open('palette')}>
         <Icon path={search} size={16} />
-        <span>{t('inbox.search')}</span>
+        <span>{t('inbox.search_short')}</span>
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {!isViewer && (
@@ -104,6 +104,12 @@ export function Sidebar() {
       <NavItem view="visitors" icon={globe} count={viewCounts.onlineVisitors}>
         {t('inbox.visitors')}
       </NavItem>
+      {me.role !== 'agent' && (
+        <a class="nav-item" href={`../admin/${location.search}#reports`}>
+          <Icon path={chart} size={16} />
+          <span class="truncate">{t('inbox.reports')}</span>
+        </a>
+      )}
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
     </nav>
   )

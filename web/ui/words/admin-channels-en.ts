@@ -65,6 +65,7 @@ export const adminChannelsEn = {
   'channel_account.use': 'Use {name}',
   'channel_account.required': 'Required',
   'channel_account.recommended': 'Recommended',
+  'channel_account.email': 'Enter a valid email address, such as support@shop.example.',
   'channel_account.digits': 'Enter the numeric ID, not a phone number or a name.',
   'channel_account.aes_key': 'Enter all 43 letters and digits.',
   'credential.waba_id': 'WhatsApp Business Account ID',

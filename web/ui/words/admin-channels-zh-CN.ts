@@ -63,6 +63,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.use': '使用 {name}',
   'channel_account.required': '必需',
   'channel_account.recommended': '建议',
+  'channel_account.email': '请输入有效的邮箱地址，例如 support@shop.example',
   'channel_account.digits': '请填写纯数字 ID，而不是电话号码或名称。',
   'channel_account.aes_key': '请填写完整的 43 位字母和数字。',
   'credential.waba_id': 'WhatsApp 商业账号 ID',

@@ -116,6 +116,8 @@ export const adminSystemsEn = {
     'Requires archive storage. You can still read archived conversations. Enter 0 to turn this off.',
   'retention.archive_files_after': 'Archive files after (hours)',
   'retention.archive_files_after_hint': 'Leave blank to turn this off.',
+  'retention.sessions': 'Sign-in duration',
+  'retention.no_limit': 'No limit',
   'retention.idle_timeout': 'Sign out inactive teammates after (days)',
   'retention.session_lifetime': 'Require teammates to sign in again after (days)',
   'retention.no_limit_hint': 'Enter 0 for no limit.',
@@ -229,7 +231,7 @@ export const adminSystemsEn = {
   'reports.as_table': 'View as table',
   'reports.closed': 'Resolved',
 
-  'nav.channels': 'Channels',
+  'nav.channels': 'Email and messaging',
   'plugins.new': 'Add plug-in',
   'plugins.description': 'Plug-ins are WebAssembly modules that react to events, answer for bots, or filter messages.',
   'plugins.remove_warning': 'Its module, settings and secrets will be deleted, and pending events discarded.',

@@ -106,6 +106,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'retention.archive_after_hint': '需先配置归档存储，归档后仍可正常查看。0 表示不归档',
   'retention.archive_files_after': '文件发送多久后归档（小时）',
   'retention.archive_files_after_hint': '留空表示不归档',
+  'retention.sessions': '登录有效期',
+  'retention.no_limit': '不限',
   'retention.idle_timeout': '成员无操作自动退出（天）',
   'retention.session_lifetime': '成员登录有效期（天）',
   'retention.no_limit_hint': '0 表示不限制',
@@ -215,7 +217,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.as_table': '查看表格',
   'reports.closed': '已结束',
 
-  'nav.channels': '渠道',
+  'nav.channels': '邮箱与消息平台',
   'plugins.new': '添加插件',
   'plugins.description': '插件是 WebAssembly 模块，可以处理事件、替机器人回答问题或过滤消息',
   'plugins.remove_warning': '插件的模块、配置和密钥将被删除，尚未处理的事件将被丢弃',

@@ -301,6 +301,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
 
   'settings.title': '设置',
   'settings.description': '保存后立即在所有节点生效，留空表示使用默认值',
+  'settings.name': '命令行和 API 中的名称：{name}',
   'settings.save': '保存',
   'settings.set_by_flags': '以各节点的启动参数为准',
   'settings.dead_after_s': '节点失效判定时间（秒），超时后由其他节点接管其副本',

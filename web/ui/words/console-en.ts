@@ -79,6 +79,8 @@ export const consoleEn = {
   'inbox.draft': 'Draft',
   'inbox.visitor_left': 'Left',
   'inbox.unassigned': 'Unassigned',
+  'inbox.search_short': 'Search',
+  'inbox.reports': 'Reports',
   'inbox.search': 'Search or run a command',
   'inbox.show_views': 'Show views',
   'inbox.sort_longest_wait': 'Waiting longest',

@@ -77,6 +77,8 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'inbox.draft': '草稿',
   'inbox.visitor_left': '已离开',
   'inbox.unassigned': '未分配',
+  'inbox.search_short': '搜索',
+  'inbox.reports': '报表',
   'inbox.search': '搜索或输入命令',
   'inbox.show_views': '显示视图',
   'inbox.sort_longest_wait': '等待最久优先',

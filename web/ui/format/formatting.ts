@@ -1,7 +1,7 @@
 // The composer's formatting commands. Each turns the text and its selection into one edit, and undoes itself when
 // repeated.
-import type { ConsoleKey } from '../../ui/console-words.ts'
-import { hasCommandKey } from '../../ui/keys.ts'
+import type { ConsoleKey } from '../console-words.ts'
+import { hasCommandKey } from '../keys.ts'
 
 export interface TextRange {
   from: number

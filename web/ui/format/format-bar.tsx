@@ -1,14 +1,16 @@
 import { useState } from 'preact/hooks'
-import { eye } from '../../ui/console-icons.ts'
-import { useWords } from '../../ui/console-words.ts'
-import { Icon } from '../../ui/icon.tsx'
-import { keyLabels } from '../../ui/keys.ts'
+import { eye } from '../console-icons.ts'
+import { useWords } from '../console-words.ts'
+import { Icon } from '../icon.tsx'
+import { keyLabels } from '../keys.ts'
 import { FORMATS, type Format } from './formatting.ts'
+import './format-bar.css'
 
 interface FormatBarProps {
   onFormat: (format: Format) => void
-  hasPreview: boolean
-  onPreview: (isOn: boolean) => void
+  hasPreview?: boolean
+  /** Without it, there is no preview button. */
+  onPreview?: (isOn: boolean) => void
 }
 
 /** The formatting buttons. They are one tab stop, and arrows move between them. */
@@ -45,17 +47,19 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
           <Icon path={format.icon} size={16} />
         </button>
       ))}
-      <button
-        type="button"
-        class={`icon-button small ${hasPreview ? 'active' : ''}`}
-        tabIndex={current === FORMATS.length ? 0 : -1}
-        aria-label={t('format.preview')}
-        title={t('format.preview')}
-        aria-pressed={hasPreview}
-        onClick={() => onPreview(!hasPreview)}
-      >
-        <Icon path={eye} size={16} />
-      </button>
+      {onPreview && (
+        <button
+          type="button"
+          class={`icon-button small ${hasPreview ? 'active' : ''}`}
+          tabIndex={current === FORMATS.length ? 0 : -1}
+          aria-label={t('format.preview')}
+          title={t('format.preview')}
+          aria-pressed={hasPreview}
+          onClick={() => onPreview(!hasPreview)}
+        >
+          <Icon path={eye} size={16} />
+        </button>
+      )}
     </div>
   )
 }

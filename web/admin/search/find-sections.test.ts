@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { groupsFor, sectionForHash, sections } from '../sections.ts'
+import { loadAdminTranslator } from '../words.ts'
+import { findSections } from './find-sections.ts'
+import { keywordsBySection } from './keywords.ts'
+
+async function find(locale: string, query: string): Promise<string[]> {
+  const t = await loadAdminTranslator(locale)
+  const all = sections.map(({ id, name }) => ({ key: id, text: t(name) }))
+  return findSections(all, query).map(({ key }) => key)
+}
+
+it('every page has keywords in English and Chinese', () => {
+  expect(Object.keys(keywordsBySection).sort()).toEqual(sections.map(({ id }) => id).sort())
+  for (const [id, { en, zh }] of Object.entries(keywordsBySection)) {
+    expect(en, id).toMatch(/[a-z]/i)
+    expect(zh, id).toMatch(/\p{Script=Han}/u)
+  }
+})
+
+it.each([
+  ['channels', ['add a mailbox', '添加邮箱', 'WhatsApp', 'WeChat', 'Telegram', 'IMAP', 'mailb', 'ｉｍａｐ']],
+  ['sign-in', ['require a second factor', '要求两步验证', 'SSO', '2FA', '开启2fa', 'password']],
+  ['routing', ['create a rule', '创建规则']],
+  ['visitors', ['erase a customer', '删除客户', 'GDPR']],
+  ['people', ['reset password', '重置密码']],
+  ['bots/knowledge', ['FAQ', '常见问题']],
+  ['reports', ['CSAT', '满意度']],
+  ['plugins', ['plugin', '插件']],
+])('the search lists %s first in both languages', async (id, queries) => {
+  for (const locale of ['en', 'zh-CN'])
+    for (const query of queries) expect((await find(locale, query))[0], `${locale}: ${query}`).toBe(id)
+})
+
+it('an empty query lists every page, and a part of a word lists none', async () => {
+  expect(await find('en', ' ')).toEqual(sections.map(({ id }) => id))
+  expect(await find('en', 'AI')).toEqual(['bots', 'bots/llms'])
+  expect(await find('en', 'zzz')).toEqual([])
+})
+
+it('released links open the same pages', () => {
+  const ids = `appearance install link channels people teams sign-in routing sla bots bots/knowledge bots/review
+    bots/llms triggers canned macros labels attributes webhooks plugins api-keys identity api mail audit retention
+    encryption visitors blocklist reports experiments`.split(/\s+/)
+  expect(ids.map(id => sectionForHash(`#${id}`, 'owner'))).toEqual(ids)
+})
+
+it('a role sees no group without pages', () => {
+  expect(groupsFor('viewer').map(({ name }) => name)).toEqual(['group.insights'])
+  expect(groupsFor('agent')).toEqual([])
+})
