@@ -40,7 +40,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             class="input"
             // "new-password" keeps browsers from filling in the admin's own password.
             {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
-            required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
+            required={pair.isRequired || (kind === 'secrets' && (!pair.isSaved || hasNewHost))}
             aria-label={`${t('routing.value')} ${pair.name}`}
             aria-describedby={`${id}-${index}`}
             placeholder={t(

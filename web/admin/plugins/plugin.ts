@@ -13,6 +13,8 @@ export interface Pair {
   name: string
   value: string
   isSaved?: boolean
+  /** A sample plug-in does not work without this value. */
+  isRequired?: boolean
 }
 
 const HOUR_S = 3600

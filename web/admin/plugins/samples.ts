@@ -8,7 +8,7 @@ export interface Sample {
   settings: Partial<PluginDraft>
 }
 
-const blank = (...names: string[]) => names.map(name => ({ name, value: '' }))
+const blank = (...names: string[]) => names.map(name => ({ name, value: '', isRequired: true }))
 
 export const SAMPLES: readonly Sample[] = [
   {

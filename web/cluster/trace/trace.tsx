@@ -128,4 +128,5 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   )
 }
 
-const PartyName = ({ party }: { party: string }) => (/^a\d+$/.test(party) ? <AgentName agent={party} /> : <>{party}</>)
+const PartyName = ({ party }: { party: string }) =>
+  /^a\d+$/.test(party) ? <AgentName agent={party} /> : <bdi>{party}</bdi>

@@ -9,6 +9,7 @@ import { attributeTitle } from '../attribute-title.ts'
 import type { ActivityItem } from '../desk/timeline.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { HandoffCard } from './handoff-card.tsx'
+import { variantOf } from './variant-label.ts'
 
 interface ActivityRowProps {
   item: ActivityItem
@@ -67,11 +68,18 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
       return t('activity.snoozed', { name, time: formatFutureTime(event.until ?? 0, t, item.at) })
     case 'reopened':
       return t(event.conversation === 0 ? 'activity.started' : 'activity.reopened', { name })
-    case 'label':
+    case 'label': {
+      const found = by === 'agent' ? null : variantOf(event)
+      if (found)
+        return t(found.variant === 'control' ? 'activity.experiment_control' : 'activity.experiment', {
+          experiment: clean(found.experiment),
+          variant: clean(found.variant),
+        })
       return t(event.on === false ? 'activity.label_removed' : 'activity.label_added', {
         name,
         label: clean(event.label),
       })
+    }
     case 'attribute': {
       if (event.name === '$undelivered') return t('activity.undelivered', { name: clean(event.value) })
       const fact = clean(attributeTitle(event.name ?? '', attributes, t))

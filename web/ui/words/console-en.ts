@@ -220,6 +220,8 @@ export const consoleEn = {
   'activity.snoozed': '{name} snoozed the conversation until {time}',
   'activity.reopened': '{name} reopened the conversation',
   'activity.started': '{name} started the conversation',
+  'activity.experiment': 'This visitor sees the variant “{variant}” of the experiment “{experiment}”',
+  'activity.experiment_control': 'This visitor is in the control group of the experiment “{experiment}”',
   'activity.label_added': '{name} added the label {label}',
   'activity.label_removed': '{name} removed the label {label}',
   'activity.attribute_set': '{name} set {fact} to {value}',

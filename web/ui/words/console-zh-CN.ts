@@ -212,6 +212,8 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'activity.snoozed': '{name}将对话设为稍后处理，{time} 恢复',
   'activity.reopened': '{name}重新打开了对话',
   'activity.started': '{name}发起了对话',
+  'activity.experiment': '此访客属于实验“{experiment}”的“{variant}”组',
+  'activity.experiment_control': '此访客属于实验“{experiment}”的对照组',
   'activity.label_added': '{name}添加了标签 {label}',
   'activity.label_removed': '{name}移除了标签 {label}',
   'activity.attribute_set': '{name}将“{fact}”设为 {value}',
