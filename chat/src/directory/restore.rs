@@ -1,18 +1,35 @@
 //! Repairs the directories after a restore from shards that were backed up at different times.
 //! Invariant: afterwards no link or identifier leads to a missing or erased session, unless its erasure is to resume.
+//! Every thread has its link and its pins before the first email arrives.
 
 use super::identifiers::NAMES;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};
 use crate::outcome::ApplyError;
+use crate::session::channel::LinkState;
 use crate::state::keys;
 use crate::state::kinds::Kind;
 use crate::state::rows::{self, Changes, Rows, SessionRow};
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
+use proto::model::desk::Channel;
 use proto::model::directory::Identifiers;
 
-/// The sessions of all shards that are not erased, in ascending order.
+/// The sessions of all shards that are not erased.
 #[derive(Default)]
-pub(crate) struct LiveSessions(Vec<Live>);
+pub(crate) struct LiveSessions {
+    /// In ascending order.
+    all: Vec<Live>,
+    /// The email sessions of the shard that is being read.
+    emails: Vec<(SiteId, SessionId)>,
+    threads: Vec<Thread>,
+}
+
+struct Thread {
+    site: SiteId,
+    session: SessionId,
+    parent: Option<SessionId>,
+    pins: Vec<u128>,
+    is_filtered: bool,
+}
 
 struct Live {
     session: SessionId,
@@ -28,23 +45,38 @@ impl LiveSessions {
         if is_channel || names.peek().is_some() || !row.tokens.is_empty() || (row.erased == 0 && row.head > 0) {
             let has_identifiers = names.any(|name| NAMES.iter().any(|(_, known)| name == known));
             let may_have_identifiers = has_identifiers || is_channel || row.merged_into.is_some();
-            self.0.push(Live { session: id, may_have_identifiers, is_blocked: row.blocked_ms > Some(0) });
+            self.all.push(Live { session: id, may_have_identifiers, is_blocked: row.blocked_ms > Some(0) });
+        }
+        if row.about.channel == Channel::EMAIL {
+            self.emails.push((row.site, id));
         }
     }
 
     /// Call this after adding the sessions of a shard.
-    pub(crate) fn sort(&mut self) {
-        self.0.sort_by_key(|live| live.session);
+    pub(crate) fn finish_shard(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        self.all.sort_by_key(|live| live.session);
+        for (site, session) in std::mem::take(&mut self.emails) {
+            if let Some(thread) = LinkState::load(rows, session, Channel::EMAIL)?.thread() {
+                let (pins, is_filtered) = (thread.pins.clone(), thread.filtered.is_some());
+                self.threads.push(Thread { site, session, parent: thread.parent, pins, is_filtered });
+            }
+        }
+        Ok(())
     }
 
     /// The changes of a shard's directories. They also make its sessions report their identifiers again.
-    pub(crate) fn changes(&self, rows: &dyn Rows) -> Result<Changes, ApplyError> {
+    /// `has_directory` tells whether a site's directory is in this shard.
+    pub(crate) fn changes(
+        &self,
+        rows: &dyn Rows,
+        has_directory: impl Fn(SiteId) -> bool,
+    ) -> Result<Changes, ApplyError> {
         let mut directory = Directory::new();
         let mut stale = Vec::new();
         let nodes = [Kind::Directory as u8, Section::Node as u8];
         rows::each(rows, "directory", &nodes, usize::MAX, |key, row: DirectoryRow| {
             let (Some(session), DirectoryRow::Node(node)) = (keys::last_session(key), row) else { return Ok(()) };
-            let live = self.0.binary_search_by_key(&session, |live| live.session).ok().map(|at| &self.0[at]);
+            let live = self.all.binary_search_by_key(&session, |live| live.session).ok().map(|at| &self.all[at]);
             if node.blocked_ms.is_some() || live.is_none_or(|live| !live.may_have_identifiers) {
                 // The site follows the kind and the section.
                 stale.push((keys::site_of(&key[1..]), session, live));
@@ -63,6 +95,12 @@ impl LiveSessions {
             }
             // The restore has repeated in the root's session any unblocking from after the backup.
             editor.change_node(session, |node| node.blocked_ms = node.blocked_ms.filter(|_| live.is_blocked))?;
+        }
+        // Mailboxes deliver emails again as soon as the cluster starts. Without its pin, one could be stored twice.
+        for thread in self.threads.iter().filter(|thread| has_directory(thread.site)) {
+            let mut editor =
+                Editor { directory: &mut directory, rows, site: thread.site, now_ms: 0, mails: Vec::new() };
+            editor.repin(thread.session, thread.parent, (thread.pins.as_slice(), thread.is_filtered))?;
         }
         if directory.get(rows, Key::SCAN)?.is_some() {
             directory.put(Key::SCAN, None);

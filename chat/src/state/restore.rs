@@ -26,6 +26,7 @@ use crate::state::rows::{
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
 use proto::model::desk::{About, RoutingRequest};
+use proto::model::directory::DIRECTORY_SINCE;
 use proto::model::ticket::TICKETS_SINCE;
 use proto::version::VERSION_FIRST;
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,7 +151,7 @@ impl Reconciliation {
             }
             Ok(())
         })?;
-        self.live.sort();
+        self.live.finish_shard(rows)?;
         for (site, first_seq, active) in waiting {
             if BotState::load(rows, active.session)?.active().is_some() {
                 self.with_bots.push(active.session);
@@ -229,7 +230,9 @@ impl Reconciliation {
         for site in sites.into_iter().filter(|site| Target::Desk(*site).shard(self.shards) == shard) {
             self.rebuild_desk(site, rows, &mut out, &mut summary)?;
         }
-        out.extend(self.live.changes(rows)?);
+        // A shard that was backed up before it reached that version gets its pins from the scan of the sessions.
+        let has_directories = version_of(rows)? >= DIRECTORY_SINCE;
+        out.extend(self.live.changes(rows, |site| has_directories && Target::Desk(site).shard(self.shards) == shard)?);
         summary.logins = self.rebuild_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
             each(rows, keys::EMAIL_PREFERENCES, &mut |key, value| {
@@ -267,8 +270,7 @@ impl Reconciliation {
     ) -> Result<(), ApplyError> {
         let mut desk = Desk::load(rows, site)?;
         desk.clear();
-        let version =
-            rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version);
+        let version = version_of(rows)?;
         let mut queue = Vec::new();
         for active in self.conversations.get(&site).into_iter().flatten() {
             let known = self.requests.get(&(site, active.session, active.number)).cloned();
@@ -396,6 +398,10 @@ fn is_recoverable_from_rows(mail: &Mail) {
         // These are delivered before the shards are reconciled.
         Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. } => {}
     }
+}
+
+fn version_of(rows: &dyn Rows) -> Result<u16, ApplyError> {
+    Ok(rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version))
 }
 
 fn put_request(out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>, site: SiteId, session: SessionId, request: RequestRow) {

@@ -1,6 +1,6 @@
 //! Tests the directory: matches, links, pins, blocks, erasure, migration and restores.
 
-use super::world::{ONE, SITE, TestRows, World, open, say, session};
+use super::world::{ONE, SITE, World, open, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
@@ -265,6 +265,15 @@ fn sessions_of_version_4_are_entered_after_the_upgrade() {
     assert_eq!(roots(&world, [300]), [1]);
 }
 
+fn restore(world: &mut World) {
+    world.checkpoint();
+    let mut all = Reconciliation::new(1);
+    all.read(&world.rows).unwrap();
+    let (changes, _) = all.changes(ONE, &world.rows, &|_| None).unwrap();
+    world.rows.write(changes);
+    world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
+}
+
 #[test]
 fn a_restore_drops_links_to_missing_sessions_and_scans_again() {
     let mut world = world(5);
@@ -273,13 +282,7 @@ fn a_restore_drops_links_to_missing_sessions_and_scans_again() {
     // The mails about these changes are still in the outbox.
     world.apply(erase(1));
     world.apply(on_channel(4, "email", MIA));
-    world.checkpoint();
-    let mut rows: TestRows = world.rows.clone();
-    let mut all = Reconciliation::new(1);
-    all.read(&rows).unwrap();
-    let (changes, _) = all.changes(ONE, &rows, &|_| None).unwrap();
-    rows.write(changes);
-    let mut world = World { shard: Shard::open(ONE, 1, &rows).unwrap(), rows, now_ms: world.now_ms };
+    restore(&mut world);
     assert_eq!(scan(&mut world), 1);
     assert_eq!(holders(&world, MIA.1), sessions(&[2, 3, 4]));
     assert_eq!([1, 9, 4].map(|id| tree(&world, id).members.len()), [1, 1, 3]);
@@ -304,16 +307,11 @@ fn a_restore_relinks_threads_and_counts_no_filtered_email() {
     run(&mut world, [on_channel(1, "email", MIA), pin(11, 11, 1), thread(11), pin(14, 14, 1)]);
     scan(&mut world);
     assert_eq!(run(&mut world, [thread(12), thread(13), filter]), Reply::Done);
-    world.checkpoint();
-    let mut rows: TestRows = world.rows.clone();
-    let mut all = Reconciliation::new(1);
-    all.read(&rows).unwrap();
-    let (changes, _) = all.changes(ONE, &rows, &|_| None).unwrap();
-    rows.write(changes);
-    let mut world = World { shard: Shard::open(ONE, 1, &rows).unwrap(), rows, now_ms: world.now_ms };
+    restore(&mut world);
+    let pins = ask(&world, DirectoryQuery::Pins(vec![12]));
+    assert_eq!(pins, DirectoryAnswer::Pins(vec![Some(session(12))]), "emails can arrive before the scan");
     scan(&mut world);
     assert_eq!(ask(&world, DirectoryQuery::Threads { parent: session(1), after: None }), sessions(&[11, 12, 13]));
-    assert_eq!(ask(&world, DirectoryQuery::Pins(vec![12])), DirectoryAnswer::Pins(vec![Some(session(12))]));
     assert_eq!(tree(&world, 1).members[0].threads, 2);
     run(&mut world, [Command::Thread { session: session(13), site: SITE, change: Box::new(ThreadChange::Discard) }]);
     assert_eq!(ask(&world, DirectoryQuery::Threads { parent: session(1), after: None }), sessions(&[11, 12]));
