@@ -4,6 +4,7 @@ use super::world::{ONE, SITE, World, open, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, ReplyAddress};
@@ -328,8 +329,11 @@ fn an_exact_lookup_takes_two_reads_however_many_customers_exist() {
     assert_eq!(world.rows.reads.get(), 2);
 }
 
+/// A visitor whom no supervisor links.
+const ANONYMOUS: u128 = 21;
+
 fn any_command() -> impl Strategy<Value = Command> {
-    (0..11_u8, 1..7_u128, 1..7_u128).prop_map(|(kind, id, other)| {
+    (0..13_u8, 1..7_u128, 1..7_u128).prop_map(|(kind, id, other)| {
         let email = format!("c{}@home.example", other % 3);
         match kind {
             0 => add(id, &[("email", &email)]),
@@ -342,22 +346,30 @@ fn any_command() -> impl Strategy<Value = Command> {
             7 => customer(id, CustomerChange::Merge { into: session(other) }),
             8 => pin(id * 10 + other, id + 10, other),
             9 => change(DirectoryChange::Seal { root: session(id) }),
+            10 => pin(id, other + 10, other),
+            11 => typed(ANONYMOUS, ("email", &email)),
             _ => change(DirectoryChange::Erased { root: session(id), threads: Vec::new() }),
         }
     })
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 200, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_session_has_one_root_and_a_customer_one_user(steps in prop::collection::vec((any_command(), any::<bool>()), 1..40)) {
+    fn roots_users_and_pins_stay_unique_in_any_order(steps in prop::collection::vec((any_command(), any::<bool>()), 1..40)) {
         let (mut cached, mut stored) = (world(5), world(5));
+        assert_eq!(run(&mut cached, [open(ANONYMOUS)]), run(&mut stored, [open(ANONYMOUS)]));
+        let mut pinned: Vec<Option<SessionId>> = vec![None; 6];
         for (command, is_checkpoint) in steps {
             assert_eq!(run(&mut cached, [command.clone()]), run(&mut stored, [command]));
             if is_checkpoint {
                 stored.checkpoint_and_evict();
             }
+            assert_eq!(tree(&stored, ANONYMOUS).members.len(), 1, "a typed address was linked");
+            let DirectoryAnswer::Pins(pins) = ask(&stored, DirectoryQuery::Pins((1..7).collect())) else { panic!() };
+            assert!(pinned.iter().zip(&pins).all(|(before, now)| before.is_none() || before == now), "a pin changed");
+            pinned = pins;
             for id in 1..7 {
                 let own = tree(&stored, id);
                 assert_eq!(own, tree(&cached, id));
