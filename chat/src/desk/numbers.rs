@@ -5,7 +5,7 @@ use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, Rows};
+use crate::state::rows::{self, Changes, RequestRow, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
@@ -77,6 +77,20 @@ impl Shard {
         }
         self.work.journal.note_session(Note::Number, session, &[number]);
         Ok(())
+    }
+
+    /// Numbers the session's queued or assigned conversation if it began before version 5.
+    pub(crate) fn number_request(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+    ) -> Result<(), ApplyError> {
+        let conversation = match self.requests.peek(&(site, session)) {
+            Some(cached) => cached.as_ref().map(|request| request.conversation),
+            None => rows::read::<RequestRow>(rows, "want", &keys::request(site, session))?.map(|row| row.conversation),
+        };
+        conversation.map_or(Ok(()), |conversation| self.ensure_number(rows, site, session, conversation))
     }
 
     /// Numbers a returning conversation if only a bot had it, or if it began before version 5.

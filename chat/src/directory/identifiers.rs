@@ -12,6 +12,7 @@ use proto::log::command::{Command, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Identifiers, Source};
+use proto::peer::search::Standing;
 use sha2::{Digest, Sha256};
 
 /// The names of the attributes and facts that hold identifiers.
@@ -125,7 +126,7 @@ impl Shard {
         reply: &Reply,
     ) -> Result<(), ApplyError> {
         let entered = if *reply == Reply::Done { &watched.entered[..] } else { &[] };
-        self.report_unless(rows, watched.session, entered, &watched.before)
+        self.report_unless(rows, watched.session, entered, Some(&watched.before))
     }
 
     fn report_unless(
@@ -133,10 +134,12 @@ impl Shard {
         rows: &dyn Rows,
         id: SessionId,
         entered: &[IdentifierKind],
-        known: &Identifiers,
+        known: Option<&Identifiers>,
     ) -> Result<(), ApplyError> {
         let read = |session: &Session| (session.site, session.identifiers(entered), session.is_forgotten());
-        if let Some((site, new, is_erased)) = self.with_session(rows, id, read)?.filter(|(_, new, _)| new != known) {
+        if let Some((site, new, is_erased)) =
+            self.with_session(rows, id, read)?.filter(|(_, new, _)| Some(new) != known)
+        {
             let identifiers = (!is_erased || new.merged_into.is_some()).then(|| Box::new(new));
             self.work.mail(Mail::Identifiers { site, session: id, identifiers });
         }
@@ -151,7 +154,9 @@ impl Shard {
         next: Option<SessionId>,
     ) -> Result<Reply, ApplyError> {
         for id in sessions.iter().take(REPORTS_PER_COMMAND_MAX) {
-            self.report_unless(rows, *id, &[], &Identifiers::default())?;
+            // An open conversation reports even without identifiers, so that the desk gives it a number.
+            let is_open = self.with_session(rows, *id, |session| session.standing() != Standing::Closed)? == Some(true);
+            self.report_unless(rows, *id, &[], (!is_open).then(Identifiers::default).as_ref())?;
             let mail = |session: &Session| {
                 let thread = session.link.thread()?;
                 Some(Mail::Thread {

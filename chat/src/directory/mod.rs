@@ -50,6 +50,9 @@ impl Shard {
         session: SessionId,
         identifiers: Option<Box<Identifiers>>,
     ) -> Result<(), ApplyError> {
+        if identifiers.is_some() {
+            self.number_request(rows, site, session)?;
+        }
         self.edit_directory(rows, site, |editor| match identifiers {
             Some(identifiers) => editor.report(session, *identifiers),
             None => editor.forget(session),

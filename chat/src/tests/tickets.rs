@@ -110,6 +110,19 @@ fn version_4_conversation_is_numbered_when_it_returns() {
 }
 
 #[test]
+fn conversations_open_at_the_upgrade_are_numbered_in_place() {
+    let mut world = site(4, &[Channel::WEB; 3]);
+    run(&mut world, close(2, Party::Visitor));
+    run(&mut world, Command::SetShardVersion { version: 5 });
+    let scan = world.shard.next_identifier_report(&world.rows).unwrap().unwrap();
+    for _ in 0..2 {
+        run(&mut world, scan.clone());
+        assert_eq!([1, 2, 3].map(|id| number(&world, id)), [Some(1), None, Some(2)]);
+    }
+    assert_eq!(queue(&world), [1, 3]);
+}
+
+#[test]
 fn restore_skips_numbers_and_recovers_undelivered_mail() {
     let mut world = site(5, &[Channel::WEB]);
     world.apply(open(2));
