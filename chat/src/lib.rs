@@ -38,7 +38,7 @@ pub use attachments::archived::LocalFile;
 pub use delivery::email::EmailProgress;
 pub use delivery::email_keys::{EMAIL_SIGNATURE_BYTES, EmailKey, EmailPreferences};
 pub use delivery::feed::{ShardEvent, ShardEvents};
-pub use desk::numbers::{NumberKey, NumberRow};
+pub use desk::numbers::{NumberKey, NumberRow, SKIPPED_NUMBERS_DEFAULT};
 pub use desk::{
     DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, matches_all, rules_hash,
 };

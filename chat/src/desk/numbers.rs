@@ -11,8 +11,8 @@ use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::model::ticket::TICKETS_SINCE;
 
-/// A restore skips this many numbers, because customers may know some that were issued after the backup.
-const RESTORE_SKIP: u64 = 100_000;
+/// By default, a restore skips this many numbers, because customers may know some that were issued after the backup.
+pub const SKIPPED_NUMBERS_DEFAULT: u32 = 100_000;
 
 pub(crate) type Numbers = Table<(SiteId, NumberKey), NumberRow>;
 
@@ -116,10 +116,11 @@ impl Shard {
 pub(crate) fn restored(
     rows: &dyn Rows,
     site: SiteId,
+    skipped: u32,
     open: impl Iterator<Item = (SessionId, u64)>,
 ) -> Result<Changes, ApplyError> {
     let mut out = Changes::new();
-    let mut number = load(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + RESTORE_SKIP;
+    let mut number = load(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + u64::from(skipped);
     for (session, conversation) in open {
         if load(rows, site, NumberKey::Session(session))?.is_none_or(|known| known.conversation != conversation) {
             number += 1;

@@ -51,6 +51,7 @@ pub struct Reconciliation {
     with_bots: Vec<SessionId>,
     /// True if all agents must log in again.
     ends_logins: bool,
+    skipped_numbers: u32,
 }
 
 /// A snoozed conversation, which comes back later.
@@ -110,6 +111,7 @@ impl Reconciliation {
             snoozed: Vec::new(),
             with_bots: Vec::new(),
             ends_logins: false,
+            skipped_numbers: numbers::SKIPPED_NUMBERS_DEFAULT,
         }
     }
 
@@ -117,6 +119,11 @@ impl Reconciliation {
     /// revoked after the backup.
     pub fn end_logins(&mut self) {
         self.ends_logins = true;
+    }
+
+    /// Sets how many ticket numbers each site skips.
+    pub fn skip_numbers(&mut self, count: u32) {
+        self.skipped_numbers = count;
     }
 
     /// Reads one shard. Read all shards before the first call of [`Reconciliation::changes`].
@@ -311,7 +318,12 @@ impl Reconciliation {
         out.extend(changes);
         if version >= TICKETS_SINCE {
             let open = self.conversations.get(&site).into_iter().flatten();
-            out.extend(numbers::restored(rows, site, open.map(|active| (active.session, active.number)))?);
+            out.extend(numbers::restored(
+                rows,
+                site,
+                self.skipped_numbers,
+                open.map(|active| (active.session, active.number)),
+            )?);
         }
         Ok(())
     }

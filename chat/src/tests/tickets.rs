@@ -131,13 +131,14 @@ fn restore_skips_numbers_and_recovers_undelivered_mail() {
     world.apply(Command::Ticket { session: session(2), site: SITE, by: ANN, open: Some(1), change });
     world.checkpoint();
     let mut all = Reconciliation::new(1);
+    all.skip_numbers(500);
     all.read(&world.rows).unwrap();
     let (changes, _) = all.changes(ONE, &world.rows, &|_| None).unwrap();
     world.rows.write(changes);
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
     world.apply(open(3));
     run(&mut world, say(3, Party::Visitor, 1, "hello"));
-    assert_eq!([1, 2, 3].map(|id| number(&world, id)), [Some(1), Some(100_002), Some(100_003)]);
+    assert_eq!([1, 2, 3].map(|id| number(&world, id)), [Some(1), Some(502), Some(503)]);
     assert_eq!(queue(&world), [2, 1, 3]);
 }
 

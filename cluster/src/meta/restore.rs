@@ -27,6 +27,8 @@ pub struct NewClusterParams {
     pub admin_password: Option<String>,
     /// Revokes API tokens, the API keys of sites and the logins of agents: some may have been revoked after the backup.
     pub revokes_credentials: bool,
+    /// How many ticket numbers each site skips.
+    pub skipped_numbers: u32,
 }
 
 /// Credentials that were revoked.
@@ -163,6 +165,7 @@ pub(super) mod tests {
             admin_token: None,
             admin_password: None,
             revokes_credentials: false,
+            skipped_numbers: 0,
         }
     }
 

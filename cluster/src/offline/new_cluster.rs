@@ -42,6 +42,7 @@ pub struct ClusterBuilder {
     node: NodeId,
     replicas: BTreeMap<ShardId, ReplicaId>,
     revokes_credentials: bool,
+    skipped_numbers: u32,
     filled: BTreeMap<ShardId, (Arc<StateTable>, LogPoint)>,
     /// The sessions whose erasure was repeated.
     erased: BTreeSet<SessionId>,
@@ -99,6 +100,7 @@ impl ClusterBuilder {
             node,
             replicas,
             revokes_credentials: params.revokes_credentials,
+            skipped_numbers: params.skipped_numbers,
             filled: BTreeMap::new(),
             erased: BTreeSet::new(),
         })
@@ -206,6 +208,7 @@ impl ClusterBuilder {
     /// Makes the shards consistent with each other, because their data may be from different points in time.
     fn reconcile(&mut self) -> Result<(Reconciled, Vec<AgentId>), OfflineError> {
         let mut all = Reconciliation::new(self.shards);
+        all.skip_numbers(self.skipped_numbers);
         if self.revokes_credentials {
             all.end_logins();
         }

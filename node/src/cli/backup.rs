@@ -80,6 +80,9 @@ pub enum BackupCommand {
         /// Refuse a backup that is not encrypted. Only an encrypted backup proves that it was made with your master key.
         #[arg(long)]
         require_encrypted: bool,
+        /// Skip this many ticket numbers in each site. Set it above the number of conversations since the backup, so that no number is used twice.
+        #[arg(long, value_name = "COUNT", default_value_t = chat::SKIPPED_NUMBERS_DEFAULT)]
+        skip_ticket_numbers: u32,
         #[command(flatten)]
         encryption: EncryptionSettings,
     },
@@ -91,6 +94,7 @@ struct RestoreOptions {
     is_copy: bool,
     is_original_stopped: bool,
     archive: Option<String>,
+    skipped_numbers: u32,
 }
 
 pub fn main(command: BackupCommand) -> anyhow::Result<()> {
@@ -117,6 +121,7 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
                 archive,
                 original_stopped,
                 require_encrypted,
+                skip_ticket_numbers,
                 encryption,
             } => {
                 let place = BackupLocation::open(&place, false)?;
@@ -127,6 +132,7 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
                     is_copy: copy,
                     is_original_stopped: original_stopped,
                     archive,
+                    skipped_numbers: skip_ticket_numbers,
                 };
                 Box::pin(restore(place, manifest, data_dir, &options, &encryption, &masters)).await
             }
@@ -389,6 +395,7 @@ async fn restore_into(
         admin_token: Some(token.hash()),
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         revokes_credentials: !keeps_credentials,
+        skipped_numbers: options.skipped_numbers,
     };
     let restored = Box::pin(backup::restore(place, manifest, masters, dir, &fresh, archive)).await?;
     crate::startup::save_credential(dir, "", &token)?;

@@ -60,6 +60,7 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         admin_token: None,
         admin_password: None,
         revokes_credentials: false,
+        skipped_numbers: chat::SKIPPED_NUMBERS_DEFAULT,
     };
     let recovered =
         args.encryption.open(&args.into, &masters).and_then(|_| Ok(survivors.recover(&args.into, &accepted, &fresh)?));
