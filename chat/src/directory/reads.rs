@@ -47,6 +47,13 @@ impl Shard {
         })
     }
 
+    /// The root of the session's customer.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn customer_root(&self, rows: &dyn Rows, site: SiteId, session: SessionId) -> Result<SessionId, ApplyError> {
+        Reader { directory: &self.directory, rows, site }.root(session)
+    }
+
     /// Some of the customers whose erasure has begun, each as their site and root.
     /// # Errors
     /// `ApplyError` when rows cannot be read.

@@ -1980,6 +1980,7 @@ export interface components {
         };
         readonly TicketView: {
             readonly conversation: number;
+            readonly customer?: string | null;
             readonly number?: number | null;
             readonly priority: components["schemas"]["TicketPriority"];
             readonly session: string;

@@ -84,6 +84,8 @@ async fn a_person_is_linked_blocked_exported_and_erased_as_one() -> anyhow::Resu
     let all = shop.get("/v1/customers").await?;
     ensure!(count(&all, "customers") == 1 && all["customers"][0]["name"] == "Dee Park", "{all}");
     ensure!(shop.get(&format!("{path}/timeline")).await?["sessions"][0]["session"] == json!(visitor.session));
+    let tickets = shop.get(&format!("/v1/tickets?sessions={}", visitor.session)).await?;
+    ensure!(tickets["tickets"][0]["customer"] == dee["session"], "{tickets}");
 
     shop.put(&format!("{path}/block"), json!({})).await?;
     ensure!(shop.get(&visitor.path("")).await?["blocked_until_ms"].is_u64());

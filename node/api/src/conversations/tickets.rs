@@ -78,7 +78,9 @@ async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Resul
         let ticket = found.iter().flat_map(|part| &part.tickets).find(|ticket| ticket.session == *session)?;
         let mut numbers = found.iter().flat_map(|part| &part.numbers);
         let number = numbers.find(|(of, conversation, _)| (*of, *conversation) == (*session, ticket.conversation));
-        Some(TicketView { number: number.map(|(.., number)| *number), ..ticket.clone() })
+        let customer =
+            found.iter().flat_map(|part| &part.customers).find(|(of, _)| of == session).map(|(_, root)| *root);
+        Some(TicketView { number: number.map(|(.., number)| *number), customer, ..ticket.clone() })
     };
     let tickets = request.sessions.iter().filter_map(ticket_of).collect();
     Ok(Tickets { tickets, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
@@ -97,7 +99,8 @@ async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Prob
     for ticket in &mut result.tickets {
         // A session keeps the subject and marks of its last conversation only.
         if ticket.conversation > conversation {
-            *ticket = TicketView::of(session, chat::Ticket { conversation, ..chat::Ticket::default() });
+            let earlier = TicketView::of(session, chat::Ticket { conversation, ..chat::Ticket::default() });
+            *ticket = TicketView { customer: ticket.customer, ..earlier };
         }
         ticket.number = Some(number);
     }

@@ -1,4 +1,5 @@
-//! Reads tickets from the shards that this node leads. Sessions have the marks, and the site's desk has the numbers.
+//! Reads tickets from the shards that this node leads. Sessions have the marks, and the site's desk has the numbers
+//! and the customers.
 
 use super::inbox::peek;
 use chat::NumberKey;
@@ -20,6 +21,9 @@ pub struct TicketView {
     pub conversation: u64,
     /// Unique within the site. Null until the conversation has reached the queue.
     pub number: Option<u64>,
+    /// The session that names the customer in `/v1/customers`. Null while the desk's shard has no leader.
+    #[schema(value_type = Option<String>)]
+    pub customer: Option<SessionId>,
     pub subject: Option<String>,
     pub priority: TicketPriority,
     /// Whether it is snoozed until the customer writes.
@@ -50,7 +54,7 @@ impl From<TicketPriority> for Priority {
 }
 
 impl TicketView {
-    /// The view without its number.
+    /// The view without its number and customer.
     pub fn of(session: SessionId, ticket: chat::Ticket) -> TicketView {
         let priority = match ticket.priority {
             Priority::Normal => TicketPriority::Normal,
@@ -61,6 +65,7 @@ impl TicketView {
             session,
             conversation: ticket.conversation,
             number: None,
+            customer: None,
             subject: ticket.subject,
             priority,
             waiting: ticket.is_waiting,
@@ -71,7 +76,7 @@ impl TicketView {
     }
 }
 
-/// Requests the tickets and newest numbers of `sessions`, and the conversation that has `number`.
+/// Requests the tickets, newest numbers and customers of `sessions`, and the conversation that has `number`.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct TicketsRequest {
     pub site: SiteId,
@@ -91,6 +96,8 @@ pub struct PartialTickets {
     pub tickets: Vec<TicketView>,
     /// Each session and conversation with its number.
     pub numbers: Vec<(SessionId, u64, u64)>,
+    /// Each session with the root of its customer.
+    pub customers: Vec<(SessionId, SessionId)>,
 }
 
 /// # Errors
@@ -110,6 +117,9 @@ pub fn local(node: &ClusterNode, request: &TicketsRequest) -> Result<PartialTick
             for key in keys.chain(request.number.map(NumberKey::Number)) {
                 let row = peek(&shard, |state, rows| state.find_number(rows, site, key))?;
                 found.numbers.extend(row.map(|row| (row.session, row.conversation, row.number)));
+            }
+            for &session in &request.sessions {
+                found.customers.push((session, peek(&shard, |state, rows| state.customer_root(rows, site, session))?));
             }
         }
     }
