@@ -45,6 +45,21 @@ impl Shard {
         };
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
+
+    /// Whether a session of the site matches these search terms.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn matches_search(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        id: SessionId,
+        terms: &[String],
+    ) -> Result<bool, ApplyError> {
+        let matches =
+            |session: &Session| session.site == site && super::has_terms(&session.current_row().search_text, terms);
+        Ok(self.with_session(rows, id, matches)? == Some(true))
+    }
 }
 
 fn line(

@@ -83,6 +83,14 @@ pub struct InboxCount {
     pub count: u64,
 }
 
+fn has_terms(search_text: &str, terms: &[String]) -> bool {
+    if terms.is_empty() {
+        return true;
+    }
+    let search_text = folded_with_whole_numbers(search_text);
+    terms.iter().all(|word| search_text.contains(&folded_with_whole_numbers(word)))
+}
+
 impl InboxFilter {
     fn includes(&self, standing: Standing) -> bool {
         self.standings.is_empty() || self.standings.contains(&standing)
@@ -94,11 +102,7 @@ impl InboxFilter {
     }
 
     fn matches_visitor(&self, search_text: &str) -> bool {
-        if self.search_terms.is_empty() {
-            return true;
-        }
-        let search_text = folded_with_whole_numbers(search_text);
-        self.search_terms.iter().all(|word| search_text.contains(&folded_with_whole_numbers(word)))
+        has_terms(search_text, &self.search_terms)
     }
 
     fn matches(&self, row: &InboxRow) -> bool {

@@ -84,6 +84,12 @@ async fn a_person_is_linked_blocked_exported_and_erased_as_one() -> anyhow::Resu
     let all = shop.get("/v1/customers").await?;
     ensure!(count(&all, "customers") == 1 && all["customers"][0]["name"] == "Dee Park", "{all}");
     ensure!(shop.get(&format!("{path}/timeline")).await?["sessions"][0]["session"] == json!(visitor.session));
+    let (mut page, mut found) = (shop.get("/v1/customers?q=home.example&limit=1").await?, 0);
+    while let Some(next) = page["next"].as_str().map(str::to_owned) {
+        found += count(&page, "customers");
+        page = shop.get(&format!("/v1/customers?q=home.example&limit=1&after={next}")).await?;
+    }
+    ensure!(found + count(&page, "customers") == 1, "a search must list the customer on exactly one page");
     let tickets = shop.get(&format!("/v1/tickets?sessions={}", visitor.session)).await?;
     ensure!(tickets["tickets"][0]["customer"] == dee["session"], "{tickets}");
 

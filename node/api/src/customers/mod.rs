@@ -82,7 +82,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
     let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let (rows, next) = inbox::merge(found, request.limit);
     // While a shard has no leader, sessions are listed one by one.
-    let linked = directory::view::listed(&app, site, &rows, !request.who.is_empty()).await;
+    let linked = directory::view::listed(&app, site, &rows, Some(request.who.as_slice())).await;
     let (mut customers, partial) = linked.map_or((rows, true), |customers| (customers, partial));
     customers.retain(|customer| exact.iter().all(|shown| shown.session != customer.session));
     Ok(Json(Customers { customers, next, partial }))

@@ -1,5 +1,6 @@
 //! Reads a customer at the leader of their shard.
 
+use super::inbox::peek;
 use crate::calls::sessions::SessionState;
 use crate::calls::shards::{led, read_as_leader};
 use crate::site::desk::ChannelName;
@@ -90,4 +91,34 @@ pub struct CustomerRequest {
 impl PeerRequest for CustomerRequest {
     const NAME: &str = "customer";
     type Response = (Customer, Option<SessionId>);
+}
+
+/// Asks which of these sessions match the words of a search.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct MatchesRequest {
+    pub site: SiteId,
+    pub words: Vec<String>,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for MatchesRequest {
+    const NAME: &str = "customer_matches";
+    type Response = Vec<SessionId>;
+}
+
+/// The matching sessions in the shards that this node leads.
+/// # Errors
+/// Rows cannot be read.
+pub fn local_matches(node: &ClusterNode, request: &MatchesRequest) -> Result<Vec<SessionId>, Problem> {
+    let mut found = Vec::new();
+    for shard in node.router.led() {
+        for &session in &request.sessions {
+            if node.router.shard_of(Target::Session(session)) == shard.id
+                && peek(&shard, |state, rows| state.matches_search(rows, request.site, session, &request.words))?
+            {
+                found.push(session);
+            }
+        }
+    }
+    Ok(found)
 }

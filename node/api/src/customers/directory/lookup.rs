@@ -33,7 +33,7 @@ pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>,
         value.as_deref().and_then(|value| chat::identifier_hash(site, kind, value)) == Some(hash)
     };
     let found = read_all(app, site, holders).await?.into_iter().map(|(customer, _)| customer);
-    listed(app, site, &found.filter(is_current).collect::<Vec<_>>(), true).await
+    listed(app, site, &found.filter(is_current).collect::<Vec<_>>(), None).await
 }
 
 /// The one user or added customer who has the address or number among these details, and the name of that detail.

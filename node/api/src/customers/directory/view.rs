@@ -2,14 +2,18 @@
 //! Invariant: the root's details win. Members only fill its gaps, and nothing is copied between sessions.
 
 use super::{READS_IN_FLIGHT, if_exists, tree, trees};
+use crate::conversations::inbox::ask_leaders;
 use crate::customers::{find, read};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_sockets::reads::customers::Customer;
+use node_sockets::reads::customers::{Customer, MatchesRequest};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::{Source, Tree};
 use std::collections::BTreeSet;
+
+/// How many sessions one request compares with a search.
+const SESSIONS_PER_MATCH: usize = 1_000;
 
 /// The root of the session's customer with only its own details, and the tree.
 pub async fn root(app: &App, site: SiteId, session: SessionId) -> Result<(Customer, Tree), Problem> {
@@ -58,10 +62,15 @@ pub(super) async fn read_all(
     Ok(found.into_iter().flatten().collect())
 }
 
-/// The members, then their latest threads. Merged sessions are left out, because they have passed on their details.
-async fn members(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Customer>, Problem> {
+/// The members, then their latest threads.
+fn members_and_threads(tree: &Tree) -> Vec<SessionId> {
     let threads = tree.members.iter().filter_map(|member| member.last_thread);
-    let found = read_all(app, site, tree.members.iter().map(|member| member.session).chain(threads).collect()).await?;
+    tree.members.iter().map(|member| member.session).chain(threads).collect()
+}
+
+/// Reads the members and their latest threads. Merged sessions are left out, because they have passed on their details.
+async fn members(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Customer>, Problem> {
+    let found = read_all(app, site, members_and_threads(tree)).await?;
     Ok(found.into_iter().filter(|(_, into)| into.is_none()).map(|(customer, _)| customer).collect())
 }
 
@@ -90,15 +99,39 @@ fn combine(mut root: Customer, members: &[Customer], tree: &Tree) -> Customer {
     root
 }
 
-/// Turns the sessions of a list into customers, each once. In a list of all sessions, a customer appears at the member
-/// that was last active, so that no other page has them. A search may find only other members.
-pub async fn listed(app: &App, site: SiteId, rows: &[Customer], is_search: bool) -> Result<Vec<Customer>, Problem> {
+/// Turns the sessions of a list into customers, each once. A customer appears at the last active member that
+/// matches `words`, so that no other page has them. `None` means that `rows` is the whole list.
+pub async fn listed(
+    app: &App,
+    site: SiteId,
+    rows: &[Customer],
+    words: Option<&[String]>,
+) -> Result<Vec<Customer>, Problem> {
     let sessions: Vec<SessionId> = rows.iter().map(|row| row.session).collect();
     let trees = trees(app, site, &sessions).await?;
-    let shown = rows.iter().zip(&trees).map(|(row, tree)| shown(app, site, row, tree, is_search));
+    let in_list = match words {
+        Some(words) => matching(app, site, &trees, words).await?,
+        None => BTreeSet::new(),
+    };
+    let shown = rows.iter().zip(&trees).map(|(row, tree)| shown(app, site, row, tree, &in_list));
     let shown: Vec<_> = stream::iter(shown).buffered(READS_IN_FLIGHT).try_collect().await?;
     let mut seen = BTreeSet::new();
     Ok(shown.into_iter().flatten().filter(|customer| seen.insert(customer.session)).collect())
+}
+
+/// The members and latest threads of linked customers that match the words.
+async fn matching(app: &App, site: SiteId, trees: &[Tree], words: &[String]) -> Result<BTreeSet<SessionId>, Problem> {
+    let all: BTreeSet<SessionId> = trees.iter().filter(|tree| !is_alone(tree)).flat_map(members_and_threads).collect();
+    if words.is_empty() {
+        return Ok(all);
+    }
+    let (all, mut found) = (Vec::from_iter(all), BTreeSet::new());
+    for sessions in all.chunks(SESSIONS_PER_MATCH) {
+        let request = MatchesRequest { site, words: words.to_vec(), sessions: sessions.to_vec() };
+        let parts: Vec<Vec<SessionId>> = ask_leaders(app, &request).await?;
+        found.extend(parts.into_iter().flatten());
+    }
+    Ok(found)
 }
 
 async fn shown(
@@ -106,14 +139,16 @@ async fn shown(
     site: SiteId,
     row: &Customer,
     tree: &Tree,
-    is_search: bool,
+    in_list: &BTreeSet<SessionId>,
 ) -> Result<Option<Customer>, Problem> {
     if is_alone(tree) {
         return Ok(Some(row.clone()));
     }
     let members = members(app, site, tree).await?;
     let root = members.iter().find(|one| one.session == tree.root());
-    let contact = root.filter(|_| tree.members[0].identifiers.source <= Source::Added);
-    let is_shown = is_search || latest(&members).or(contact).is_none_or(|one| one.session == row.session);
+    let contact =
+        root.filter(|one| in_list.contains(&one.session) && tree.members[0].identifiers.source <= Source::Added);
+    let matches: Vec<Customer> = members.iter().filter(|one| in_list.contains(&one.session)).cloned().collect();
+    let is_shown = latest(&matches).or(contact).is_none_or(|one| one.session == row.session);
     Ok(is_shown.then(|| combine(root.unwrap_or(row).clone(), &members, tree)))
 }
