@@ -110,3 +110,18 @@ async fn a_person_is_linked_blocked_exported_and_erased_as_one() -> anyhow::Resu
     ensure!(shop.get("/v1/customers?q=dee@home.example").await?["customers"] == json!([]));
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_customer_is_blocked_and_erased_before_the_upgrade_ends() -> anyhow::Result<()> {
+    let shop = Shop::on(crate::released::start(3).await?, SITE).await?;
+    let visitor = shop.visitor_with(&[("email", "dee@home.example")]).await?;
+    visitor.send("my secret question").await?;
+    let path = format!("/v1/customers/{}", visitor.session);
+    ensure!(shop.put(&format!("{path}/block"), json!({})).await?["blocked_until_ms"].is_u64());
+    shop.delete(&format!("{path}/block")).await?;
+    ensure!(shop.get(&path).await?["blocked_until_ms"].is_null());
+    shop.delete(&path).await?;
+    ensure!(!shop.get(&visitor.path("/events")).await?.to_string().contains("secret"));
+    ensure!(!shop.get(&path).await?.to_string().contains("dee@"));
+    Ok(())
+}
