@@ -34,7 +34,7 @@ pub async fn load(app: &Data<App>, bots: &Data<Bots>, site: SiteId) -> Result<By
     if app.public_sites.appearance(app, site).await?.has_help_center() {
         all.retain(|(_, entry)| entry.is_article());
     }
-    all.sort_by_cached_key(|(name, _)| Reverse(usage.get(&chat::label_id(name)).map(|(answers, _)| *answers)));
+    all.sort_by_cached_key(|(name, _)| Reverse(usage.get(&chat::label_id(name)).map(|(answers, ..)| *answers)));
     let entries = all.into_iter().take(ENTRIES_MAX).map(|(_, entry)| {
         let questions = entry.questions.iter().take(QUESTIONS_MAX).scan(ENTRY_BYTES_MAX, |room, question| {
             *room = room.checked_sub(question.len())?;

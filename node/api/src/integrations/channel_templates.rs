@@ -110,9 +110,9 @@ pub async fn open(
     let session = chat::session_of(site, inbound::derive_visitor_id(&account, &digits));
     let link = match sessions::of(&app, session).await {
         Err(problem) if problem.status == 404 => None,
-        view => view?.link,
+        view => view?.link.as_ref().map(|link| link.account.clone()),
     };
-    if link.is_none_or(|link| link.account != account.name) {
+    if link.is_none_or(|name| name != account.name) {
         let mut recipient = Sender { facts: vec![("phone", format!("+{digits}"))], ..Sender::new(digits.clone()) };
         // Without the plus sign, WhatsApp may put the sender's country code in front.
         (recipient.to.address, recipient.to.is_verified) = (format!("+{digits}"), false);
@@ -129,7 +129,7 @@ pub async fn send(
     Json(body): Json<WhatsappTemplateBody>,
 ) -> Result<HttpResponse, Problem> {
     let view = own(&app, site, &path.session).await?;
-    let (session, name) = (view.session, view.link.map(|link| link.account).unwrap_or_default());
+    let (session, name) = (view.session, view.link.as_ref().map(|link| link.account.clone()).unwrap_or_default());
     let account = sender(&app, site, &name).await;
     let account = account.ok_or_else(|| Problem::refused("templates need a WhatsApp channel that has a waba_id"))?;
     let unknown = || Problem::refused("WhatsApp has approved no template with this name and language");

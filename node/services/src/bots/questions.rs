@@ -346,7 +346,7 @@ impl Services for Run<'_> {
                     tokio::time::sleep(DEBOUNCE_DELAY).await;
                     call.await
                 };
-                typing.show_during(self.bots, shard, session, self.bot, after_silence).await
+                Box::pin(typing.show_during(self.bots, shard, session, self.bot, after_silence)).await
             }
             None => call.await,
         };
