@@ -17,6 +17,8 @@ use crate::target::Target;
 
 /// A level fails if its throughput is below this fraction of the other build's.
 const RATIO_MIN: f64 = 0.95;
+/// The same for real work with automation rules.
+const RULES_RATIO_MIN: f64 = 0.9;
 /// A noisy result gets up to this many times the requested rounds.
 const ROUNDS_FACTOR_MAX: usize = 3;
 /// How long one build gets the load before the other does.
@@ -49,6 +51,9 @@ pub struct GuardArgs {
     /// Instead of the closed loop, compare the answers per CPU second with visitors and consoles at a fixed load.
     #[arg(long, conflicts_with = "https")]
     work: bool,
+    /// Give this build's site this many automation rules. It may then be up to 10% slower.
+    #[arg(long, value_name = "COUNT", requires = "work")]
+    rules: Option<usize>,
 }
 
 /// Measures both builds and prints the ratios.
@@ -95,7 +100,8 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
 }
 
 async fn guard_work(args: &GuardArgs) -> anyhow::Result<()> {
-    let is_noisy = |ratios: &[f64]| is_undecided(Ratio::of(ratios.iter().copied()).median, ratios);
+    let limit = if args.rules.is_some() { RULES_RATIO_MIN } else { RATIO_MIN };
+    let is_noisy = |ratios: &[f64]| is_undecided(Ratio::of(ratios.iter().copied()).median, ratios, limit);
     let (rounds_min, mut ratios) = (args.rounds.max(1), Vec::<f64>::new());
     for done in 0..rounds_min.saturating_mul(ROUNDS_FACTOR_MAX) {
         if done >= rounds_min && !is_noisy(&ratios) {
@@ -108,7 +114,7 @@ async fn guard_work(args: &GuardArgs) -> anyhow::Result<()> {
     let ratio = Ratio::of(ratios.iter().copied());
     let note = if is_noisy(&ratios) { ", too noisy to be sure" } else { "" };
     println!("real work: answers per CPU second {ratio}   ({} rounds{note})", ratios.len());
-    ensure!(ratio.median >= RATIO_MIN, "more than 5% slower at real work");
+    ensure!(ratio.median >= limit, "more than {:.0}% slower at real work", (1.0 - limit) * 100.0);
     Ok(())
 }
 
@@ -118,29 +124,35 @@ async fn measure_work(args: &GuardArgs) -> anyhow::Result<(f64, f64)> {
     let (ours, theirs) = start_both(args, &args.node_args).await?;
     let open = |cluster: Cluster| Box::pin(Site::start(cluster, WORK_AGENTS, WORK_VISITORS));
     let (mut ours, mut theirs) = tokio::try_join!(open(ours), open(theirs))?;
+    if let Some(count) = args.rules {
+        Box::pin(ours.add_rules(count)).await?;
+    }
     let rates = tokio::try_join!(
         Box::pin(ours.answers_per_cpu_s(WORK_MESSAGES_PER_S, args.load.measured())),
         Box::pin(theirs.answers_per_cpu_s(WORK_MESSAGES_PER_S, args.load.measured())),
     )?;
     let delay_ms = Box::pin(ours.search_delay_ms(tokio::time::Instant::now())).await;
     ensure!(delay_ms.is_some(), "search is not current in this build");
+    if args.rules.is_some_and(|count| count > 0) {
+        Box::pin(ours.check_rules_ran()).await?;
+    }
     Ok(rates)
 }
 
 fn is_level_undecided(rounds: &[Pair]) -> bool {
     let ratios: Vec<f64> = rounds.iter().map(|(ours, theirs)| ours.acked_per_s / theirs.acked_per_s).collect();
-    is_undecided(Ratios::of(rounds).acked_per_s.median, &ratios)
+    is_undecided(Ratios::of(rounds).acked_per_s.median, &ratios, RATIO_MIN)
 }
 
 /// Whether the median of `ratios` is within two standard errors of the limit. A single round shows no noise.
-fn is_undecided(median: f64, ratios: &[f64]) -> bool {
+fn is_undecided(median: f64, ratios: &[f64], limit: f64) -> bool {
     if ratios.len() < 2 {
         return false;
     }
     let count = ratios.len() as f64;
     let variance = ratios.iter().map(|ratio| (ratio - median).powi(2)).sum::<f64>() / (count - 1.0);
     // The standard error of a median is about 1.25 times that of a mean.
-    (median - RATIO_MIN).abs() < 2.0 * 1.25 * (variance / count).sqrt()
+    (median - limit).abs() < 2.0 * 1.25 * (variance / count).sqrt()
 }
 
 async fn start_both(args: &GuardArgs, node_args: &[String]) -> anyhow::Result<(Cluster, Cluster)> {
@@ -183,10 +195,10 @@ mod tests {
 
     #[test]
     fn only_noise_around_the_limit_asks_for_more_rounds() {
-        assert!(is_undecided(0.97, &[0.91, 0.94, 0.97, 1.02, 1.09]));
-        assert!(is_undecided(0.93, &[0.87, 0.9, 0.93, 0.98, 1.03]));
-        assert!(!is_undecided(1.0, &[0.98, 0.99, 1.0, 1.01, 1.02]));
-        assert!(!is_undecided(0.8, &[0.75, 0.78, 0.8, 0.83, 0.86]));
-        assert!(!is_undecided(0.95, &[0.95]));
+        assert!(is_undecided(0.97, &[0.91, 0.94, 0.97, 1.02, 1.09], RATIO_MIN));
+        assert!(is_undecided(0.93, &[0.87, 0.9, 0.93, 0.98, 1.03], RATIO_MIN));
+        assert!(!is_undecided(1.0, &[0.98, 0.99, 1.0, 1.01, 1.02], RATIO_MIN));
+        assert!(!is_undecided(0.8, &[0.75, 0.78, 0.8, 0.83, 0.86], RATIO_MIN));
+        assert!(!is_undecided(0.95, &[0.95], RATIO_MIN));
     }
 }

@@ -68,6 +68,7 @@ impl<'a> Message<'a> {
             Command::BotAnswer { .. }
             | Command::BotTurn { .. }
             | Command::Prompt { .. }
+            | Command::RunRule { .. }
             | Command::CloseIfUnchanged { .. } => None,
             // Its text is fixed.
             Command::Notice { .. } => None,

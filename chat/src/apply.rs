@@ -278,6 +278,7 @@ impl Shard {
             Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| (*schedule).into())),
             Command::SetSiteSla { site, sla } => self.set_sla(site, Some(*sla)),
             Command::Ticket { session: id, site, by, open, change } => self.mark(rows, id, (site, by), open, change)?,
+            Command::RunRule { session, site, run } => self.run_rule(rows, (session, site), *run)?,
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,

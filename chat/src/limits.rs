@@ -60,6 +60,12 @@ pub const ARCHIVE_RANGES_MAX: usize = 128;
 pub const SNOOZE_MS_MAX: u64 = 366 * 86_400_000;
 /// Triggers per site.
 pub const TRIGGERS_MAX: usize = 100;
+/// Automation rules per site.
+pub const RULES_MAX: usize = 100;
+/// Actions per automation rule.
+pub const RULE_ACTIONS_MAX: usize = 16;
+/// Messages that automation rules send in one session within an hour.
+pub const RULE_MESSAGES_PER_HOUR_MAX: usize = 20;
 /// Fired triggers that are remembered per visitor, including triggers that were removed later.
 pub const PROMPTS_MAX: usize = 256;
 /// The names of a trigger and of its author, in bytes of UTF-8.

@@ -32,6 +32,8 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
+use node_services::automation::preview::{self, RulePreviewRequest};
+use node_services::automation::{self, RuleDigestsRequest};
 use node_services::email::presence::PresenceRequest;
 use node_services::health::peer_watch::ClockRequest;
 use node_services::plugins::FilterRequest;
@@ -122,6 +124,8 @@ handlers! {
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
     ListDigestRequest => |request| lists::digest(node, request).await,
+    RuleDigestsRequest => |_| read(node, automation::local_digests).await,
+    RulePreviewRequest => |request| read(node, move |node| preview::local(node, request)).await,
     BlockedNameRequest => |request| lists::blocked_name(node, request).await,
     LastAppearanceRequest => |request| read(node, move |node| last_known::on_this_node(node, request.site)).await,
     DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,

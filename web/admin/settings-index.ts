@@ -46,6 +46,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   'bots/actions': ['http_action.new'],
   'bots/llms': ['llm.new', ['llm.assist', 'tab.llms'], ['llm.budget', 'tab.llms']],
   canned: [['csv.canned', 'csv.import']],
+  automations: ['automation.new'],
   plugins: ['plugins.new', ['plugins.filter', 'tab.plugins']],
   experiments: [['experiments.new', 'tab.experiments']],
   identity: ['identity.required', 'identity.keep_signed_in'],

@@ -3,6 +3,7 @@
 
 mod capacity;
 mod consoles;
+mod rules;
 pub mod site;
 
 use std::path::{Path, PathBuf};

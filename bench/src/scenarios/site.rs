@@ -11,8 +11,8 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use super::{connect_visitors, cpu_percent};
-use crate::bots::add_site;
+use super::{connect_visitors, cpu_percent, rules};
+use crate::bots::{add_site, request};
 use crate::channels::SITE;
 use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
 use crate::crowd::{Outcomes, console};
@@ -25,6 +25,8 @@ const LEAD_IN: Duration = Duration::from_secs(2);
 const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
 /// The longest wait for an overloaded cluster to recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time after which every node uses a new automation rule.
+const RULES_DELAY: Duration = Duration::from_secs(5);
 /// The rate at which the first conversations open.
 const WARM_UP_MESSAGES_PER_S: f64 = 500.0;
 
@@ -69,6 +71,27 @@ impl Site {
         let (now, period) = (Instant::now(), site.period(WARM_UP_MESSAGES_PER_S));
         site.visitors = site.spawn_chats(period, now + period, now + period).join_all().await;
         Ok(site)
+    }
+
+    /// Adds automation rules, and waits until they apply.
+    /// # Errors
+    /// A node refuses a rule.
+    pub async fn add_rules(&self, count: usize) -> anyhow::Result<()> {
+        for number in 0..count {
+            let path = format!("/v1/automations/rule-{number}");
+            request(&self.cluster.node(1).client, &self.token, "PUT", &path, &rules::rule(number)).await?;
+        }
+        wait::pause(RULES_DELAY).await;
+        Ok(())
+    }
+
+    /// # Errors
+    /// No rule has run, so the measurement says nothing about their cost.
+    pub async fn check_rules_ran(&self) -> anyhow::Result<()> {
+        let path = format!("/v1/inbox?label={}", rules::LABEL);
+        let inbox = request(&self.cluster.node(1).client, &self.token, "GET", &path, &Value::Null).await?;
+        ensure!(inbox["lines"].as_array().is_some_and(|lines| !lines.is_empty()), "no automation rule has run");
+        Ok(())
     }
 
     /// The errors and lost connections since the start.

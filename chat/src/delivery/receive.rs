@@ -54,8 +54,8 @@ impl Shard {
             Mail::Requeued { site, session, conversation, part, request } => {
                 self.desk_requeued(rows, site, session, (conversation, part), &request)?;
             }
-            Mail::Reroute { site, session, conversation, request } => {
-                self.reroute(rows, site, session, conversation, &request)?;
+            Mail::Reroute { site, session, conversation, request, team } => {
+                self.reroute(rows, site, session, conversation, (&request, team))?;
             }
             Mail::Discarded { site, session, conversation } => self.desk_discard(rows, site, session, conversation)?,
             Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,

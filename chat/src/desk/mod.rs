@@ -29,6 +29,7 @@ mod rules;
 pub(crate) use assignment::Requests;
 pub use dry_run::{DryRun, TeamDryRun};
 pub use ranking::matches_all;
+pub(crate) use ranking::matches_value;
 pub(crate) use rules::SEAT_DEFAULT;
 pub use rules::{invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
 

@@ -150,17 +150,19 @@ pub fn matches_all(conditions: &[Condition], routing: &RoutingRequest, version: 
 }
 
 fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -> bool {
-    let facts = routing.facts.iter().take(FACTS_MAX);
-    let value_matches = |value: &str| match &when.test {
+    // Ignore a page fact named `channel`, and use the real channel.
+    if when.fact == "channel" {
+        return matches_value(&when.test, routing.channel.name(), false);
+    }
+    let mut values = routing.facts.iter().take(FACTS_MAX).filter(|(name, _)| *name == when.fact);
+    values.any(|(_, value)| matches_value(&when.test, value, version >= address::VERSION))
+}
+
+pub(crate) fn matches_value(test: &Predicate, value: &str, decodes_urls: bool) -> bool {
+    let is_match = match test {
         Predicate::Is(any) => any.binary_search_by(|one| one.as_str().cmp(value)).is_ok(),
         Predicate::StartsWith(start) => value.starts_with(start.as_str()),
         Predicate::Contains(part) => value.contains(part.as_str()),
     };
-    // Ignore a page fact named `channel`, and use the real channel.
-    if when.fact == "channel" {
-        return value_matches(routing.channel.name());
-    }
-    let mut values = facts.filter(|(name, _)| *name == when.fact);
-    let decodes_urls = version >= address::VERSION;
-    values.any(|(_, value)| value_matches(value) || (decodes_urls && address::url_matches(value, &when.test)))
+    is_match || (decodes_urls && address::url_matches(value, test))
 }

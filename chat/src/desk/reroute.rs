@@ -1,23 +1,27 @@
-//! Applies a conversation's new priority at the desk, and removes spam from it.
+//! Applies a conversation's new priority or team at the desk, and removes spam from it.
 //! Invariant: a new priority changes neither a conversation's age nor its agent.
 
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::reports::rollup::{Scope, Tally};
 use crate::state::rows::{RequestRow, RequestStateRow, RequirementsRow, Rows};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{SessionId, SiteId, TeamId};
+use proto::log::command::Mail;
 use proto::model::desk::RoutingRequest;
 
 impl Shard {
-    /// Sets the priority to that of the request or of its route, whichever is higher.
+    /// Sets the priority to that of the request or of its route, whichever is higher. With a team, moves it there.
     pub(crate) fn reroute(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
         session: SessionId,
         conversation: u64,
-        routing: &RoutingRequest,
+        (routing, team): (&RoutingRequest, Option<TeamId>),
     ) -> Result<(), ApplyError> {
+        if let Some(team) = team {
+            return self.move_to_team(rows, site, (session, conversation), routing, team);
+        }
         let mut ctx = self.desk_context(rows, site)?;
         let priority = ctx.desk.need(routing, session, ctx.work.version).priority;
         let is_changed =
@@ -36,6 +40,33 @@ impl Shard {
             ctx.requests.put((site, session), ctx.work.tick, Some(request));
         }
         Ok(())
+    }
+
+    /// Moves a conversation that had no agent when its session sent the mail.
+    fn move_to_team(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        (session, conversation): (SessionId, u64),
+        routing: &RoutingRequest,
+        team: TeamId,
+    ) -> Result<(), ApplyError> {
+        let mut ctx = self.desk_context(rows, site)?;
+        let need = ctx.desk.need(routing, session, ctx.work.version);
+        // The requirements name another team only if this one was removed.
+        let is_changed = |request: &RequestRow| request.conversation == conversation && request.need.team != team;
+        let Some(before) = ctx.find(session)?.filter(is_changed).filter(|_| need.team == team) else { return Ok(()) };
+        let request = RequestRow { need, ..before.clone() };
+        if let RequestStateRow::Assigned { agent, .. } = before.place {
+            // An assignment has crossed the mail. The session returns the conversation, which then has the new team.
+            ctx.note(session, conversation, u64::from(team.0));
+            ctx.requests.put((site, session), ctx.work.tick, Some(request));
+            ctx.work.mail(Mail::Release { session, conversation, agent });
+            return Ok(());
+        }
+        ctx.leave(session, &before, false)?;
+        ctx.enqueue(session, request);
+        ctx.serve_all()
     }
 
     /// Removes a conversation that is spam. `desk_conversation_closed` would count it as abandoned.

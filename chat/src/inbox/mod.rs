@@ -92,6 +92,23 @@ fn has_terms(search_text: &str, terms: &[String]) -> bool {
 }
 
 impl InboxFilter {
+    /// Selects all conversations of a site.
+    pub fn all(site: SiteId) -> InboxFilter {
+        InboxFilter {
+            site,
+            standings: Vec::new(),
+            contacts: false,
+            agent: None,
+            team: None,
+            label: None,
+            channel: None,
+            rating: None,
+            from_ms: None,
+            to_ms: None,
+            search_terms: Vec::new(),
+        }
+    }
+
     fn includes(&self, standing: Standing) -> bool {
         self.standings.is_empty() || self.standings.contains(&standing)
     }
@@ -225,6 +242,15 @@ impl InboxReader {
         let next = if positions.len() > limit { positions.get(limit.saturating_sub(1)).copied() } else { stopped };
         positions.truncate(limit);
         Ok(InboxPage { positions, next, open })
+    }
+
+    /// A site's open conversations, each with the time of its last change, in milliseconds since 1970.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn open_sessions(&self, rows: &dyn Rows) -> Result<Vec<(SessionId, u64)>, ApplyError> {
+        let mut open = Vec::new();
+        self.for_each_open(rows, &mut |session, row| open.push((session, row.last_ms)))?;
+        Ok(open)
     }
 
     /// Counts a site's open conversations by state, agent, team and channel.

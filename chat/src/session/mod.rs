@@ -26,6 +26,8 @@ pub(crate) mod preconditions;
 pub(crate) mod proactive;
 pub(crate) mod replies;
 mod restored;
+pub(crate) mod rule_context;
+mod rule_run;
 pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;

@@ -171,7 +171,7 @@ impl Shard {
 }
 
 /// Returns whether a conversation is open after this event, or `None` if the event does not show it.
-fn is_open_after(body: &EventBody) -> Option<bool> {
+pub(super) fn is_open_after(body: &EventBody) -> Option<bool> {
     match body {
         EventBody::Closed { .. } => Some(false),
         EventBody::Encrypted(encrypted) => (!encrypted.envelope.note).then_some(true),

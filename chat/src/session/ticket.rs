@@ -86,7 +86,7 @@ impl Shard {
             // The desk ignores this while the conversation is snoozed or with a bot. Its next request has the priority.
             TicketChange::Priority(_) => {
                 let request = Box::new(session.base_routing_request(None));
-                work.mail(Mail::Reroute { site, session: id, conversation, request });
+                work.mail(Mail::Reroute { site, session: id, conversation, request, team: None });
             }
             TicketChange::Wait { .. } => {
                 let until_ms = work.clock_ms + SNOOZE_MS_MAX;
@@ -105,7 +105,7 @@ impl Shard {
 }
 
 impl Session {
-    fn subject(&self) -> Option<&str> {
+    pub(super) fn subject(&self) -> Option<&str> {
         // The first line of an email's reply address is its subject.
         let link = self.link.get().filter(|_| self.about.channel == Channel::EMAIL);
         let subject = self.conversation_attribute(SUBJECT).or_else(|| link?.to.thread.lines().next());

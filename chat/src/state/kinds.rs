@@ -79,6 +79,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::View
         | ItemKind::PersonalView
         | ItemKind::Trigger
+        | ItemKind::Rule
         | ItemKind::Appearance
         | ItemKind::Picture
         | ItemKind::Label

@@ -6,6 +6,7 @@ mod agent_access;
 mod archive;
 mod attachments;
 mod audit;
+mod automation;
 mod balance;
 mod bots;
 mod channels;

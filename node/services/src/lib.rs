@@ -8,6 +8,7 @@ pub mod appearance;
 pub mod attachments;
 pub mod audit;
 pub mod auth;
+pub mod automation;
 pub mod bots;
 pub mod channels;
 pub mod email;

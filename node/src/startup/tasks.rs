@@ -21,7 +21,7 @@ use node_services::activity::RecentActivity;
 use node_services::app::App;
 use node_services::bots::Bots;
 use node_services::email::{self, Mailer};
-use node_services::{health, webhooks};
+use node_services::{automation, health, webhooks};
 use node_sockets::push::{self, Hub};
 use node_sockets::{notices, rate_limits, site, sla, triggers};
 use std::path::PathBuf;
@@ -80,6 +80,7 @@ pub fn start_with_hooks(
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
         hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));
+        hub.spawn(automation::watch(weak_hub()));
         hub.spawn(notices::poll_recipients(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));

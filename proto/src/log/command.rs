@@ -7,6 +7,7 @@ use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, LARGE_FILES_SINCE, LEGACY_CHUNKS_MAX, Variant};
 use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
+use crate::model::automation::{AUTOMATION_SINCE, RuleRun};
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::{CONTEXT_SINCE, ChannelChange};
 use crate::model::customer::CustomerChange;
@@ -277,6 +278,8 @@ pub enum Command {
     SendEmail { session: SessionId, site: SiteId, email: Box<EmailSend> },
     /// Changes an email thread or a sender's session. Idempotent. Version 5.
     Thread { session: SessionId, site: SiteId, change: Box<ThreadChange> },
+    /// Runs the actions of an automation rule, once per anchor. Refused if the conversation has changed. Version 5.
+    RunRule { session: SessionId, site: SiteId, run: Box<RuleRun> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -298,6 +301,7 @@ impl Command {
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => TICKETS_SINCE,
+            Command::RunRule { .. } => AUTOMATION_SINCE,
             Command::BotTurn { .. } => DIALOG_SINCE,
             Command::SendEmail { .. } | Command::Thread { .. } => THREADS_SINCE,
             Command::Channel { change, .. }
@@ -361,6 +365,7 @@ impl Command {
             | Command::Handoff { session, .. }
             | Command::VisitorLeft { session, .. }
             | Command::Ticket { session, .. }
+            | Command::RunRule { session, .. }
             | Command::NoteWithFiles { session, .. }
             | Command::Customer { session, .. }
             | Command::Channel { session, .. }

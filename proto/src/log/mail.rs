@@ -74,8 +74,9 @@ pub enum Mail {
     Block { session: SessionId, until_ms: Option<u64> },
     /// Thread to desk: its parent and its pins, after a restore. Since version 5.
     Thread { site: SiteId, session: SessionId, parent: Option<SessionId>, pins: Vec<u128>, is_filtered: bool },
-    /// Session to desk: the conversation's priority has changed. If it is queued, it keeps its age. Since version 5.
-    Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
+    /// Session to desk: the conversation's priority has changed or, with `team`, it must wait for that team. If it is
+    /// queued, it keeps its age. Since version 5.
+    Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest>, team: Option<TeamId> },
     /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.
     Discarded { site: SiteId, session: SessionId, conversation: u64 },
 }

@@ -5,6 +5,7 @@ pub mod agent;
 pub mod archive;
 pub mod attachment;
 pub mod audit;
+pub mod automation;
 pub mod bot;
 pub mod channel;
 pub mod connector;

@@ -60,10 +60,12 @@ pub enum ItemKind {
     SourceRun,
     /// What a knowledge source last read from one page, named `SOURCE/HASH`. Version 5.
     SourcePage,
+    /// An automation rule. Version 5.
+    Rule,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 24] = [
+    pub const ALL: [ItemKind; 25] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -88,6 +90,7 @@ impl ItemKind {
         ItemKind::PersonalPushSubscription,
         ItemKind::SourceRun,
         ItemKind::SourcePage,
+        ItemKind::Rule,
     ];
 
     /// The version that introduced the kind.
@@ -104,7 +107,7 @@ impl ItemKind {
             | ItemKind::TokenCount
             | ItemKind::AgentEmail => 4,
             ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
-            ItemKind::SourceRun | ItemKind::SourcePage => 5,
+            ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule => 5,
             _ => VERSION_FIRST,
         }
     }

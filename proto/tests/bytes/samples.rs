@@ -102,6 +102,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.push(bots::turn_samples().0);
     commands.push(super::resources::replace_sample());
     commands.extend(super::threads::command_samples());
+    commands.push(super::tickets::run_rule());
     commands
 }
 

@@ -1,7 +1,9 @@
-//! Samples for tickets and targets per channel, which came with version 5.
+//! Samples for tickets, automation rules and targets per channel, which came with version 5.
 
 use super::samples::{SESSION, SITE};
+use proto::ids::TeamId;
 use proto::log::command::{Command, Mail, Party};
+use proto::model::automation::{RuleAction, RuleRun};
 use proto::model::desk::{Channel, RoutingRequest};
 use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
 use proto::model::ticket::{Priority, TicketChange};
@@ -17,9 +19,26 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
     ]
 }
 
+pub fn run_rule() -> (&'static str, Command) {
+    let actions = vec![
+        RuleAction::Say("Hello".into()),
+        RuleAction::Note("Late".into()),
+        RuleAction::Label { label: "vip".into(), on: true },
+        RuleAction::Priority(Priority::High),
+        RuleAction::Snooze { seconds: 60 },
+        RuleAction::Assign(None),
+        RuleAction::Queue(Some(TeamId(2))),
+        RuleAction::Wait,
+        RuleAction::Spam,
+        RuleAction::Close("done".into()),
+    ];
+    let run = Box::new(RuleRun { rule: "Tidy up".into(), anchor: 3, seen: 5, actions });
+    ("run rule", Command::RunRule { session: SESSION, site: SITE, run })
+}
+
 pub fn reroute() -> (&'static str, Mail) {
     let request = Box::new(RoutingRequest { priority: 128, ..RoutingRequest::default() });
-    ("reroute", Mail::Reroute { site: SITE, session: SESSION, conversation: 3, request })
+    ("reroute", Mail::Reroute { site: SITE, session: SESSION, conversation: 3, request, team: Some(TeamId(2)) })
 }
 
 pub fn discarded() -> (&'static str, Mail) {

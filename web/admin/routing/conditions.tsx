@@ -7,6 +7,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { SelectField } from '../components/form.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { removeAt } from '../list.ts'
+import { parseList } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
 import { useFactName, useFacts } from './fact-names.ts'
 import './routing.css'
@@ -15,16 +16,29 @@ import { type Condition, type ConditionRow, NEW_CONDITION, operatorOf } from './
 /** Selects a field that is not in the list, such as one that the site's pages set. */
 const OTHER = ''
 
+/** The display name of each field and, if it has a fixed set of values, their display names. */
+export type OwnFacts = ReadonlyMap<string, { name: string; values?: readonly (readonly [string, string])[] }>
+
 interface EditorProps {
   rows: readonly ConditionRow[]
   hint: string
+  /** Fields to offer before those of the visitor. The first is the default. */
+  ownFacts?: OwnFacts
   onChange: (rows: readonly ConditionRow[]) => void
 }
 
-export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
+export function ConditionsEditor({ rows, hint, ownFacts = new Map(), onChange }: EditorProps) {
   const t = useWords()
-  const facts = useFacts()
-  const factName = useFactName()
+  const names = Array.from(ownFacts, ([fact, { name }]) => [fact, name] as const)
+  const facts = new Map([...names, ...useFacts()])
+  const visitorFactName = useFactName()
+  const factName = (fact: string) => facts.get(fact) ?? visitorFactName(fact)
+  const valuesOf = (fact: string) => ownFacts.get(fact)?.values
+  const pickFact = (index: number, fact: string) => {
+    if (valuesOf(fact)) change(index, { fact, operator: 'is', text: valuesOf(fact)?.[0]?.[0] ?? '' })
+    else change(index, valuesOf(rows[index]?.fact ?? '') ? { fact, text: '' } : { fact })
+  }
+  const newRow = { ...NEW_CONDITION, fact: names[0]?.[0] ?? NEW_CONDITION.fact }
   const change = (index: number, part: Partial<ConditionRow>) =>
     onChange(rows.map((row, each) => (each === index ? { ...row, ...part } : row)))
   return (
@@ -32,7 +46,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
       <legend class="label">{t('routing.conditions')}</legend>
       {rows.map((row, index) => (
         <div key={index}>
-          <FactField fact={row.fact} facts={facts} onChange={fact => change(index, { fact })} />
+          <FactField fact={row.fact} facts={facts} onChange={fact => pickFact(index, fact)} />
           <SelectField
             isLabelHidden
             label={t('routing.operator')}
@@ -44,15 +58,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             ]}
             onPick={operator => change(index, { operator })}
           />
-          <input
-            class="input"
-            required
-            dir="auto"
-            aria-label={t('routing.value')}
-            placeholder={t('routing.value')}
-            value={row.text}
-            onInput={event => change(index, { text: event.currentTarget.value })}
-          />
+          <ValueField row={row} values={valuesOf(row.fact)} onText={text => change(index, { text })} />
           <button
             type="button"
             class="icon-button"
@@ -63,12 +69,40 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
           </button>
         </div>
       ))}
-      <button type="button" class="btn ghost small align-start" onClick={() => onChange([...rows, NEW_CONDITION])}>
+      <button type="button" class="btn ghost small align-start" onClick={() => onChange([...rows, newRow])}>
         <Icon path={plus} size={14} />
         {t('routing.add_condition')}
       </button>
       <p class="hint">{hint}</p>
     </fieldset>
+  )
+}
+
+interface ValueFieldProps {
+  row: ConditionRow
+  values: readonly (readonly [string, string])[] | undefined
+  onText: (text: string) => void
+}
+
+function ValueField({ row, values, onText }: ValueFieldProps) {
+  const t = useWords()
+  if (values && row.operator === 'is') {
+    // A rule can list several values, which the form must keep.
+    const names = new Map(values)
+    const current = parseList(row.text).map(value => names.get(value) ?? value)
+    const options = [...names.set(row.text, current.join(` ${t('common.or')} `))]
+    return <SelectField isLabelHidden label={t('routing.value')} value={row.text} options={options} onPick={onText} />
+  }
+  return (
+    <input
+      class="input"
+      required
+      dir="auto"
+      aria-label={t('routing.value')}
+      placeholder={t('routing.value')}
+      value={row.text}
+      onInput={event => onText(event.currentTarget.value)}
+    />
   )
 }
 

@@ -75,6 +75,8 @@ export const states: Record<string, State> = {
   trigger: { section: 'triggers', act: () => press('action.edit_named', { name: 'Cart' }) },
   canned: { section: 'canned' },
   reply: { section: 'canned', act: () => press('action.edit_named', { name: '/postage' }) },
+  automations: { section: 'automations' },
+  automation: { section: 'automations', act: () => press('action.edit_named', { name: 'Tidy up' }) },
   macros: { section: 'macros' },
   macro: { section: 'macros', act: () => press('action.edit_named', { name: 'To the workshop' }) },
   labels: { section: 'labels' },

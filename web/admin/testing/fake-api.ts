@@ -17,6 +17,7 @@ interface FakeResponse {
 /** Lists whose items are written individually, with the field that holds the list and the field that names an item. */
 const LISTS: Record<string, readonly [list: string, name: string]> = {
   canned: ['canned', 'shortcut'],
+  automations: ['automations', 'name'],
   macros: ['macros', 'name'],
   labels: ['labels', 'label'],
   triggers: ['triggers', 'name'],

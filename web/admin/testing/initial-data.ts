@@ -302,6 +302,11 @@ export const initialData = () => ({
       { shortcut: 'policy-zh', text: '签收后 30 天内可以免费退换，运费由我们承担。', team: 't3', mine: false },
     ],
   },
+  automations: {
+    automations: [
+      { name: 'Tidy up', on: true, order: 0, trigger: 'visitor_silent', after_s: 259_200, include_existing: false, when: [{ fact: 'state', is: ['open', 'waiting_for_customer'] }], actions: [{ priority: 'normal' }, { close: 'No reply' }] },
+    ],
+  },
   macros: {
     macros: [
       { name: 'solved', actions: [{ say: 'Thank you and goodbye!' }, { label: 'done' }, { close: 'solved' }] },

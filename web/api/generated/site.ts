@@ -139,6 +139,53 @@ export interface components {
             readonly entries: readonly components["schemas"]["EntryView"][];
             readonly head: components["schemas"]["PointView"];
         };
+        readonly AutomationAction: {
+            readonly say: string;
+        } | {
+            readonly note: string;
+        } | {
+            readonly label: string;
+        } | {
+            readonly unlabel: string;
+        } | {
+            readonly priority: components["schemas"]["TicketPriority"];
+        } | {
+            readonly snooze: number;
+        } | {
+            readonly waiting: boolean;
+        } | {
+            readonly spam: boolean;
+        } | {
+            readonly transfer: components["schemas"]["AutomationTarget"];
+        } | {
+            readonly close: string;
+        };
+        readonly AutomationPreview: {
+            readonly checked: number;
+            readonly matched: number;
+            readonly partial: boolean;
+            readonly sessions: readonly string[];
+        };
+        readonly Automations: {
+            readonly automations: readonly components["schemas"]["AutomationView"][];
+        };
+        readonly AutomationSettings: {
+            readonly actions: readonly components["schemas"]["AutomationAction"][];
+            readonly after_s?: number | null;
+            readonly include_existing?: boolean;
+            readonly on?: boolean;
+            readonly order?: number;
+            readonly trigger: components["schemas"]["AutomationTrigger"];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        };
+        readonly AutomationTarget: {
+            readonly agent?: string | null;
+            readonly team?: string | null;
+        };
+        readonly AutomationTrigger: "visitor_opened" | "agent_opened" | "visitor_message" | "agent_message" | "labeled" | "rated" | "resolved" | "visitor_silent" | "agent_silent" | "sla_breached";
+        readonly AutomationView: components["schemas"]["AutomationSettings"] & {
+            readonly name: string;
+        };
         readonly Binary: string;
         readonly BlockBody: {
             readonly for_s?: number | null;

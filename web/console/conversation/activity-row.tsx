@@ -20,6 +20,7 @@ interface ActivityRowProps {
 }
 
 const TEXT_CHARS_MAX = 300
+const RULE_ACTIONS = ['say', 'note', 'label', 'unlabel', 'priority', 'snooze', 'transfer', 'waiting', 'spam', 'close'] as const
 const MARKS = ['high', 'urgent', 'waiting', 'spam'] as const
 
 /** Shows an event other than a message, such as an assignment, in one line. */
@@ -81,6 +82,11 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
       })
     }
     case 'attribute': {
+      if (event.name === '$rule') return t('activity.rule', { name: clean(event.value) })
+      if (event.name === '$skipped') {
+        const skipped = RULE_ACTIONS.filter(action => event.value?.split(',').includes(action))
+        return t('activity.skipped', { actions: skipped.map(action => t(`activity.skipped_${action}`)).join(', ') })
+      }
       if (event.name === '$undelivered') return t('activity.undelivered', { name: clean(event.value) })
       const fact = clean(attributeTitle(event.name ?? '', attributes, t))
       const mark = event.name?.startsWith('$') ? MARKS.find(each => each === event.value) : undefined

@@ -11,6 +11,7 @@ mod accounts;
 mod archive;
 mod archive_backups;
 mod archived_files;
+mod automations;
 
 /// How a site and its agents appear to visitors.
 mod appearance;

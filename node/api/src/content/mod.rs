@@ -1,5 +1,6 @@
-//! The routes for a site's reusable content: canned replies, labels, macros, triggers and experiments.
+//! The routes for a site's reusable content: canned replies, labels, macros, triggers, automation rules and experiments.
 
+pub(crate) mod automations;
 pub(crate) mod canned;
 pub(crate) mod experiments;
 pub(crate) mod labels;

@@ -67,6 +67,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(experiments::experiment_routes());
     table.extend(crate::conversations::end_to_end::routes());
     table.extend(crate::conversations::tickets::routes());
+    table.extend(crate::content::automations::routes());
     table
 }
 

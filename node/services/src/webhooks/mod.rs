@@ -11,6 +11,7 @@ pub use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text, sign};
 
+use crate::automation;
 use crate::plugins::{Plugin, Plugins};
 use cluster::meta::WebhookRow;
 use cluster::node::ClusterNode;
@@ -141,7 +142,8 @@ async fn clean_up_deleted(node: &ClusterNode, plugins: &Plugins, known: &BTreeSe
     for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
             Ok(stored) => {
-                removed.extend(stored.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id)))
+                let unknown = stored.into_iter().filter(|id| !known.contains(id) && *id != automation::CURSOR);
+                removed.extend(unknown.map(|id| (shard.clone(), id)));
             }
             Err(_) => is_clear = false,
         }

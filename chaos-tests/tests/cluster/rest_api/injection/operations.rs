@@ -200,6 +200,7 @@ pub fn form(field: &Field) -> Option<Form> {
     let name = field.name();
     let has = |list: &[&str]| list.contains(&name.as_str());
     match &field.location {
+        _ if name.starts_with("automations_preview body") => Some(Form::Secret),
         // An import reports refused rows with status 200. `customers_add` tests the same fields.
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Location::Path(part) | Location::Query(part) | Location::Body(part) if is_named(part) => Some(Form::Named),
@@ -359,6 +360,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
         _ if operation.starts_with("end_to_end") => Vec::from_iter(super::super::end_to_end::sample_body(operation)),
+        "automations_set" | "automations_preview" => automation_bodies(),
         _ if operation.starts_with("customers_") => customer_bodies(operation, at),
         "sla_set" | "conversations_mark" => vec![ticket_body(operation)],
         _ => sign_in_body(operation).map_or_else(|| bot_bodies(operation, at), |body| vec![body]),
@@ -482,6 +484,13 @@ fn trigger() -> Value {
     json!({ "text": "may I help?", "speaks_as": "Ada", "team": "t9", "again": "visit", "enabled": false,
         "when": { "page": ["https://shop.example/*"], "referrer": ["*"], "campaign": { "utm_source": "mail" },
             "language": ["de"], "country": ["NZ"], "attributes": { "plan": "pro" } } })
+}
+
+fn automation_bodies() -> Vec<Value> {
+    let when = json!([{ "fact": "a", "is": ["b"] }, { "fact": "c", "starts_with": "d" }, { "fact": "e", "contains": "f" }]);
+    let all = json!([{ "say": "a" }, { "note": "b" }, { "label": "c" }, { "unlabel": "d" }, { "priority": "high" }, { "close": "e" }]);
+    let lists = [all, json!([{ "transfer": { "agent": "a1" } }]), json!([{ "transfer": { "team": "t9" } }])];
+    lists.map(|actions| json!({ "on": false, "trigger": "rated", "when": when, "actions": actions })).into()
 }
 
 fn ticket_body(operation: &str) -> Value {

@@ -30,6 +30,7 @@ pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
         "keys_create" => "/v1/keys",
         "knowledge_get" | "knowledge_set" => "/v1/knowledge?limit=200",
         "labels_set" => "/v1/labels",
+        "automations_set" => "/v1/automations",
         "macros_set" => "/v1/macros",
         "plugins_set" => "/v1/plugins",
         "experiments_set" | "experiments_report" => "/v1/experiments",
@@ -52,7 +53,7 @@ pub fn stored_form(field: &Field, text: &str) -> String {
         "blocklist_set path name" | "macros_set path name" | "triggers_set path name" | "views_set path name" => {
             text.trim().to_owned()
         }
-        "experiments_set body variants[].name" => text.trim().to_owned(),
+        "automations_set path name" | "experiments_set body variants[].name" => text.trim().to_owned(),
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
         name if name.starts_with("customers_") || name.starts_with("channels_set body") => text.trim().to_owned(),
         _ => text.to_owned(),

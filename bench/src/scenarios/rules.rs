@@ -1,0 +1,19 @@
+//! The automation rules with which real work is measured.
+//! Invariant: every message is tested against most rules, and one rule runs for every new conversation.
+
+use serde_json::{Value, json};
+
+/// The label that the first rule adds.
+pub const LABEL: &str = "automated";
+
+pub fn rule(number: usize) -> Value {
+    let when = json!([{ "fact": "channel", "is": ["web"] }, { "fact": "text", "contains": format!("order-{number}") }]);
+    let actions = json!([{ "label": LABEL }]);
+    match number % 10 {
+        _ if number == 0 => json!({ "trigger": "visitor_opened", "actions": actions }),
+        0 => json!({ "trigger": "visitor_silent", "after_s": 3600, "when": when, "actions": actions }),
+        1 => json!({ "trigger": "agent_silent", "after_s": 600, "when": when, "actions": actions }),
+        2 | 3 => json!({ "trigger": "agent_message", "when": when, "actions": actions }),
+        _ => json!({ "trigger": "visitor_message", "when": when, "actions": actions }),
+    }
+}

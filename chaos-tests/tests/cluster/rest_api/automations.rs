@@ -1,0 +1,74 @@
+//! Tests the wiring of automation rules, across a failover. The rules are tested in the crate `chat`.
+
+use super::*;
+use proto::ids::SessionId;
+use std::time::Duration;
+
+/// Keeps a visitor who repeats a message below the rate limit.
+const PROBE_INTERVAL: Duration = Duration::from_millis(700);
+
+struct Chat {
+    cluster: Cluster,
+    token: String,
+    visitor: Person,
+    session: SessionId,
+}
+
+impl Chat {
+    async fn call(&self, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<Value> {
+        call_ok(&self.cluster, &self.token, method, path, body).await
+    }
+
+    /// Adds a rule that a visitor's message with the rule's name starts.
+    async fn add_rule(&self, name: &str, action: Value) -> anyhow::Result<()> {
+        let rule = json!({ "trigger": "visitor_message", "when": [{ "fact": "text", "contains": name }], "actions": [action] });
+        self.call("PUT", &format!("/v1/automations/{name}"), Some(rule)).await.map(drop)
+    }
+
+    /// Counts the events whose field has this value.
+    async fn count(&self, field: &str, value: &str) -> anyhow::Result<usize> {
+        let history = self.call("GET", &format!("/v1/conversations/{}/events?after=0&limit=200", self.session), None).await?;
+        Ok(history["events"].as_array().context("no events")?.iter().filter(|event| event[field] == value).count())
+    }
+
+    /// Sends a rule's name until the rule runs. Rules have then seen all earlier events.
+    async fn probe(&self, name: &str) -> anyhow::Result<()> {
+        let has_run = async || {
+            self.visitor.client.send(self.session, name.to_owned()).await.ok()?;
+            wait::pause(PROBE_INTERVAL).await;
+            (self.count("value", name).await.ok()? > 0).then_some(())
+        };
+        wait::until("the rule runs", 2 * DEFAULT_TIMEOUT, has_run).await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
+    let cluster = Cluster::start(3).await?;
+    let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let mut chat = Chat { cluster, token, visitor, session: new.session };
+    // The reply meets the rule's own condition.
+    chat.add_rule("refund", json!({ "say": "About your refund, {{visitor.name|friend}}" })).await?;
+    chat.add_rule("pong", json!({ "label": "after" })).await?;
+    chat.add_rule("ping", json!({ "label": "before" })).await?;
+    chat.probe("ping").await?;
+
+    chat.visitor.client.send(chat.session, "I want a REFUND".to_owned()).await?;
+    let has_run = async || (chat.count("value", "refund").await.ok()? > 0).then_some(());
+    wait::until("the rule replies", DEFAULT_TIMEOUT, has_run).await?;
+    let leader = chat.cluster.leader_of(chat.session).await?;
+    chat.cluster.kill(leader);
+    chat.probe("pong").await?;
+    ensure!(chat.count("value", "refund").await? == 1 && chat.count("text", "About your refund, friend").await? == 1);
+
+    let rule = json!({ "trigger": "agent_silent", "after_s": 1, "include_existing": true, "actions": [{ "close": "" }] });
+    let is_listed = async || {
+        let preview = chat.call("POST", "/v1/automation-preview", Some(rule.clone())).await.ok()?;
+        (preview["sessions"] == json!([chat.session.to_string()])).then_some(())
+    };
+    wait::until("the preview lists the conversation", DEFAULT_TIMEOUT, is_listed).await?;
+    chat.call("PUT", "/v1/automations/silence", Some(rule)).await?;
+    let is_closed = async || (chat.count("kind", "closed").await.ok()? == 1).then_some(());
+    wait::until("the rule resolves the conversation", DEFAULT_TIMEOUT, is_closed).await
+}

@@ -1,0 +1,283 @@
+//! Reads what automation rules need to know about a conversation: which triggers apply, and the facts for conditions.
+//! Invariant: only an event of a visitor or an agent is an anchor, so no rule starts another. Nothing reads the archive.
+
+use crate::apply::{Shard, Work};
+use crate::desk::matches_value;
+use crate::limits::PRECONDITION_SCAN_MAX;
+use crate::outcome::ApplyError;
+use crate::session::Session;
+use crate::session::history::{self, HistoryRange};
+use crate::session::preconditions::is_open_after;
+use crate::state::rows::Rows;
+use crate::text::folded;
+use proto::ids::{AgentId, SessionId, TeamId};
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::automation::AutomationTrigger as Trigger;
+use proto::model::desk::{Channel, Condition, Predicate};
+use proto::model::ticket::{Priority, SPAM, WAITING};
+use proto::peer::search::Standing;
+use std::sync::Arc;
+
+/// The facts about the conversation. They are compared without case and accents, and a page cannot set them.
+const OWN_FACTS: [&str; 9] = ["channel", "label", "mailbox", "priority", "rating", "state", "subject", "team", "text"];
+/// How many events are read at a time when scanning backward. The wanted one is usually among the newest.
+const PAGE_EVENTS: u64 = 8;
+
+/// A conversation as rules see it at one anchor.
+#[derive(Debug, Clone)]
+pub struct RuleContext {
+    pub anchor: u64,
+    /// Milliseconds since 1970.
+    pub anchor_ms: u64,
+    /// The session's last seq.
+    pub seen: u64,
+    pub labels: Vec<String>,
+    pub priority: Priority,
+    pub team: Option<TeamId>,
+    /// The agent who has the conversation.
+    pub agent: Option<AgentId>,
+    /// The triggers that apply, each with the time from which its period counts. That is 0 for an event.
+    triggers: Vec<(Trigger, u64)>,
+    own_facts: Vec<(&'static str, String)>,
+    /// The facts that routing has.
+    visitor_facts: Vec<(String, String)>,
+}
+
+/// A condition that is prepared for [`RuleContext::matches`].
+#[derive(Debug, Clone)]
+pub struct RuleCondition {
+    condition: Condition,
+    is_own: bool,
+}
+
+impl RuleCondition {
+    pub fn new(mut condition: Condition) -> RuleCondition {
+        let is_own = OWN_FACTS.contains(&condition.fact.as_str());
+        if is_own {
+            match &mut condition.test {
+                Predicate::Is(any) => {
+                    *any = any.iter().map(|value| folded(value)).collect();
+                    any.sort();
+                }
+                Predicate::StartsWith(part) | Predicate::Contains(part) => *part = folded(part),
+            }
+        }
+        RuleCondition { condition, is_own }
+    }
+}
+
+impl RuleContext {
+    /// When a rule with this trigger and period is due, in milliseconds since 1970. `None`: the trigger does not apply.
+    pub fn due_ms(&self, trigger: Trigger, after_ms: u64) -> Option<u64> {
+        self.triggers.iter().find(|(known, _)| *known == trigger).map(|(_, from_ms)| from_ms.saturating_add(after_ms))
+    }
+
+    pub fn matches(&self, conditions: &[RuleCondition]) -> bool {
+        conditions.iter().all(|RuleCondition { condition: Condition { fact, test }, is_own }| match *is_own {
+            true => {
+                self.own_facts.iter().any(|(name, value)| *name == fact.as_str() && matches_value(test, value, false))
+            }
+            false => self.visitor_facts.iter().any(|(name, value)| name == fact && matches_value(test, value, true)),
+        })
+    }
+
+    /// The visitor's attribute with this name, or else the fact that their page reported.
+    pub fn visitor_value(&self, name: &str) -> Option<String> {
+        let find = |name: &str| self.visitor_facts.iter().find(|(known, _)| known == name);
+        find(&format!("attribute.{name}")).or_else(|| find(name)).map(|(_, value)| value.clone())
+    }
+}
+
+/// The triggers that an event may start. It needs no session, so most events are ruled out without a read.
+pub fn possible_triggers(body: &EventBody) -> &'static [Trigger] {
+    match (body, body.message_author()) {
+        (_, Some(Party::Visitor)) => &[Trigger::VisitorOpened, Trigger::VisitorMessage],
+        (_, Some(Party::Agent(_))) => &[Trigger::AgentMessage],
+        (EventBody::Act { from: Party::Agent(_), act: Act::Reopen { .. }, .. }, _) => &[Trigger::AgentOpened],
+        (EventBody::Act { from: Party::Agent(_), act: Act::Label { on: true, .. }, .. }, _) => &[Trigger::Labeled],
+        (EventBody::Act { from: Party::Visitor, act: Act::Rate { .. }, .. }, _) => &[Trigger::Rated],
+        (EventBody::Closed { by: Party::Visitor | Party::Agent(_), .. }, _) => &[Trigger::Resolved],
+        _ => &[],
+    }
+}
+
+impl Shard {
+    /// The context of the event `anchor`, or else that of elapsed time. Returns `None` if no trigger applies.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn rule_context(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        anchor: Option<u64>,
+    ) -> Result<Option<RuleContext>, ApplyError> {
+        let read = |session: &Session| match anchor {
+            Some(seq) => session.event_context(rows, id, seq),
+            None => session.time_context(&self.work, rows, id),
+        };
+        self.with_session(rows, id, read)?.unwrap_or(Ok(None))
+    }
+
+    /// The seqs of the anchors among the last `count` events of a session, newest first.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn recent_anchors(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        trigger: Trigger,
+        count: u64,
+    ) -> Result<Vec<u64>, ApplyError> {
+        let read = |session: &Session| session.events_after(rows, id, session.log.head().saturating_sub(count));
+        let events = self.with_session(rows, id, read)?.transpose()?.unwrap_or_default();
+        let anchors = events.iter().rev().filter(|event| possible_triggers(&event.body).contains(&trigger));
+        Ok(anchors.map(|event| event.seq).collect())
+    }
+}
+
+impl Session {
+    fn event_context(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<Option<RuleContext>, ApplyError> {
+        let events = self.events_after(rows, id, seq.saturating_sub(1))?;
+        let Some((anchor, later)) = events.split_first().filter(|(anchor, _)| anchor.seq == seq) else {
+            return Ok(None);
+        };
+        let before = self.find_last(rows, id, seq - 1, |event| is_open_after(&event.body).is_some())?;
+        if before.as_ref().is_some_and(|before| self.is_same_email(before, anchor)) {
+            return Ok(None);
+        }
+        let was_open = before.and_then(|event| is_open_after(&event.body)) == Some(true);
+        let mut is_open = is_open_after(&anchor.body).unwrap_or(was_open);
+        for next in later.iter().filter_map(|event| is_open_after(&event.body)) {
+            // The actions would apply to a conversation that was opened later.
+            if next && !is_open {
+                return Ok(None);
+            }
+            is_open = next;
+        }
+        let applies =
+            |trigger: &Trigger| !was_open || !matches!(trigger, Trigger::VisitorOpened | Trigger::AgentOpened);
+        let triggers = possible_triggers(&anchor.body).iter().copied().filter(applies);
+        let triggers: Vec<(Trigger, u64)> = triggers.map(|trigger| (trigger, 0)).collect();
+        Ok((!triggers.is_empty()).then(|| self.context_at(anchor, triggers)))
+    }
+
+    fn time_context(&self, work: &Work, rows: &dyn Rows, id: SessionId) -> Result<Option<RuleContext>, ApplyError> {
+        if self.open.is_none() {
+            return Ok(None);
+        }
+        // Reopening or waking restarts the period. Otherwise a rule would resolve the conversation as it returns.
+        let (mut reopened_ms, mut returned_ms) = (0_u64, 0_u64);
+        let last = self.find_last(rows, id, self.log.head(), |event| {
+            match event.body {
+                EventBody::Act { act: Act::Reopen { .. }, .. } => reopened_ms = reopened_ms.max(event.ts_ms),
+                EventBody::Queued { .. } | EventBody::Assigned { .. } => returned_ms = event.ts_ms,
+                EventBody::Act { act: Act::Snooze { .. }, .. } => reopened_ms = reopened_ms.max(returned_ms),
+                _ => {}
+            }
+            is_from_person(event)
+        })?;
+        let Some(anchor) = last else { return Ok(None) };
+        let silent = match anchor.body.message_author() {
+            Some(Party::Visitor) if self.bot.active().is_none() => Trigger::AgentSilent,
+            _ => Trigger::VisitorSilent,
+        };
+        let mut triggers = vec![(silent, anchor.ts_ms.max(reopened_ms))];
+        triggers.extend(self.sla_clock(work).map(|clock| (Trigger::SlaBreached, clock.due_ms.saturating_add(1))));
+        Ok(Some(self.context_at(&anchor, triggers)))
+    }
+
+    fn context_at(&self, anchor: &Event, triggers: Vec<(Trigger, u64)>) -> RuleContext {
+        let (priority, team) = (self.priority(), self.team().filter(|team| team.0 > 0));
+        let mut own_facts = vec![
+            ("channel", self.about.channel.name().to_owned()),
+            ("state", self.state_name().to_owned()),
+            ("priority", priority.attribute().unwrap_or("normal").to_owned()),
+        ];
+        own_facts.extend(team.map(|team| ("team", team.to_string())));
+        own_facts.extend(self.link.get().map(|link| ("mailbox", folded(&link.account))));
+        let form_subject =
+            || self.about.facts.iter().find(|(name, _)| name == "subject").map(|(_, text)| text.as_str());
+        own_facts.extend(self.subject().or_else(form_subject).map(|subject| ("subject", folded(subject))));
+        let rating = self.rating.filter(|rating| rating.conversation == self.conversations);
+        own_facts.extend(rating.map(|rating| ("rating", rating.score.to_string())));
+        match &anchor.body {
+            EventBody::Message { text, .. } => own_facts.push(("text", folded(text))),
+            EventBody::Act { act: Act::Rate { comment, .. }, .. } => own_facts.push(("text", folded(comment))),
+            _ => {}
+        }
+        match &anchor.body {
+            EventBody::Act { act: Act::Label { label, .. }, .. } => own_facts.push(("label", folded(label))),
+            _ => own_facts.extend(self.labels.iter().map(|label| ("label", folded(label)))),
+        }
+        RuleContext {
+            anchor: anchor.seq,
+            anchor_ms: anchor.ts_ms,
+            seen: self.log.head(),
+            labels: self.labels.clone(),
+            priority,
+            team,
+            agent: self.open.and_then(|open| open.agent),
+            triggers,
+            own_facts,
+            visitor_facts: self.base_routing_request(None).facts,
+        }
+    }
+
+    fn state_name(&self) -> &'static str {
+        match self.standing() {
+            Standing::Open => "open",
+            Standing::Waiting => "queued",
+            Standing::Bot => "bot",
+            Standing::Snoozed if self.has_status(WAITING) => "waiting_for_customer",
+            Standing::Snoozed => "snoozed",
+            Standing::Closed if self.has_status(SPAM) => "spam",
+            Standing::Closed => "closed",
+        }
+    }
+
+    /// Whether both are parts of one long email, which one command appends.
+    pub(super) fn is_same_email(&self, first: &Event, next: &Event) -> bool {
+        let is_part = |event: &Event| event.body.message_author() == Some(Party::Visitor);
+        self.about.channel == Channel::EMAIL && first.ts_ms == next.ts_ms && is_part(first) && is_part(next)
+    }
+
+    /// Rules read only the events after this seq.
+    fn oldest_for_rules(&self) -> u64 {
+        self.log.archived.last().max(self.erased).max(self.log.head().saturating_sub(PRECONDITION_SCAN_MAX))
+    }
+
+    /// The events after `seq`, without those that are archived, erased or too far back.
+    pub(super) fn events_after(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<Vec<Arc<Event>>, ApplyError> {
+        let after = seq.max(self.oldest_for_rules());
+        if after >= self.log.head() {
+            return Ok(Vec::new());
+        }
+        Ok(history::read(rows, id, &self.log, HistoryRange::After(after), usize::MAX, usize::MAX)?.events)
+    }
+
+    /// The newest wanted event up to the seq `upto`.
+    fn find_last(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        mut upto: u64,
+        mut is_wanted: impl FnMut(&Event) -> bool,
+    ) -> Result<Option<Arc<Event>>, ApplyError> {
+        let oldest = self.oldest_for_rules();
+        while upto > oldest {
+            let limit = PAGE_EVENTS.min(upto - oldest) as usize;
+            let page = history::read(rows, id, &self.log, HistoryRange::Before(upto + 1), limit, usize::MAX)?;
+            upto = page.events.first().map_or(0, |event| event.seq - 1);
+            if let Some(found) = page.events.into_iter().rev().find(|event| is_wanted(event)) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Whether this is a message of the visitor or of an agent.
+pub(super) fn is_from_person(event: &Event) -> bool {
+    matches!(event.body.message_author(), Some(Party::Visitor | Party::Agent(_)))
+}

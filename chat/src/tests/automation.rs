@@ -1,0 +1,237 @@
+//! Tests the triggers, conditions and runs of automation rules.
+
+use super::world::*;
+use crate::desk::SEAT_DEFAULT;
+use crate::limits::RULE_MESSAGES_PER_HOUR_MAX;
+use crate::{HistoryRange, Rejection, Reply, RuleCondition, RuleContext, Shard};
+use proto::ids::{AgentId, TeamId};
+use proto::log::command::{Command, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::automation::{AutomationTrigger as Trigger, RULE, RuleAction, RuleRun, SKIPPED};
+use proto::model::desk::{About, Channel, Condition, Predicate, SeatRules, TeamRules};
+use proto::model::ticket::Priority;
+use proto::peer::search::Standing;
+
+const ANN: Party = Party::Agent(AgentId(4));
+const SALES: TeamId = TeamId(2);
+
+/// Session 1 has written, and is queued. Ann is in no team and offline. Bob is in Sales and offline.
+fn queued(about: About) -> World {
+    let mut world = World::single_shard();
+    let rules = Some(TeamRules { name: "Sales".into(), ..TeamRules::default() });
+    for command in [
+        Command::SetShardVersion { version: 5 },
+        login(4),
+        login(5),
+        Command::PutTeam { site: SITE, team: SALES, rules },
+        Command::PutSeat { site: SITE, agent: AgentId(5), rules: SeatRules { teams: vec![SALES], ..SEAT_DEFAULT } },
+        open(1),
+        Command::SetVisitorInfo { session: session(1), about },
+        say(1, Party::Visitor, 1, "I want a REFUND"),
+    ] {
+        run(&mut world, command);
+    }
+    world
+}
+
+/// Ann has the conversation, and has replied.
+fn answered() -> World {
+    let mut world = queued(About::default());
+    run(&mut world, presence(4, true));
+    run(&mut world, say(1, ANN, 1, "Which order?"));
+    world
+}
+
+/// Applies the command and its mails. Everything is then read from rows again.
+fn run(world: &mut World, command: Command) -> Reply {
+    let reply = world.reply(command);
+    world.deliver_all();
+    world.checkpoint_and_evict();
+    reply
+}
+
+fn context(world: &World, anchor: Option<u64>) -> Option<RuleContext> {
+    world.shard.rule_context(&world.rows, session(1), anchor).unwrap()
+}
+
+fn rule(world: &World, anchor: Option<u64>, actions: Vec<RuleAction>) -> Command {
+    let RuleContext { anchor, seen, .. } = context(world, anchor).unwrap();
+    let run = Box::new(RuleRun { rule: "Tidy up".into(), anchor, seen, actions });
+    Command::RunRule { session: session(1), site: SITE, run }
+}
+
+fn run_rule(world: &mut World, anchor: Option<u64>, actions: Vec<RuleAction>) {
+    let command = rule(world, anchor, actions);
+    assert_eq!(run(world, command), Reply::Done);
+}
+
+fn view(world: &World) -> crate::SessionView {
+    world.shard.session(&world.rows, session(1)).unwrap().unwrap()
+}
+
+/// The values of the attribute events with this name.
+fn lines(world: &World, wanted: &str) -> Vec<String> {
+    let page =
+        world.shard.history(&world.rows, session(1), HistoryRange::After(0), 1_000, usize::MAX).unwrap().unwrap();
+    let values = page.events.iter().filter_map(|event| match &event.body {
+        EventBody::Act { act: Act::Attribute { name, value, .. }, .. } if name == wanted => value.clone(),
+        _ => None,
+    });
+    values.collect()
+}
+
+fn resolve() -> Vec<RuleAction> {
+    vec![RuleAction::Close("no reply".into())]
+}
+
+#[test]
+fn a_rule_runs_once_per_anchor_after_a_restart() {
+    let mut world = answered();
+    let command =
+        rule(&world, None, vec![RuleAction::Say("Still there?".into()), RuleAction::Priority(Priority::High)]);
+    assert_eq!(run(&mut world, command.clone()), Reply::Done);
+    let head = view(&world).head;
+    world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
+    assert_eq!(run(&mut world, command), Reply::Done);
+    // A new leader evaluates the rule again, and finds the same anchor.
+    run_rule(&mut world, None, resolve());
+    assert_eq!((view(&world).head, lines(&world, RULE)), (head, vec!["Tidy up".to_owned()]));
+    assert_eq!(context(&world, None).unwrap().priority, Priority::High);
+}
+
+#[test]
+fn the_events_of_a_rule_start_no_rule() {
+    let mut world = answered();
+    let before = view(&world).head;
+    let label = RuleAction::Label { label: "vip".into(), on: true };
+    run_rule(&mut world, Some(1), vec![RuleAction::Say("refund".into()), label, RuleAction::Close(String::new())]);
+    let head = view(&world).head;
+    assert_eq!(head, before + 4);
+    for anchor in before + 1..=head {
+        assert!(context(&world, Some(anchor)).is_none());
+        let forged = Box::new(RuleRun { rule: "Other".into(), anchor, seen: head, actions: resolve() });
+        let reply = run(&mut world, Command::RunRule { session: session(1), site: SITE, run: forged });
+        assert_eq!(reply, Reply::Rejected(Rejection::TargetInvalid));
+    }
+}
+
+#[test]
+fn a_reply_that_races_a_resolve_keeps_the_conversation_open() {
+    for is_reply_first in [true, false] {
+        let mut world = answered();
+        let (command, reply) = (rule(&world, None, resolve()), say(1, Party::Visitor, 2, "Order 7"));
+        if is_reply_first {
+            run(&mut world, reply);
+            assert_eq!(run(&mut world, command), Reply::Rejected(Rejection::Changed));
+            assert_eq!(context(&world, None).unwrap().due_ms(Trigger::VisitorSilent, 0), None);
+        } else {
+            assert_eq!(run(&mut world, command.clone()), Reply::Done);
+            assert_eq!(view(&world).standing, Standing::Closed);
+            run(&mut world, reply);
+            assert_eq!(run(&mut world, command), Reply::Done);
+        }
+        assert_eq!(view(&world).standing, Standing::Open);
+    }
+}
+
+#[test]
+fn a_refused_rule_can_run_again_but_hides_no_reply() {
+    let mut world = answered();
+    let command = rule(&world, Some(1), resolve());
+    run(&mut world, say(1, Party::Visitor, 2, "Order 7"));
+    assert_eq!(run(&mut world, command), Reply::Rejected(Rejection::Changed));
+    run_rule(&mut world, Some(1), resolve());
+    assert_eq!((view(&world).standing, lines(&world, SKIPPED)), (Standing::Open, vec!["close".to_owned()]));
+}
+
+#[test]
+fn only_the_first_message_opens_and_old_conversations_start_nothing() {
+    let mut world = queued(About::default());
+    run(&mut world, say(1, Party::Visitor, 2, "Hello?"));
+    let opens =
+        |world: &World, seq| context(world, Some(seq)).map(|one| one.due_ms(Trigger::VisitorOpened, 0).is_some());
+    assert_eq!((opens(&world, 1), opens(&world, 2)), (Some(true), Some(false)));
+    run(&mut world, close(1, Party::Visitor));
+    assert_eq!(context(&world, Some(3)).unwrap().due_ms(Trigger::Resolved, 0), Some(0));
+    run(&mut world, say(1, Party::Visitor, 3, "Another question"));
+    assert_eq!((opens(&world, 2), opens(&world, 3), opens(&world, 4)), (None, None, Some(true)));
+}
+
+#[test]
+fn reopening_restarts_the_period_of_silence() {
+    let mut world = answered();
+    run(&mut world, close(1, ANN));
+    assert!(context(&world, None).is_none());
+    world.now_ms = 900_000;
+    let (device, cid, act) = ("d".into(), "reopen".into(), Act::Reopen { conversation: 1 });
+    run(&mut world, Command::Act { session: session(1), site: Some(SITE), from: ANN, device, n: 0, cid, act });
+    assert_eq!(context(&world, None).unwrap().due_ms(Trigger::VisitorSilent, 60_000), Some(960_001));
+}
+
+#[test]
+fn the_end_of_a_snooze_restarts_the_period_of_silence() {
+    let mut world = answered();
+    let due_ms = |world: &World| context(world, None).unwrap().due_ms(Trigger::VisitorSilent, 60_000);
+    let before = due_ms(&world);
+    run_rule(&mut world, None, vec![RuleAction::Snooze { seconds: 600 }]);
+    assert_eq!((view(&world).standing, due_ms(&world)), (Standing::Snoozed, before));
+    world.now_ms = 900_000;
+    run(&mut world, Command::Tick);
+    assert_eq!(due_ms(&world), Some(960_001));
+}
+
+#[test]
+fn conditions_ignore_case_and_a_page_cannot_forge_facts() {
+    let facts = vec![("plan".into(), "pro".into()), ("priority".into(), "urgent".into())];
+    let context = context(&queued(About { facts, ..About::default() }), Some(1)).unwrap();
+    let matches = |fact: &str, part: &str| {
+        context.matches(&[RuleCondition::new(Condition { fact: fact.into(), test: Predicate::Contains(part.into()) })])
+    };
+    assert!(matches("text", "Refund") && matches("state", "queued") && matches("plan", "pro"));
+    assert!(!matches("text", "invoice") && !matches("priority", "urgent") && !matches("label", "vip"));
+}
+
+#[test]
+fn a_queued_conversation_moves_to_the_team() {
+    let mut world = queued(About::default());
+    run_rule(&mut world, Some(1), vec![RuleAction::Queue(Some(SALES))]);
+    run(&mut world, presence(4, true));
+    assert_eq!((view(&world).standing, view(&world).team), (Standing::Waiting, Some(SALES)));
+    run(&mut world, presence(5, true));
+    assert_eq!(view(&world).open.unwrap().agent, Some(AgentId(5)));
+}
+
+#[test]
+fn a_transfer_that_crosses_an_assignment_reaches_the_team() {
+    let mut world = queued(About::default());
+    let command = rule(&world, Some(1), vec![RuleAction::Queue(Some(SALES))]);
+    // The desk learns of Ann and assigns her before it learns of the transfer.
+    world.apply(presence(4, true));
+    assert_eq!(run(&mut world, command), Reply::Done);
+    assert_eq!((view(&world).standing, view(&world).team), (Standing::Waiting, Some(SALES)));
+    run(&mut world, presence(5, true));
+    assert_eq!(view(&world).open.unwrap().agent, Some(AgentId(5)));
+}
+
+#[test]
+fn impossible_actions_are_skipped_and_named() {
+    let mut world = queued(About { channel: Channel::EMAIL, ..About::default() });
+    // The email is unverified, and a conversation without an agent cannot be snoozed.
+    let label = RuleAction::Label { label: "new".into(), on: true };
+    run_rule(&mut world, Some(1), vec![RuleAction::Say("Thanks".into()), label, RuleAction::Wait]);
+    assert_eq!((view(&world).labels, lines(&world, SKIPPED)), (vec!["new".to_owned()], vec!["say,waiting".to_owned()]));
+}
+
+#[test]
+fn replies_to_an_echoing_visitor_stop_at_the_hourly_limit() {
+    let mut world = queued(About::default());
+    let mut echo = |n: u64, now_ms: u64| {
+        world.now_ms = world.now_ms.max(now_ms);
+        run(&mut world, say(1, Party::Visitor, n, "echo"));
+        run_rule(&mut world, None, vec![RuleAction::Say("echo".into())]);
+        lines(&world, SKIPPED).len()
+    };
+    let limit = RULE_MESSAGES_PER_HOUR_MAX as u64;
+    assert!((2..limit + 2).all(|n| echo(n, 0) == 0));
+    assert_eq!((echo(limit + 2, 0), echo(limit + 3, 4_000_000)), (1, 1));
+}

@@ -1,0 +1,110 @@
+//! Follows a shard's feed, and runs the rules that its events start.
+//! Invariant: the logged cursor passes an event only after its rules have run. A new leader continues from there.
+
+use super::CHECK_INTERVAL;
+use super::catalog::{SiteRules, Sites};
+use super::runner::{Runner, TryAgain};
+use futures_util::future::join_all;
+use proto::ids::{SessionId, SiteId, WebhookId};
+use proto::log::command::Command;
+use proto::model::webhook::{WebhookChange, WebhookStep};
+use proto::peer::ShardReply;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+/// A shard stores the cursor like that of a webhook. Webhooks and plug-ins are numbered from 1.
+pub(crate) const CURSOR: WebhookId = WebhookId(0);
+/// Time between two checks for new events when there were none.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The cursor is logged this rarely, because reading events again after a failover is harmless.
+const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+/// The feed entries that are read at a time.
+const PAGE_ENTRIES: usize = 256;
+
+/// How far this leader has read the feed.
+struct Progress {
+    after: u64,
+    saved_at: Instant,
+}
+
+/// Runs until it is dropped.
+pub(super) async fn follow(runner: &Runner) {
+    let (mut progress, mut may_have_cursor) = (Progress { after: 0, saved_at: Instant::now() }, true);
+    loop {
+        let pause = match runner.catalog.sites() {
+            Some(sites) if sites.values().any(|rules| !rules.on_events.is_empty()) => {
+                may_have_cursor = true;
+                round(runner, &sites, &mut progress).await.unwrap_or(CHECK_INTERVAL)
+            }
+            Some(_) if may_have_cursor => {
+                may_have_cursor = remove_cursor(runner).await.is_err();
+                CHECK_INTERVAL
+            }
+            _ => CHECK_INTERVAL,
+        };
+        tokio::time::sleep(pause).await;
+    }
+}
+
+/// Handles one page of the feed. Returns the pause before the next one.
+async fn round(runner: &Runner, sites: &Sites, progress: &mut Progress) -> Result<Duration, TryAgain> {
+    let (Some(saved), head) = runner.read(|state, rows| state.webhook(rows, CURSOR))? else {
+        return log(runner, WebhookChange::Begin).await.map(|()| POLL_INTERVAL);
+    };
+    progress.after = progress.after.max(saved.after);
+    if progress.after < head {
+        progress.after = run_page(runner, sites, progress.after).await?;
+    }
+    if progress.after > saved.after && progress.saved_at.elapsed() >= SAVE_INTERVAL {
+        let (version, after) = (saved.version, progress.after);
+        let step = WebhookStep { version, after, lags: Vec::new(), given_up: Vec::new(), again: Vec::new(), missed: 0 };
+        log(runner, WebhookChange::Step(Box::new(step))).await?;
+        progress.saved_at = Instant::now();
+    }
+    Ok(if progress.after < head { Duration::ZERO } else { POLL_INTERVAL })
+}
+
+/// Returns the number of the last entry that was handled.
+async fn run_page(runner: &Runner, sites: &Sites, after: u64) -> Result<u64, TryAgain> {
+    let has_rules = |site: SiteId| sites.get(&site).is_some_and(|rules| !rules.on_events.is_empty());
+    let page = runner.shard.peek_blocking(|state, rows| state.feed_of(rows, after, PAGE_ENTRIES, has_rules));
+    let page = page.map_err(|error| runner.report(&error))?;
+    if page.first > after + 1 {
+        let missed = page.first - after - 1;
+        tracing::warn!(shard = %runner.shard.id, missed, "automation rules fell behind the feed, and missed events");
+    }
+    let mut anchors: BTreeMap<(SiteId, SessionId), Vec<u64>> = BTreeMap::new();
+    for entry in &page.events {
+        let (Some(event), Some(rules)) = (&entry.event, sites.get(&entry.site)) else { continue };
+        let triggers = chat::possible_triggers(&event.body);
+        if rules.on_events.iter().any(|rule| triggers.contains(&rule.trigger)) {
+            anchors.entry((entry.site, entry.session)).or_default().push(entry.seq);
+        }
+    }
+    let mut runs = Vec::new();
+    for (key, seqs) in anchors {
+        runs.push(run_session(runner, key, seqs, &sites[&key.0]));
+    }
+    let results = join_all(runs).await;
+    if results.iter().all(Result::is_ok) { Ok(page.next) } else { Err(TryAgain) }
+}
+
+async fn run_session(runner: &Runner, key: (SiteId, SessionId), seqs: Vec<u64>, rules: &SiteRules) -> Result<(), TryAgain> {
+    for seq in seqs {
+        runner.run(key, Some(seq), &rules.on_events).await?;
+    }
+    Ok(())
+}
+
+/// Removes the cursor when the last rule is gone, so that the next rule does not begin with a backlog.
+async fn remove_cursor(runner: &Runner) -> Result<(), TryAgain> {
+    let (saved, _) = runner.read(|state, rows| state.webhook(rows, CURSOR))?;
+    if saved.is_some() { log(runner, WebhookChange::End).await } else { Ok(()) }
+}
+
+async fn log(runner: &Runner, change: WebhookChange) -> Result<(), TryAgain> {
+    match runner.propose(Command::Webhook { webhook: CURSOR, change }).await {
+        ShardReply::Done => Ok(()),
+        _ => Err(TryAgain),
+    }
+}

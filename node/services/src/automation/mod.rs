@@ -1,0 +1,44 @@
+//! Runs automation rules on the leaders of the shards. A rule is evaluated here, and its session decides whether it runs.
+//! Invariant: for a site without rules, no event and no conversation is read.
+
+mod catalog;
+mod elapsed;
+mod events;
+pub mod preview;
+mod rule;
+mod runner;
+pub mod settings;
+
+pub use catalog::{RuleDigestsRequest, local_digests};
+pub(crate) use events::CURSOR;
+
+use catalog::Catalog;
+use node_base::leader_tasks::LeaderTasks;
+use node_sockets::push::Hub;
+use proto::model::automation::AUTOMATION_SINCE;
+use runner::Runner;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// How often the rules and the shards that this node leads are checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Keeps the rules of all sites current, and runs them for each shard that this node leads, until the node stops.
+pub async fn watch(weak_hub: Weak<Hub>) {
+    let (catalog, mut tasks) = (Arc::new(Catalog::default()), LeaderTasks::default());
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(hub) = weak_hub.upgrade() else { return };
+        let Some(node) = hub.node().filter(|node| node.version() >= AUTOMATION_SINCE) else { continue };
+        // An isolated copy must not queue messages that are sent when its isolation ends.
+        if node_base::isolation::is_active() {
+            continue;
+        }
+        catalog.refresh(&node).await;
+        tasks.update(&hub, |shard, _| run(Runner { shard, hub: weak_hub.clone(), catalog: catalog.clone() }));
+    }
+}
+
+async fn run(runner: Runner) {
+    tokio::join!(Box::pin(events::follow(&runner)), Box::pin(elapsed::scan_forever(&runner)));
+}

@@ -1,0 +1,89 @@
+//! Runs the rules that are due at one anchor, in order. Each rule sees what the earlier ones changed.
+
+use super::catalog::Catalog;
+use super::rule::Rule;
+use chat::{ApplyError, Rows};
+use cluster::shard::{Shard, now_ms};
+use node_sockets::push::Hub;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Command;
+use proto::model::automation::RuleRun;
+use proto::peer::{Refused, ShardReply};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The maximum wait for a command to be logged.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often rules are evaluated again at once because their conversation changed.
+const REFUSALS_MAX: u32 = 8;
+
+/// The work is not finished. Repeating it is safe, because a rule runs once per anchor.
+pub(super) struct TryAgain;
+
+/// What the tasks of one shard share.
+pub(super) struct Runner {
+    pub shard: Arc<Shard>,
+    pub hub: Weak<Hub>,
+    pub catalog: Arc<Catalog>,
+}
+
+impl Runner {
+    /// Runs the rules for the event `anchor`, or else for elapsed time. Returns when the next of them is due, in
+    /// milliseconds since 1970, or `u64::MAX`.
+    pub async fn run(&self, (site, session): (SiteId, SessionId), anchor: Option<u64>, rules: &[Rule]) -> Result<u64, TryAgain> {
+        let (mut next, mut refusals, mut next_due_ms) = (0, 0, u64::MAX);
+        while let Some((at, run)) = self.next_run((site, session), anchor, &rules[next..], &mut next_due_ms)? {
+            match self.propose(Command::RunRule { session, site, run: Box::new(run) }).await {
+                ShardReply::Done => next += at + 1,
+                ShardReply::Refused(Refused::Changed) if refusals < REFUSALS_MAX => {
+                    (next, refusals) = (next + at, refusals + 1);
+                }
+                ShardReply::Refused(refusal) if !matches!(refusal, Refused::Changed) => {
+                    tracing::warn!(%site, %session, ?refusal, "a session refused an automation rule");
+                    next += at + 1;
+                }
+                _ => return Err(TryAgain),
+            }
+        }
+        Ok(next_due_ms)
+    }
+
+    /// Returns the first rule that must run now, with its position. Lowers `next_due_ms` for those that are not due yet.
+    fn next_run(
+        &self,
+        (site, session): (SiteId, SessionId),
+        anchor: Option<u64>,
+        rules: &[Rule],
+        next_due_ms: &mut u64,
+    ) -> Result<Option<(usize, RuleRun)>, TryAgain> {
+        let Some(context) = self.read(|state, rows| state.rule_context(rows, session, anchor))? else { return Ok(None) };
+        for (at, rule) in rules.iter().enumerate() {
+            let Some(due_ms) = rule.due_ms(&context) else { continue };
+            if due_ms > now_ms() {
+                *next_due_ms = due_ms.min(*next_due_ms);
+                continue;
+            }
+            let hub = self.hub.upgrade().ok_or(TryAgain)?;
+            let node = hub.node().ok_or(TryAgain)?;
+            let (actions, anchor) = (rule.actions((&*node, &*hub), site, &context), context.anchor);
+            if !actions.is_empty() && !self.read(|state, rows| state.has_rule_run(rows, session, &rule.name, anchor))? {
+                return Ok(Some((at, RuleRun { rule: rule.name.clone(), anchor, seen: context.seen, actions })));
+            }
+        }
+        Ok(None)
+    }
+
+    pub fn read<T>(&self, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, TryAgain> {
+        self.shard.peek(|state, rows| read(state, rows)).map_err(|error| self.report(&error))
+    }
+
+    pub fn report(&self, error: &ApplyError) -> TryAgain {
+        self.shard.unreadable(error);
+        TryAgain
+    }
+
+    pub async fn propose(&self, command: Command) -> ShardReply {
+        let reply = self.shard.propose_and_wait(&command);
+        tokio::time::timeout(COMMIT_TIMEOUT, reply).await.unwrap_or(ShardReply::Unknown)
+    }
+}

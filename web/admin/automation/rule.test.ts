@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest'
+import { bodyOf, draftOf, examples, type Rule } from './rule.ts'
+
+it('saves each example as it is defined', () => {
+  const all = examples(key => key)
+  expect(all).toHaveLength(5)
+  for (const { name, ...rule } of all) expect(bodyOf(draftOf({ name, ...rule }))).toMatchObject(rule)
+})
+
+it('keeps actions without a value, and drops the period when the trigger has none', () => {
+  const rule: Rule = { name: 'a', trigger: 'agent_silent', after_s: 60, include_existing: true, actions: [{ spam: true }] }
+  expect(bodyOf({ ...draftOf(rule), trigger: 'rated' })).toMatchObject({
+    after_s: null,
+    include_existing: false,
+    actions: [{ spam: true }],
+  })
+})
