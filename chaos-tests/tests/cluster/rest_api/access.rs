@@ -111,7 +111,9 @@ impl Resources {
             "sla set" => json!({ "first_response_seconds": 77 }),
             "labels set" => json!({ "color": "#b42318" }),
             "macros set" => json!({ "actions": [{ "note": "by somebody else" }] }),
-            "automations set" | "automations preview" => json!({ "trigger": "rated", "actions": [{ "note": "other" }] }),
+            "automations set" | "automations preview" => {
+                json!({ "trigger": "rated", "actions": [{ "note": "other" }] })
+            }
             "triggers set" => json!({ "text": "by somebody else" }),
             "appearance set" => json!({ "name": "by somebody else" }),
             "me set-profile" | "agents set-profile" => json!({ "name": "by somebody else" }),

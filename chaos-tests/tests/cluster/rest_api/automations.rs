@@ -27,7 +27,8 @@ impl Chat {
 
     /// Counts the events whose field has this value.
     async fn count(&self, field: &str, value: &str) -> anyhow::Result<usize> {
-        let history = self.call("GET", &format!("/v1/conversations/{}/events?after=0&limit=200", self.session), None).await?;
+        let history =
+            self.call("GET", &format!("/v1/conversations/{}/events?after=0&limit=200", self.session), None).await?;
         Ok(history["events"].as_array().context("no events")?.iter().filter(|event| event[field] == value).count())
     }
 
@@ -62,7 +63,8 @@ async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     chat.probe("pong").await?;
     ensure!(chat.count("value", "refund").await? == 1 && chat.count("text", "About your refund, friend").await? == 1);
 
-    let rule = json!({ "trigger": "agent_silent", "after_s": 1, "include_existing": true, "actions": [{ "close": "" }] });
+    let rule =
+        json!({ "trigger": "agent_silent", "after_s": 1, "include_existing": true, "actions": [{ "close": "" }] });
     let is_listed = async || {
         let preview = chat.call("POST", "/v1/automation-preview", Some(rule.clone())).await.ok()?;
         (preview["sessions"] == json!([chat.session.to_string()])).then_some(())

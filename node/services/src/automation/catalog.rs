@@ -77,7 +77,12 @@ impl Catalog {
     }
 }
 
-async fn read_changed(node: &ClusterNode, shard: ShardId, digests: Vec<(SiteId, u64)>, before: &Sites) -> Option<Sites> {
+async fn read_changed(
+    node: &ClusterNode,
+    shard: ShardId,
+    digests: Vec<(SiteId, u64)>,
+    before: &Sites,
+) -> Option<Sites> {
     let mut sites = Sites::new();
     for (site, digest) in digests {
         let rules = match before.get(&site).filter(|known| known.digest == digest).cloned() {

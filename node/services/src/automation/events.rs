@@ -5,15 +5,14 @@ use super::CHECK_INTERVAL;
 use super::catalog::{SiteRules, Sites};
 use super::runner::{Runner, TryAgain};
 use futures_util::future::join_all;
-use proto::ids::{SessionId, SiteId, WebhookId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
+use proto::model::automation::RULES_CURSOR;
 use proto::model::webhook::{WebhookChange, WebhookStep};
 use proto::peer::ShardReply;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// A shard stores the cursor like that of a webhook. Webhooks and plug-ins are numbered from 1.
-pub(crate) const CURSOR: WebhookId = WebhookId(0);
 /// Time between two checks for new events when there were none.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The cursor is logged this rarely, because reading events again after a failover is harmless.
@@ -48,7 +47,7 @@ pub(super) async fn follow(runner: &Runner) {
 
 /// Handles one page of the feed. Returns the pause before the next one.
 async fn round(runner: &Runner, sites: &Sites, progress: &mut Progress) -> Result<Duration, TryAgain> {
-    let (Some(saved), head) = runner.read(|state, rows| state.webhook(rows, CURSOR))? else {
+    let (Some(saved), head) = runner.read(|state, rows| state.webhook(rows, RULES_CURSOR))? else {
         return log(runner, WebhookChange::Begin).await.map(|()| POLL_INTERVAL);
     };
     progress.after = progress.after.max(saved.after);
@@ -89,7 +88,12 @@ async fn run_page(runner: &Runner, sites: &Sites, after: u64) -> Result<u64, Try
     if results.iter().all(Result::is_ok) { Ok(page.next) } else { Err(TryAgain) }
 }
 
-async fn run_session(runner: &Runner, key: (SiteId, SessionId), seqs: Vec<u64>, rules: &SiteRules) -> Result<(), TryAgain> {
+async fn run_session(
+    runner: &Runner,
+    key: (SiteId, SessionId),
+    seqs: Vec<u64>,
+    rules: &SiteRules,
+) -> Result<(), TryAgain> {
     for seq in seqs {
         runner.run(key, Some(seq), &rules.on_events).await?;
     }
@@ -98,12 +102,12 @@ async fn run_session(runner: &Runner, key: (SiteId, SessionId), seqs: Vec<u64>, 
 
 /// Removes the cursor when the last rule is gone, so that the next rule does not begin with a backlog.
 async fn remove_cursor(runner: &Runner) -> Result<(), TryAgain> {
-    let (saved, _) = runner.read(|state, rows| state.webhook(rows, CURSOR))?;
+    let (saved, _) = runner.read(|state, rows| state.webhook(rows, RULES_CURSOR))?;
     if saved.is_some() { log(runner, WebhookChange::End).await } else { Ok(()) }
 }
 
 async fn log(runner: &Runner, change: WebhookChange) -> Result<(), TryAgain> {
-    match runner.propose(Command::Webhook { webhook: CURSOR, change }).await {
+    match runner.propose(Command::Webhook { webhook: RULES_CURSOR, change }).await {
         ShardReply::Done => Ok(()),
         _ => Err(TryAgain),
     }

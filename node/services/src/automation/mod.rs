@@ -10,7 +10,6 @@ mod runner;
 pub mod settings;
 
 pub use catalog::{RuleDigestsRequest, local_digests};
-pub(crate) use events::CURSOR;
 
 use catalog::Catalog;
 use node_base::leader_tasks::LeaderTasks;

@@ -39,7 +39,10 @@ pub struct PartialPreview {
 
 /// # Errors
 /// The rule is malformed, or rows cannot be read.
-pub fn local(node: &ClusterNode, RulePreviewRequest { site, settings }: RulePreviewRequest) -> Result<PartialPreview, Problem> {
+pub fn local(
+    node: &ClusterNode,
+    RulePreviewRequest { site, settings }: RulePreviewRequest,
+) -> Result<PartialPreview, Problem> {
     let rule = Rule::new(String::new(), StoredAutomation { settings, since_ms: 0 });
     let rule = rule.ok_or_else(|| Problem::refused("a condition is malformed"))?;
     let mut found = PartialPreview::default();
@@ -65,7 +68,9 @@ fn check_shard(shard: &Shard, site: SiteId, rule: &Rule, found: &mut PartialPrev
         };
         for anchor in anchors {
             let context = shard.peek(|state, rows| state.rule_context(rows, session, anchor))?;
-            if let Some(context) = context.filter(|context| rule.due_ms(context).is_some_and(|due_ms| due_ms <= now_ms())) {
+            if let Some(context) =
+                context.filter(|context| rule.due_ms(context).is_some_and(|due_ms| due_ms <= now_ms()))
+            {
                 found.matches.push((context.anchor_ms, session));
                 break;
             }

@@ -28,7 +28,8 @@ impl Rule {
     /// Returns `None` if a condition is malformed.
     pub fn new(name: String, StoredAutomation { settings, since_ms }: StoredAutomation) -> Option<Rule> {
         let AutomationSettings { order, trigger, after_s, include_existing, when, actions, .. } = settings;
-        let conditions = when.into_iter().map(|when| when.with_normalized_host().condition().ok().map(RuleCondition::new));
+        let conditions =
+            when.into_iter().map(|when| when.with_normalized_host().condition().ok().map(RuleCondition::new));
         Some(Rule {
             name,
             order,

@@ -30,7 +30,12 @@ pub(super) struct Runner {
 impl Runner {
     /// Runs the rules for the event `anchor`, or else for elapsed time. Returns when the next of them is due, in
     /// milliseconds since 1970, or `u64::MAX`.
-    pub async fn run(&self, (site, session): (SiteId, SessionId), anchor: Option<u64>, rules: &[Rule]) -> Result<u64, TryAgain> {
+    pub async fn run(
+        &self,
+        (site, session): (SiteId, SessionId),
+        anchor: Option<u64>,
+        rules: &[Rule],
+    ) -> Result<u64, TryAgain> {
         let (mut next, mut refusals, mut next_due_ms) = (0, 0, u64::MAX);
         while let Some((at, run)) = self.next_run((site, session), anchor, &rules[next..], &mut next_due_ms)? {
             match self.propose(Command::RunRule { session, site, run: Box::new(run) }).await {
@@ -56,7 +61,9 @@ impl Runner {
         rules: &[Rule],
         next_due_ms: &mut u64,
     ) -> Result<Option<(usize, RuleRun)>, TryAgain> {
-        let Some(context) = self.read(|state, rows| state.rule_context(rows, session, anchor))? else { return Ok(None) };
+        let Some(context) = self.read(|state, rows| state.rule_context(rows, session, anchor))? else {
+            return Ok(None);
+        };
         for (at, rule) in rules.iter().enumerate() {
             let Some(due_ms) = rule.due_ms(&context) else { continue };
             if due_ms > now_ms() {

@@ -133,7 +133,9 @@ impl AutomationAction {
             Self::Say(text) | Self::Note(text) if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX => {
                 Some("text must be 1 to 4096 bytes")
             }
-            Self::Label(label) | Self::Unlabel(label) if label.trim().is_empty() || !is_line(label, LABEL_BYTES_MAX) => {
+            Self::Label(label) | Self::Unlabel(label)
+                if label.trim().is_empty() || !is_line(label, LABEL_BYTES_MAX) =>
+            {
                 Some("the label is empty, too long, or has a line break")
             }
             Self::Snooze(seconds) if !(1..=SNOOZE_MS_MAX).contains(&(u64::from(*seconds) * 1_000)) => {
@@ -143,7 +145,9 @@ impl AutomationAction {
             Self::Transfer(AutomationTarget { agent: Some(_), team: Some(_) }) => {
                 Some("a transfer can specify an agent or a team, but not both")
             }
-            Self::Close(reason) if !is_line(reason, REASON_BYTES_MAX) => Some("the reason is too long or has a line break"),
+            Self::Close(reason) if !is_line(reason, REASON_BYTES_MAX) => {
+                Some("the reason is too long or has a line break")
+            }
             _ => None,
         }
     }
@@ -166,7 +170,9 @@ mod tests {
 
     #[test]
     fn rules_that_could_not_run_are_refused() {
-        assert!(settings(&json!({ "trigger": "agent_silent", "after_s": 60, "include_existing": true })).validate().is_ok());
+        assert!(
+            settings(&json!({ "trigger": "agent_silent", "after_s": 60, "include_existing": true })).validate().is_ok()
+        );
         for wrong in [
             json!({ "trigger": "agent_silent" }),
             json!({ "after_s": 60 }),

@@ -11,7 +11,6 @@ pub use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text, sign};
 
-use crate::automation;
 use crate::plugins::{Plugin, Plugins};
 use cluster::meta::WebhookRow;
 use cluster::node::ClusterNode;
@@ -24,6 +23,7 @@ use node_sockets::push::Hub;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, ShardId, WebhookId};
 use proto::log::command::Command;
+use proto::model::automation::RULES_CURSOR;
 use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use std::collections::{BTreeMap, BTreeSet};
@@ -142,7 +142,7 @@ async fn clean_up_deleted(node: &ClusterNode, plugins: &Plugins, known: &BTreeSe
     for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
             Ok(stored) => {
-                let unknown = stored.into_iter().filter(|id| !known.contains(id) && *id != automation::CURSOR);
+                let unknown = stored.into_iter().filter(|id| !known.contains(id) && *id != RULES_CURSOR);
                 removed.extend(unknown.map(|id| (shard.clone(), id)));
             }
             Err(_) => is_clear = false,

@@ -487,7 +487,8 @@ fn trigger() -> Value {
 }
 
 fn automation_bodies() -> Vec<Value> {
-    let when = json!([{ "fact": "a", "is": ["b"] }, { "fact": "c", "starts_with": "d" }, { "fact": "e", "contains": "f" }]);
+    let when =
+        json!([{ "fact": "a", "is": ["b"] }, { "fact": "c", "starts_with": "d" }, { "fact": "e", "contains": "f" }]);
     let all = json!([{ "say": "a" }, { "note": "b" }, { "label": "c" }, { "unlabel": "d" }, { "priority": "high" }, { "close": "e" }]);
     let lists = [all, json!([{ "transfer": { "agent": "a1" } }]), json!([{ "transfer": { "team": "t9" } }])];
     lists.map(|actions| json!({ "on": false, "trigger": "rated", "when": when, "actions": actions })).into()
