@@ -48,7 +48,12 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   triggers: ['GET /v1/triggers', 'PUT /v1/triggers/{name}', 'DELETE /v1/triggers/{name}'],
   canned: ['GET /v1/canned', 'PUT /v1/canned/{shortcut}', 'DELETE /v1/canned/{shortcut}'],
-  automations: ['GET /v1/automations', 'PUT /v1/automations/{name}', 'DELETE /v1/automations/{name}', 'POST /v1/automation-preview'],
+  automations: [
+    'GET /v1/automations',
+    'PUT /v1/automations/{name}',
+    'DELETE /v1/automations/{name}',
+    'POST /v1/automation-preview',
+  ],
   macros: ['GET /v1/macros', 'PUT /v1/macros/{name}', 'DELETE /v1/macros/{name}'],
   labels: ['GET /v1/labels', 'PUT /v1/labels/{label}', 'DELETE /v1/labels/{label}'],
   attributes: ['GET /v1/attributes', 'PUT /v1/attributes/{whose}/{name}', 'DELETE /v1/attributes/{whose}/{name}'],

@@ -28,7 +28,12 @@ export function Preview({ draft, isNew }: { draft: Draft; isNew: boolean }) {
   const isOnTime = isTimed(draft.trigger)
   return (
     <>
-      <button type="button" class="btn small align-start" aria-disabled={state === 'busy'} onClick={() => void act(run)}>
+      <button
+        type="button"
+        class="btn small align-start"
+        aria-disabled={state === 'busy'}
+        onClick={() => void act(run)}
+      >
         {t('automation.preview')}
       </button>
       <ErrorMessage problem={problem} />

@@ -8,7 +8,13 @@ it('saves each example as it is defined', () => {
 })
 
 it('keeps actions without a value, and drops the period when the trigger has none', () => {
-  const rule: Rule = { name: 'a', trigger: 'agent_silent', after_s: 60, include_existing: true, actions: [{ spam: true }] }
+  const rule: Rule = {
+    name: 'a',
+    trigger: 'agent_silent',
+    after_s: 60,
+    include_existing: true,
+    actions: [{ spam: true }],
+  }
   expect(bodyOf({ ...draftOf(rule), trigger: 'rated' })).toMatchObject({
     after_s: null,
     include_existing: false,

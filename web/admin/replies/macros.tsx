@@ -73,4 +73,3 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
     </Sheet>
   )
 }
-

@@ -66,7 +66,7 @@ export function StepsEditor({ kinds, steps, desk, hint, onChange }: EditorProps)
   const change = (index: number, part: Partial<Step>) =>
     onChange(steps.map((step, each) => (each === index ? { ...step, ...part } : step)))
   return (
-<>
+    <>
       <datalist id="labels">
         {labels.map(({ label }) => (
           <option key={label} value={label} />
@@ -118,7 +118,7 @@ export function StepsEditor({ kinds, steps, desk, hint, onChange }: EditorProps)
         </button>
         <p class="hint">{hint}</p>
       </fieldset>
-</>
+    </>
   )
 }
 

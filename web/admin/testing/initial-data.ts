@@ -304,7 +304,16 @@ export const initialData = () => ({
   },
   automations: {
     automations: [
-      { name: 'Tidy up', on: true, order: 0, trigger: 'visitor_silent', after_s: 259_200, include_existing: false, when: [{ fact: 'state', is: ['open', 'waiting_for_customer'] }], actions: [{ priority: 'normal' }, { close: 'No reply' }] },
+      {
+        name: 'Tidy up',
+        on: true,
+        order: 0,
+        trigger: 'visitor_silent',
+        after_s: 259_200,
+        include_existing: false,
+        when: [{ fact: 'state', is: ['open', 'waiting_for_customer'] }],
+        actions: [{ priority: 'normal' }, { close: 'No reply' }],
+      },
     ],
   },
   macros: {

@@ -20,7 +20,18 @@ interface ActivityRowProps {
 }
 
 const TEXT_CHARS_MAX = 300
-const RULE_ACTIONS = ['say', 'note', 'label', 'unlabel', 'priority', 'snooze', 'transfer', 'waiting', 'spam', 'close'] as const
+const RULE_ACTIONS = [
+  'say',
+  'note',
+  'label',
+  'unlabel',
+  'priority',
+  'snooze',
+  'transfer',
+  'waiting',
+  'spam',
+  'close',
+] as const
 const MARKS = ['high', 'urgent', 'waiting', 'spam'] as const
 
 /** Shows an event other than a message, such as an assignment, in one line. */

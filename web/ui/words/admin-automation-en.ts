@@ -14,8 +14,10 @@ export const adminAutomationEn = {
   'automation.order_hint': 'Rules with lower numbers run first.',
   'automation.preview': 'Preview matches',
   'automation.matches_open': 'Open conversations that match now: {matched} of {checked} checked.',
-  'automation.matches_recent': 'Recent conversations that match: {matched} of {checked} checked. The rule runs only on new events.',
-  'automation.matches_unaffected': 'The rule skips them until their next message, unless you apply it to existing conversations.',
+  'automation.matches_recent':
+    'Recent conversations that match: {matched} of {checked} checked. The rule runs only on new events.',
+  'automation.matches_unaffected':
+    'The rule skips them until their next message, unless you apply it to existing conversations.',
   'automation.partial': 'Some conversations could not be checked. Try again in a moment.',
   'automation.conversation': 'Conversation {n}',
   'automation.visitor_opened': 'A customer starts a conversation',

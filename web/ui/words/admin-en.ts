@@ -383,7 +383,8 @@ export const adminEn = {
   'macro.snooze': 'Snooze',
   'macro.transfer': 'Transfer',
   'macro.close': 'Resolve',
-  'automation.description': 'Rules act on conversations by themselves, when something happens or time passes. Each run adds a line with the rule’s name to the conversation.',
+  'automation.description':
+    'Rules act on conversations by themselves, when something happens or time passes. Each run adds a line with the rule’s name to the conversation.',
   'automation.new': 'New rule',
   'macro.priority': 'Set priority',
   'macro.priority_normal': 'Normal',
