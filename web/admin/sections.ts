@@ -61,6 +61,12 @@ export const groups: readonly Group[] = [
     name: 'group.automation',
     icon: bolt,
     sections: [
+      section(
+        'automations',
+        'tab.automations',
+        () => import('./automation/automations.tsx').then(file => file.Automations),
+        SUPERVISORS,
+      ),
       section('routing', 'nav.routing', () => import('./routing/routing.tsx').then(file => file.Routing)),
       section('sla', 'nav.sla', () => import('./sla/sla.tsx').then(file => file.Sla), SUPERVISORS),
       section(

@@ -277,7 +277,8 @@ impl Session {
     }
 }
 
-/// Whether this is a message of the visitor or of an agent.
+/// Whether this is a message of the visitor or of an agent. A recalled one, such as an undone email, answers nobody.
 pub(super) fn is_from_person(event: &Event) -> bool {
-    matches!(event.body.message_author(), Some(Party::Visitor | Party::Agent(_)))
+    let is_recalled = matches!(&event.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty());
+    !is_recalled && matches!(event.body.message_author(), Some(Party::Visitor | Party::Agent(_)))
 }

@@ -181,6 +181,15 @@ fn the_end_of_a_snooze_restarts_the_period_of_silence() {
 }
 
 #[test]
+fn a_recalled_reply_leaves_the_visitor_unanswered() {
+    let mut world = answered();
+    let (device, cid, act) = ("d".into(), "undo".into(), Act::Recall { seq: view(&world).head });
+    run(&mut world, Command::Act { session: session(1), site: Some(SITE), from: ANN, device, n: 0, cid, act });
+    let context = context(&world, None).unwrap();
+    assert_eq!((context.anchor, context.due_ms(Trigger::VisitorSilent, 0)), (1, None));
+}
+
+#[test]
 fn conditions_ignore_case_and_a_page_cannot_forge_facts() {
     let facts = vec![("plan".into(), "pro".into()), ("priority".into(), "urgent".into())];
     let context = context(&queued(About { facts, ..About::default() }), Some(1)).unwrap();

@@ -28,6 +28,7 @@ export function Automations() {
         title="tab.automations"
         description="automation.description"
         addLabel="automation.new"
+        empty="automations"
         path="automations"
         rows={({ automations }) => automations}
         nameOf={({ name }) => name}

@@ -22,6 +22,7 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
   },
   sla: { en: 'service level, response time, overdue, target', zh: '服务水平, 响应时间, 超时, 时限' },
   triggers: { en: 'trigger, proactive message, popup, campaign', zh: '触发器, 主动消息, 主动邀请, 弹窗' },
+  automations: { en: 'rule, automation, workflow, auto close, auto reply', zh: '规则, 自动化, 工作流, 自动关闭' },
   macros: { en: 'macro, one-click actions', zh: '宏, 快捷操作, 一键操作' },
   'sign-in': {
     en: 'second factor, two-factor, two-step, 2FA, MFA, TOTP, passkey, password, SSO, single sign-on, OIDC, login, session',

@@ -112,6 +112,7 @@ export const SUBJECTS = {
     sla: ['the response time targets', '响应时间目标', { PUT: 'change' }],
     'triggers/{name}': ['the trigger {name}', '触发器{name}'],
     'canned/{name}': ['the canned reply {name}', '快捷回复{name}'],
+    'automations/{name}': ['the automation rule {name}', '自动化规则{name}'],
     'macros/{name}': ['the macro {name}', '宏{name}'],
     'views/{name}': ['the view {name}', '视图{name}'],
     'labels/{name}': ['the label {name}', '标签{name}'],

@@ -41,7 +41,7 @@ export const adminEn = {
   'tab.teams': 'Teams',
   'tab.triggers': 'Triggers',
   'tab.canned': 'Canned replies',
-  'tab.automations': 'Automation',
+  'tab.automations': 'Rules',
   'tab.macros': 'Macros',
   'tab.labels': 'Labels',
   'tab.attributes': 'Attributes',

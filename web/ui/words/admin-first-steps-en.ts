@@ -11,6 +11,8 @@ export const adminFirstStepsEn = {
   'first_step.canned': 'No canned replies yet',
   'first_step.canned_text':
     'Start with the answer that your team types most often, such as your return policy, or import a spreadsheet.',
+  'first_step.automations': 'No rules yet',
+  'first_step.automations_text': 'Create your own rule, or start from an example below.',
   'first_step.macros': 'No macros yet',
   'first_step.macros_text': 'For example, one macro can thank the customer, add a label, and resolve the conversation.',
   'first_step.triggers': 'No triggers yet',

@@ -8,6 +8,8 @@ export const adminFirstStepsZhCN: Record<keyof typeof adminFirstStepsEn, Word> =
   'first_step.attributes_text': '添加客服需要了解的信息，例如“套餐”或“订单号”，它会显示在对话旁边',
   'first_step.canned': '还没有快捷回复',
   'first_step.canned_text': '可以先添加团队最常输入的回答，例如退货政策，也可以从表格导入',
+  'first_step.automations': '还没有规则',
+  'first_step.automations_text': '可以自己新建规则，也可以从下方的示例开始',
   'first_step.macros': '还没有快捷操作',
   'first_step.macros_text': '例如，一个快捷操作可以依次感谢客户、添加标签并解决对话',
   'first_step.triggers': '还没有触发器',

@@ -40,7 +40,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'tab.teams': '团队',
   'tab.triggers': '触发器',
   'tab.canned': '快捷回复',
-  'tab.automations': '自动化',
+  'tab.automations': '自动化规则',
   'tab.macros': '快捷操作',
   'tab.labels': '标签',
   'tab.attributes': '属性',

@@ -97,7 +97,6 @@ impl Resources {
             "plugins set" => json!({ "config": { "by": "somebody else" } }),
             "experiments set" => experiment("by somebody else"),
             "webhooks replay" | "plugins replay" => json!({}),
-            "canned set" => json!({ "text": "by somebody else" }),
             "conversations set-attributes" => json!({ "visitor": { "crm": "by somebody else" } }),
             "conversations block" | "customers block" => json!({}),
             "visitors erase-many" => json!({ "visitors": [self.visitor] }),
@@ -107,15 +106,6 @@ impl Resources {
             "mail test" => json!({ "to": "somebody@else.example" }),
             "conversations mail-transcript" => json!({}),
             "settings set" => json!({ "retention_days": 77 }),
-            "views set" => json!({ "filters": { "q": "by somebody else" } }),
-            "sla set" => json!({ "first_response_seconds": 77 }),
-            "labels set" => json!({ "color": "#b42318" }),
-            "macros set" => json!({ "actions": [{ "note": "by somebody else" }] }),
-            "automations set" | "automations preview" => {
-                json!({ "trigger": "rated", "actions": [{ "note": "other" }] })
-            }
-            "triggers set" => json!({ "text": "by somebody else" }),
-            "appearance set" => json!({ "name": "by somebody else" }),
             "me set-profile" | "agents set-profile" => json!({ "name": "by somebody else" }),
             "conversations invite" | "conversations email" => json!({ "text": "by somebody else" }),
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
@@ -141,10 +131,25 @@ impl Resources {
             "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver.url(), "code_verifier": "b" }),
             "channels test" => json!({ "public_url": self.receiver.url() }),
             words if words.starts_with("end-to-end") => return end_to_end::sample_body(words),
-            words => return sign_in_body(words),
+            words => return content_body(words).or_else(|| sign_in_body(words)),
         };
         Some(body)
     }
+}
+
+/// The bodies of the routes for a site's reusable content and rules.
+fn content_body(words: &str) -> Option<Value> {
+    Some(match words {
+        "views set" => json!({ "filters": { "q": "by somebody else" } }),
+        "sla set" => json!({ "first_response_seconds": 77 }),
+        "labels set" => json!({ "color": "#b42318" }),
+        "macros set" => json!({ "actions": [{ "note": "by somebody else" }] }),
+        "triggers set" => json!({ "text": "by somebody else" }),
+        "appearance set" => json!({ "name": "by somebody else" }),
+        "canned set" => json!({ "text": "by somebody else" }),
+        "automations set" | "automations preview" => json!({ "trigger": "rated", "actions": [{ "note": "other" }] }),
+        _ => return None,
+    })
 }
 
 fn experiment(control: &str) -> Value {

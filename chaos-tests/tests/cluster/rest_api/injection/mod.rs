@@ -15,6 +15,7 @@ mod read_back;
 mod yaml;
 
 /// Tests of the fields, with one file for each way to send them.
+mod action_bodies;
 mod api_fields;
 mod public_routes;
 mod socket_fields;

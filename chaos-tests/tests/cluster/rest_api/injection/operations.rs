@@ -2,6 +2,7 @@
 //! restricted.
 //! Invariant: a text field of the document that is in none of these lists fails the test.
 
+use super::action_bodies::{automation_bodies, macro_bodies};
 use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
@@ -332,11 +333,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "desk_set_rules" => vec![rules()],
         "keys_create" => vec![json!({ "name": at.name, "scopes": ["desk:read"] })],
         "labels_set" => vec![json!({ "color": "#b42318", "about": "money goes back" })],
-        "macros_set" => vec![
-            json!({ "actions": [{ "say": "a" }, { "note": "b" }, { "label": "c" }, { "unlabel": "d" }, { "close": "e" }] }),
-            json!({ "actions": [{ "transfer": { "agent": "a1" } }] }),
-            json!({ "actions": [{ "transfer": { "team": "t9" } }] }),
-        ],
+        "macros_set" => macro_bodies(),
         "mail_set" => vec![
             json!({ "sender": "The shop", "forms_to": "desk@shop.example", "base_url": "https://chat.shop.example",
                 "language": "en" }),
@@ -484,14 +481,6 @@ fn trigger() -> Value {
     json!({ "text": "may I help?", "speaks_as": "Ada", "team": "t9", "again": "visit", "enabled": false,
         "when": { "page": ["https://shop.example/*"], "referrer": ["*"], "campaign": { "utm_source": "mail" },
             "language": ["de"], "country": ["NZ"], "attributes": { "plan": "pro" } } })
-}
-
-fn automation_bodies() -> Vec<Value> {
-    let when =
-        json!([{ "fact": "a", "is": ["b"] }, { "fact": "c", "starts_with": "d" }, { "fact": "e", "contains": "f" }]);
-    let all = json!([{ "say": "a" }, { "note": "b" }, { "label": "c" }, { "unlabel": "d" }, { "priority": "high" }, { "close": "e" }]);
-    let lists = [all, json!([{ "transfer": { "agent": "a1" } }]), json!([{ "transfer": { "team": "t9" } }])];
-    lists.map(|actions| json!({ "on": false, "trigger": "rated", "when": when, "actions": actions })).into()
 }
 
 fn ticket_body(operation: &str) -> Value {
