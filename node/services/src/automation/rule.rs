@@ -7,11 +7,11 @@ use chat::{RuleCondition, RuleContext};
 use cluster::node::ClusterNode;
 use node_sockets::push::Hub;
 use node_sockets::site::label_names::with_site_spelling;
-use node_sockets::site::variables;
 use proto::ids::{AgentId, SiteId};
 use proto::model::action::Act;
 use proto::model::automation::{AutomationTrigger, RuleAction};
 use proto::model::ticket::Priority;
+use proto::variables;
 
 /// A rule that is prepared for evaluation.
 pub(super) struct Rule {

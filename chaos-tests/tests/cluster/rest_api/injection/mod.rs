@@ -6,6 +6,7 @@
 /// The hostile texts.
 mod corpus;
 
+mod action_bodies;
 /// Sends requests and checks the format of the responses.
 mod client;
 mod fields;
@@ -15,7 +16,6 @@ mod read_back;
 mod yaml;
 
 /// Tests of the fields, with one file for each way to send them.
-mod action_bodies;
 mod api_fields;
 mod public_routes;
 mod socket_fields;
