@@ -14,7 +14,7 @@ use crate::inbound::propose;
 use crate::{Account, LeftOut, Reason, wire};
 use host::{Error, File, Host, Visitor};
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
-use proto::ids::{AttachmentId, SessionId};
+use proto::ids::AttachmentId;
 use proto::log::command::Command;
 use proto::model::directory::Pin;
 use proto::model::thread::{EmailHeaders, FilteredEmail, ThreadChange};
@@ -22,6 +22,8 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of the text that the list shows.
 const PREVIEW_BYTES_MAX: usize = 500;
+/// The code of an entry for `Reason::Unreadable`.
+pub(super) const UNREADABLE: &str = "unreadable";
 
 /// Lists an email, once however often it is delivered.
 /// # Errors
@@ -79,20 +81,19 @@ pub(super) async fn keep(
     }
 }
 
-/// Removes the entry of an email that is now in a conversation.
+/// Removes the entry of an email that is now in a conversation, unless that has only its placeholder.
 pub(super) async fn remove(
     host: &impl Host,
     account: &Account,
     email: &Incoming,
     contact: &Contact,
 ) -> Result<(), Error> {
-    match read_pins(host, account, vec![filtered_pin(account, contact, email)]).await?.pop().flatten() {
-        Some(session) => discard(host, account, session).await,
-        None => Ok(()),
+    let pinned = read_pins(host, account, vec![filtered_pin(account, contact, email)]).await?.pop().flatten();
+    let Some(session) = pinned else { return Ok(()) };
+    let entry = host.find_message(session, "").await?.email.and_then(|state| state.thread?.filtered);
+    if entry.is_some_and(|entry| entry.code == UNREADABLE) && !email.is_released {
+        return Ok(());
     }
-}
-
-async fn discard(host: &impl Host, account: &Account, session: SessionId) -> Result<(), Error> {
     let discard = Command::Thread { session, site: account.site, change: Box::new(ThreadChange::Discard) };
     unless_final(propose(host, session, discard).await).map(drop)
 }

@@ -129,6 +129,13 @@ impl Incoming {
         self.contacts.extend(customer.map(|address| Contact { address, name: String::new() }));
     }
 
+    /// Gives a released email its own ID if a placeholder may have taken the first. `code` is that of its entry.
+    pub fn separate_from_placeholder(&mut self, code: &str) {
+        if code == super::filtered::UNREADABLE {
+            self.id.push_str("\nreleased");
+        }
+    }
+
     /// Whether the email exceeds a limit, or has neither a sender nor another way to place it.
     pub fn is_malformed(&self) -> bool {
         let is_anonymous = self.from.is_none() && self.automatic.is_none() && !self.has_reply_address;

@@ -155,7 +155,14 @@ impl<H: Host> Intake<'_, H> {
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
-            (_, Some(why)) if (self.has_headers || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
+            (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
+            // Without threads, the conversation gets a placeholder, and the Filtered list has the original.
+            (_, Some(why)) if self.has_headers && !is_exempt => {
+                let left_out = LeftOut { session: Some(own.visitor.session), ..unreadable(&cid, why) };
+                let contact = email.contact(addresses).unwrap_or_default();
+                Box::pin(filtered::keep(host, account, (email.clone(), contact), &left_out)).await?;
+                return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt })));
+            }
             _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
         };
         let text = summary(&email, &content);

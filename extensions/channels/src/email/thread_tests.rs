@@ -375,3 +375,14 @@ fn answer_to_a_forward_stays_out_of_the_customers_thread() {
     assert_eq!(desk.reply(forward, "rest").1, [supplier]);
     assert_eq!(ready(desk.host.find_message(forward, "")).unwrap().email.unwrap().thread.unwrap().parent, parent);
 }
+
+#[test]
+fn unreadable_email_keeps_its_placeholder_in_a_mailbox_without_threads() {
+    let desk = Desk { account: mailbox("sender"), ..Desk::new() };
+    let mut parts = email(MIA, 1, "Content-Type: multipart/mixed; boundary=b\r\n", &"--b\r\n\r\nx\r\n".repeat(300));
+    let session = desk.receive(parts.clone());
+    assert!(desk.receive(parts.clone()) == session && desk.texts(session)[0].contains("could not be read"));
+    parts.release(None);
+    parts.separate_from_placeholder(&desk.filtered()[0].filtered.code);
+    assert_eq!((desk.receive(parts), desk.texts(session).len()), (session, 2));
+}
