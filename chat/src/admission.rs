@@ -146,6 +146,20 @@ pub fn text_of(act: &Act) -> Option<(&'static str, &str)> {
     }
 }
 
+/// The subject that an agent or an integration chose for an email. Filters check it like the text.
+pub fn subject_of(command: &Command) -> Option<&str> {
+    let Command::SendEmail { email, .. } = command else { return None };
+    Some(email.headers.subject.as_str()).filter(|subject| !subject.is_empty() && email.from != Party::Visitor)
+}
+
+/// Replaces the subject of an email. `new` must be one line.
+pub fn with_subject(mut command: Command, new: String) -> Command {
+    if let Command::SendEmail { email, .. } = &mut command {
+        email.headers.subject = new;
+    }
+    command
+}
+
 /// Replaces the text of a command's message. `None`: it cannot be replaced, so the command must not be logged.
 pub fn with_text(mut command: Command, new: &str) -> Option<Command> {
     match &mut command {

@@ -27,6 +27,8 @@ impl Desk {
         });
         let command = Command::SendEmail { session, site: self.account.site, email };
         assert_eq!(chat::admission::Message::of(&command).map(|message| message.text), Some(text));
+        let titled = chat::admission::with_subject(command.clone(), "Card".into());
+        assert_eq!([&command, &titled].map(chat::admission::subject_of), [None, Some("Card")]);
         match self.host.apply(command).unwrap() {
             proto::peer::ShardReply::Sent { seq, .. } => seq,
             other => panic!("{other:?}"),

@@ -3,7 +3,8 @@
 //! result as the first attempt. Only channels and emails, which are filtered before any write too, outlast a failure.
 
 use super::{Plugin, Plugins};
-use chat::admission::{Message, text_of, with_text};
+use channels::email::subject_line;
+use chat::admission::{Message, subject_of, text_of, with_subject, with_text};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
@@ -70,7 +71,8 @@ impl Filters {
     /// even while they fail.
     pub fn apply_to(command: &Command) -> bool {
         Message::of(command).is_some_and(|message| {
-            !message.text.is_empty() && (message.from, message.device) != (Party::System, DEVICE_LEFT_OUT)
+            (!message.text.is_empty() || subject_of(command).is_some())
+                && (message.from, message.device) != (Party::System, DEVICE_LEFT_OUT)
         })
     }
 
@@ -86,8 +88,20 @@ impl Filters {
         let busy = || ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS };
         let (message, (_, visitor)) = Message::of(command).zip(self.owner).ok_or_else(busy)?;
         let wait = WAIT_MAX.checked_sub(arrived.elapsed()).ok_or_else(busy)?;
-        let filtered = match run(filters, (session, visitor), (message.from, message.kind, message.text), wait).await {
-            Ok(text) => with_text(command.clone(), &text),
+        let (ids, from, kind) = ((session, visitor), message.from, message.kind);
+        let rewrite = async {
+            let mut new = command.clone();
+            if let Some(subject) = subject_of(command) {
+                new = with_subject(new, subject_line(&run(filters, ids, (from, kind, subject), wait).await?));
+            }
+            if message.text.is_empty() {
+                return Ok(Some(new));
+            }
+            let text = run(filters, ids, (from, kind, message.text), wait).await?;
+            Ok::<Option<Command>, Stop>(with_text(new, &text))
+        };
+        let filtered = match rewrite.await {
+            Ok(filtered) => filtered,
             Err(Stop::Rejected | Stop::Failed) => None,
             Err(Stop::Busy) => return Err(busy()),
         };
