@@ -3,6 +3,7 @@
 //! failover.
 
 use super::headers::{address, one_line};
+use super::safe_html::escape;
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
@@ -38,7 +39,7 @@ pub struct Batch {
     /// Markdown. May be empty.
     pub signature: String,
     texts: Vec<String>,
-    /// Set for an email that an agent composed.
+    /// `None` before version 5.
     html: Option<String>,
     is_automatic: bool,
     is_thread: bool,
@@ -65,7 +66,7 @@ impl Batch {
             signer: None,
             signature: composed.clone().unwrap_or_default(),
             texts: vec![],
-            html: None,
+            html: headers.is_some().then(String::new),
             is_automatic: true,
             is_thread: work.email.as_ref().is_some_and(|email| email.is_thread),
             headers,
@@ -82,12 +83,15 @@ impl Batch {
             {
                 break;
             }
-            batch.texts.extend(Some(text_with_choices(content.clone())).filter(|text| !text.is_empty()));
+            let plain = text_with_choices(content.clone());
+            if let Some(html) = batch.html.as_mut().filter(|_| !plain.is_empty()) {
+                html.push_str(&html_of(event, &plain));
+            }
+            batch.texts.extend(Some(plain).filter(|text| !text.is_empty()));
             batch.files.extend_from_slice(files);
-            if let EventBody::Message { from: from @ Party::Agent(_), text, .. } = &event.body {
+            if let EventBody::Message { from: from @ Party::Agent(_), .. } = &event.body {
                 batch.is_automatic = false;
                 batch.signer = composed.is_none().then_some(*from);
-                batch.html = composed.is_some().then(|| to_html_with(text, Mode::Typed));
             }
             (batch.choices, batch.completes) = (choices.to_vec(), batch.completes + 1);
         }
@@ -203,6 +207,14 @@ fn headers_at(work: &ChannelWork, at: usize) -> Option<ReplyHeaders> {
         headers.cc.clear();
     }
     Some(headers)
+}
+
+/// The HTML of a message whose text part is `plain`. Only an agent's formatting is kept.
+fn html_of(event: &Event, plain: &str) -> String {
+    match &event.body {
+        EventBody::Message { from: Party::Agent(_), text, .. } => to_html_with(text, Mode::Typed),
+        _ => format!("<p>{}</p>", escape(plain).replace('\n', "<br>")),
+    }
 }
 
 /// Whether an agent or an API key wrote the message.

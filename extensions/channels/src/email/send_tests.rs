@@ -138,3 +138,15 @@ fn reply_keeps_its_subject_when_the_sender_starts_another_topic() {
         assert!(parts.iter().all(|part| raw.contains(part.as_str())), "{raw}");
     }
 }
+
+#[test]
+fn plain_replies_have_an_escaped_html_part() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Hello"));
+    desk.write(thread, "<script>One", None);
+    desk.write(thread, "Two", None);
+    let raw = desk.send_next(thread);
+    let parsed = mail_parser::MessageParser::default().parse(&raw).unwrap();
+    assert!(parsed.body_text(0).unwrap().starts_with("<script>One"), "{raw}");
+    assert!(parsed.body_html(0).unwrap().contains("<p>&lt;script&gt;One</p><p>Two</p>"), "{raw}");
+}
