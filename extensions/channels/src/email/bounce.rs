@@ -1,7 +1,7 @@
 //! Marks the messages of an email that bounced as failed.
 //! Invariant: only a bounce with the exact Message-ID counts, which a stranger cannot guess.
 
-use super::context::history;
+use super::context::history_page;
 use super::delivery::add_note;
 use super::intake::Arrival;
 use super::report::{Bounce, Report};
@@ -11,6 +11,10 @@ use host::{Error, Host};
 use proto::log::command::{Event, EventBody};
 use proto::model::channel::{ChannelChange, Delivery, DeliveryState, FailureReason};
 use proto::model::ticket::TICKETS_SINCE;
+use proto::peer::Page;
+
+/// How many of a session's latest events are searched for the email that bounced.
+const BOUNCE_SCAN_MAX: u64 = 10_000;
 
 /// # Errors
 /// A temporary failure: deliver the report again.
@@ -29,11 +33,7 @@ pub(super) async fn apply(host: &impl Host, account: &Account, report: &Report, 
 
 /// `None`: no message was sent with this ID. The list is empty if they have all failed before.
 async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Option<Vec<Outcome>>, Error> {
-    let (session, state) = (bounce.session, host.find_message(bounce.session, "").await?);
-    let events = history(host, account, session, &state).await?;
-    let delivery =
-        |event: Event| if let EventBody::Delivery(one) = &event.body { Some(Delivery::clone(one)) } else { None };
-    let deliveries: Vec<Delivery> = events.into_iter().filter_map(delivery).collect();
+    let (session, deliveries) = (bounce.session, read_deliveries(host, account, bounce).await?);
     let recipients = &bounce.recipients;
     let start = if recipients.is_empty() { String::new() } else { format!(" for {recipients}") };
     let start = format!("the email bounced{start}:");
@@ -67,4 +67,23 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         }
     }
     Ok((is_known || !outcomes.is_empty()).then_some(outcomes))
+}
+
+/// The deliveries back to the first message of the email that bounced, oldest first. The archive is not read.
+async fn read_deliveries(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Vec<Delivery>, Error> {
+    let delivery =
+        |event: &Event| if let EventBody::Delivery(one) = &event.body { Some(Delivery::clone(one)) } else { None };
+    let mut left = host.find_message(bounce.session, "").await?.unarchived.min(BOUNCE_SCAN_MAX);
+    let (mut page, mut before, mut deliveries) = (Page::Latest, u64::MAX, Vec::<Delivery>::new());
+    loop {
+        let events = history_page(host, account, bounce.session, page, left).await?;
+        let Some(oldest) = events.first().map(|event| event.seq).filter(|seq| *seq < before) else { break };
+        deliveries = events.iter().filter_map(delivery).chain(deliveries).collect();
+        let ours = deliveries.iter().find(|one| one.platform_id.eq_ignore_ascii_case(&bounce.message_id));
+        if ours.is_some_and(|first| first.of >= oldest) {
+            break;
+        }
+        (page, before, left) = (Page::Before(oldest), oldest, left.saturating_sub(events.len() as u64));
+    }
+    Ok(deliveries)
 }

@@ -44,7 +44,18 @@ pub(super) async fn history(
     session: SessionId,
     state: &InboundState,
 ) -> Result<Vec<Event>, Error> {
-    let (page, limit, site) = (Page::Latest, state.unarchived.min(HISTORY_LIMIT_MAX) as u32, Some(account.site));
+    history_page(host, account, session, Page::Latest, state.unarchived).await
+}
+
+/// One page of at most `limit` events, oldest first.
+pub(super) async fn history_page(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    page: Page,
+    limit: u64,
+) -> Result<Vec<Event>, Error> {
+    let (limit, site) = (limit.min(HISTORY_LIMIT_MAX) as u32, Some(account.site));
     if limit == 0 {
         return Ok(Vec::new());
     }

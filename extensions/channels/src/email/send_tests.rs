@@ -150,3 +150,21 @@ fn plain_replies_have_an_escaped_html_part() {
     assert!(parsed.body_text(0).unwrap().starts_with("<script>One"), "{raw}");
     assert!(parsed.body_html(0).unwrap().contains("<p>&lt;script&gt;One</p><p>Two</p>"), "{raw}");
 }
+
+#[test]
+fn late_bounce_fails_a_composed_email_whose_retry_keeps_its_recipients() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    let seq = desk.compose(session, "Composed");
+    let raw = desk.send_next(session);
+    for number in 0..250 {
+        let (site, from, device) = (Some(desk.account.site), Party::System, "rest".into());
+        let (cid, act) = (number.to_string().into(), Act::Note { text: "Note".into(), mentions: vec![] });
+        desk.host.apply(Command::Act { session, site, from, device, n: 0, cid, act }).unwrap();
+    }
+    let bounce = email("mailer-daemon@example.org", 2, &format!("X-Failed-Recipients: {NOA}\r\n"), &raw);
+    let arrival = desk.try_accept(bounce).unwrap();
+    assert!(matches!(&arrival, Arrival::Bounce(outcomes) if outcomes.len() == 1), "{arrival:?}");
+    assert!(desk.log(session, ChannelChange::Resend { seq }));
+    assert_eq!(desk.next_email(session).2, [MIA, NOA, BOSS]);
+}

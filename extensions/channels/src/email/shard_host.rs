@@ -8,7 +8,7 @@ use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event, Party, SecretBytes, Target};
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::model::channel::InboundState;
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{Page, ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 
 pub(super) struct ShardHost {
@@ -72,7 +72,16 @@ impl Host for ShardHost {
     async fn call(&self, _: Target, call: ShardCall) -> Result<ShardReply, Error> {
         match call {
             ShardCall::Propose(command) => self.propose(command),
-            ShardCall::History { session, .. } => Ok(ShardReply::History { events: self.events(session), head: 0 }),
+            ShardCall::History { session, page, limit, .. } => {
+                let range = match page {
+                    Page::After(seq) => HistoryRange::After(seq),
+                    Page::Before(seq) => HistoryRange::Before(seq),
+                    Page::Latest => HistoryRange::Latest,
+                };
+                let page = self.read(|shard, rows| shard.history(rows, session, range, limit as usize, usize::MAX));
+                let events = page.unwrap().into_iter().flat_map(|page| page.events).map(|event| Event::clone(&event));
+                Ok(ShardReply::History { events: events.collect(), head: 0 })
+            }
             ShardCall::Directory { site, query } => {
                 Ok(ShardReply::Directory(self.read(|shard, rows| shard.query_directory(rows, site, &query)).unwrap()))
             }
