@@ -58,6 +58,8 @@ pub struct ReplyHeaders {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EmailWork {
     pub is_thread: bool,
+    /// Whether a leader has logged `Start` for the first message.
+    pub has_started: bool,
     /// One entry for each of `ChannelWork::messages`.
     pub headers: Vec<ReplyHeaders>,
 }
@@ -235,7 +237,7 @@ impl Session {
                 None => self.default_headers(rows, id, queued.seq, reply_to)?,
             });
         }
-        Ok(EmailWork { is_thread: self.link.thread().is_some(), headers })
+        Ok(EmailWork { is_thread: self.link.thread().is_some(), has_started: started > 0, headers })
     }
 
     fn has_started(&self, queued: &QueuedSend) -> bool {

@@ -117,7 +117,8 @@ fn started_email_cannot_be_undone_and_is_the_same_for_a_new_leader() {
     let thread = desk.receive(email(MIA, 1, "", "Hello"));
     desk.write(thread, "First", None);
     let (start, _, _, id) = desk.next_email(thread);
-    assert!(desk.log(thread, start.clone()));
+    let has_started = || desk.work(thread).email.unwrap().has_started;
+    assert!(!has_started() && desk.log(thread, start.clone()) && has_started());
     assert_eq!(desk.undo(thread, Party::System, desk.work(thread).link.queue[0].seq), Err("TooLate".into()));
     desk.write(thread, "Second", None);
     let (again, raw, _, same) = desk.next_email(thread);

@@ -90,9 +90,10 @@ struct Worker {
 impl Worker {
     /// Runs until the session has no such work, or this node no longer leads its shard.
     async fn run(self, task: ChannelTask, is_inherited: bool) {
-        if is_inherited
-            && task == ChannelTask::Send
+        if task == ChannelTask::Send
             && let Ok(Some(work)) = self.shard.peek(|state, rows| state.channel_work(rows, self.session))
+            // A node that has just restarted lists its tasks only after the first `Tick`.
+            && (is_inherited || work.email.as_ref().is_some_and(|email| email.has_started))
             && let Some(account) = accounts::find(&self.app, work.site, &work.link.account)
             && account.platform.spec().name == "email"
         {
