@@ -108,12 +108,16 @@ async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
 async fn forged_sender_cannot_join_a_web_session() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
-    let (web, _, _visitor) = mail.visitor("ada@example.org").await?;
+    let (web, _, visitor) = mail.visitor("ada@example.org").await?;
     let forged = email("ada@example.org", 1, "Send it to my new address");
     let session = session_of(&mail, &bearer, &forged).await?;
     ensure!(session != web && !history(&mail.cluster, &mail.owner, web).await?.contains("new address"));
     let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
     ensure!(view["identified"] == false, "{view}");
+    mail.ann.client.send(web, "Anything else?").await?;
+    let with_reply = |events: String| events.contains("Anything else?").then_some(events);
+    let seen = visitor.wait("the reply arrives", |received| with_reply(format!("{:?}", received.events))).await?;
+    ensure!(!seen.contains("new address"), "{seen}");
     ensure!(deliver(&mail, &bearer, &forged.replace(MAILBOX, "other@shop.example")).await?.status == 400);
     Ok(())
 }

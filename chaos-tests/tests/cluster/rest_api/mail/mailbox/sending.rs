@@ -33,7 +33,7 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
     let (slow, lost) = (open_thread(&mail, &bearer, SLOW).await?, open_thread(&mail, &bearer, LOST).await?);
     mail.server.decide(|email, _| match email.to[0] == SLOW {
-        true => Verdict::AcceptLate(Duration::from_secs(12)),
+        true => Verdict::AcceptLate(Duration::from_secs(7)),
         // The server has the email, but no leader can log that.
         false => Verdict::AcceptAndReset,
     });
@@ -42,13 +42,14 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     let mistake = post(path(slow, "emails"), json!({ "text": "A mistake" })).await?;
     post(path(slow, "events"), json!({ "recall": { "of": mistake["seq"] } })).await?;
     let (cc, bcc) = (["no-such-user@example.org", "noa@example.org"], ["boss@example.org"]);
-    post(path(slow, "emails"), json!({ "text": "It has left.", "subject": "Parcel", "cc": cc, "bcc": bcc })).await?;
+    let (text, subject) = ("It has left. <script>evil()</script>", "Parcel\r\nBcc: eve@example.org");
+    post(path(slow, "emails"), json!({ "text": text, "subject": subject, "cc": cc, "bcc": bcc })).await?;
     let started = post(path(lost, "emails"), json!({ "text": "We are sorry." })).await?;
 
     // Only a delivery that takes longer than a second holds a lease.
     wait::until("the server has the email", EMAIL_TIMEOUT, async || emails_to(&mail, SLOW).pop()).await?;
     let since = Instant::now();
-    wait::until("the delivery is slow", EMAIL_TIMEOUT, async || (since.elapsed().as_secs() >= 3).then_some(())).await?;
+    wait::until("the delivery is slow", EMAIL_TIMEOUT, async || (since.elapsed().as_secs() >= 2).then_some(())).await?;
     let shard = Target::Session(slow).shard(mail.cluster.overview().await?.data_shards().count() as u32).to_string();
     let to = format!("n{}", mail.leader(slow).await? % 3 + 1);
     let is_moved = async || mail.cluster.command(&["admin", "shards", "lead", &shard, "--to", &to], "").await.ok();
@@ -59,7 +60,9 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     ensure!(sent.len() == 1 && sent[0].to == [SLOW, cc[1], bcc[0]], "{sent:?}");
     let raw = String::from_utf8_lossy(&sent[0].text);
     ensure!(raw.contains("Subject: Re: Parcel") && raw.contains("Regards\r\nThe shop"), "{raw}");
-    ensure!(!raw.contains("mistake") && !raw.contains("boss@"), "{raw}");
+    ensure!(!raw.contains("mistake") && !raw.contains("boss@") && !raw.contains("\nBcc:"), "{raw}");
+    let html = MessageParser::default().parse(&sent[0].text).and_then(|email| Some(email.body_html(0)?.into_owned()));
+    ensure!(html.is_some_and(|html| html.contains("It has left.") && !html.contains("<script")), "{raw}");
 
     wait::until("the server has the other email", EMAIL_TIMEOUT, async || emails_to(&mail, LOST).pop()).await?;
     let undo = Some(json!({ "recall": { "of": started["seq"] } }));
