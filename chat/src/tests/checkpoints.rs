@@ -11,6 +11,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, ShardId, TeamId, VisitorId};
 use proto::log::command::{Command, Mail, Party};
 use proto::model::action::{Act, Prompt, RepeatPolicy, Whose};
 use proto::model::attachment::Variant;
+use proto::model::automation::{RuleAction, RuleRun};
 use proto::model::desk::{SeatRules, SeatState, TeamRules};
 use proto::peer::report::ReportKind;
 
@@ -48,6 +49,8 @@ enum Step {
     Act(u128, u8, u64, Act),
     /// A command for the desk, or one that changes an agent's state.
     Desk(Command),
+    /// Runs one of a few automation rules at the last message of a session.
+    Rule(u128, u8, Vec<RuleAction>),
     Wait(u64),
     Deliver,
     DeliverAll,
@@ -76,6 +79,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         3 => (0..AGENTS, any::<bool>()).prop_map(|(a, on)| Step::Presence(a, on)),
         2 => (0..9_u128, 0..4_u64).prop_map(|(s, c)| Step::MailFromOtherShard(s, c)),
         8 => (session(), 0..4_u8, 0..40_u64, act()).prop_map(|(s, p, cid, act)| Step::Act(s, p, cid, act)),
+        4 => (session(), 0..3_u8, rule_actions()).prop_map(|(s, rule, actions)| Step::Rule(s, rule, actions)),
         6 => desk_command().prop_map(Step::Desk),
         3 => visitor_command().prop_map(Step::Desk),
         8 => bots::commands(SESSIONS).prop_map(Step::Desk),
@@ -141,6 +145,18 @@ fn act() -> impl Strategy<Value = Act> {
             Act::Attribute { whose, name: format!("n{name}"), value }
         }),
     ]
+}
+
+fn rule_actions() -> impl Strategy<Value = Vec<RuleAction>> {
+    let actions = vec![
+        RuleAction::Say("hello".into()),
+        RuleAction::Note("note".into()),
+        RuleAction::Label { label: "l0".into(), on: true },
+        RuleAction::Snooze { seconds: 20 },
+        RuleAction::Queue(Some(TeamId(1))),
+        RuleAction::Close(String::new()),
+    ];
+    prop::collection::vec(prop::sample::select(actions), 1..4)
 }
 
 fn desk_command() -> impl Strategy<Value = Command> {
@@ -277,8 +293,15 @@ impl Pair {
         self.apply(Command::DeliverMail { from: ShardId(9), seq, message });
     }
 
+    fn run_rule(&mut self, session: SessionId, rule: u8, actions: Vec<RuleAction>) {
+        let Some(context) = self.model.shard.rule_context(&self.model.rows, session, None).unwrap() else { return };
+        let run = Box::new(RuleRun { rule: format!("r{rule}"), anchor: context.anchor, seen: context.seen, actions });
+        self.apply(Command::RunRule { session, site: SITE, run });
+    }
+
     fn step(&mut self, step: Step) {
         match step {
+            Step::Rule(session, rule, actions) => self.run_rule(SessionId(session), rule, actions),
             Step::Open(id, token) => {
                 let (session, visitor) = (SessionId(id), VisitorId(id));
                 self.apply(Command::OpenSession { session, site: SITE, visitor, token: [token; 32] });
