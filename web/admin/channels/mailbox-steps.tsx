@@ -112,6 +112,7 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
       </div>
       <Collapsible key={provider} title={t('mailbox.servers')} isOpen={provider === 'other'}>
         <div class="two-columns">{SERVER_FIELDS.map(input)}</div>
+        <p class="muted">{t('mailbox.trusted_server_hint')}</p>
       </Collapsible>
       <TextField
         label={t('mailbox.signature')}

@@ -146,7 +146,7 @@ export const adminChannelsEn = {
   'credential.smtp_server': 'SMTP server',
   'credential.username': 'Username',
   'credential.password': 'Password',
-  'credential.trusted_authserv': 'Trusted mail server (authserv-id)',
+  'credential.trusted_authserv': 'Trusted mail server',
   'credential.tenant': 'Directory (tenant) ID',
   'credential.client_id': 'Client ID',
   'credential.client_secret': 'Client secret',
@@ -172,6 +172,6 @@ export const adminChannelsEn = {
   'connect_help.whatsapp':
     "Enter this URL and the verify token in the Meta app's webhook settings, and subscribe to messages.",
   'connect_help.email':
-    'With an IMAP server, new mail is fetched automatically. Otherwise, have your mail server post it to /v1/mail/inbound/mime, with an API key that has the mail:receive scope.',
+    'No IMAP server is set, so new mail is not fetched. Enter one above, or ask whoever runs your mail server to post each email to /v1/mail/inbound/mime, with an API key that has the mail:receive scope.',
   'connect_help.api': "Have your app post customers' messages to this URL.",
 } satisfies Record<string, Word>

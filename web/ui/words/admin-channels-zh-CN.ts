@@ -142,7 +142,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'credential.smtp_server': 'SMTP 服务器',
   'credential.username': '用户名',
   'credential.password': '密码或授权码',
-  'credential.trusted_authserv': '可信邮件服务器（authserv-id）',
+  'credential.trusted_authserv': '可信邮件服务器',
   'credential.tenant': '目录（租户）ID',
   'credential.client_id': '客户端 ID',
   'credential.client_secret': '客户端密码',
@@ -160,6 +160,6 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'connect_help.telegram': '测试连接时会向 Telegram 注册此地址，它必须能通过 HTTPS 访问。',
   'connect_help.whatsapp': '在 Meta 应用的 Webhook 设置中填入此地址和验证令牌，并订阅 messages。',
   'connect_help.email':
-    '填写 IMAP 服务器后会自动收取新邮件，否则请让邮件服务器使用具有 mail:receive 权限的 API 密钥，将邮件提交到 /v1/mail/inbound/mime。',
+    '尚未填写 IMAP 服务器，因此不会收取新邮件。请在上方填写，或请邮件服务器的管理员使用具有 mail:receive 权限的 API 密钥，将邮件提交到 /v1/mail/inbound/mime。',
   'connect_help.api': '让你的应用将客户消息提交到此地址。',
 }

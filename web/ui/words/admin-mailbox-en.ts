@@ -31,6 +31,8 @@ export const adminMailboxEn = {
   'mailbox.oauth_help.microsoft_app':
     'In Microsoft Entra, register an app with the permissions IMAP.AccessAsApp and SMTP.SendAsApp, and grant admin consent. In Exchange, give its service principal access to the mailbox.',
   'mailbox.redirect_uri': 'Redirect URI',
+  'mailbox.trusted_server_hint':
+    'The trusted mail server detects forged senders. Unverified senders get no automatic replies. In the source of a received email, copy the name before the semicolon in the first Authentication-Results header, such as mx.google.com.',
   'mailbox.servers': 'Servers',
   'mailbox.signature': 'Signature',
   'mailbox.signature_hint': "Added below agents' replies. You can use {agent} and {site}.",

@@ -28,6 +28,8 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'mailbox.oauth_help.microsoft_app':
     '在 Microsoft Entra 中注册应用，添加 IMAP.AccessAsApp 和 SMTP.SendAsApp 权限并授予管理员同意。在 Exchange 中授权其服务主体访问该邮箱。',
   'mailbox.redirect_uri': '重定向 URI',
+  'mailbox.trusted_server_hint':
+    '填写可信邮件服务器后可以识别伪造的发件人，未验证的发件人不会收到自动回复。请查看一封来信的源码，复制第一个 Authentication-Results 头中分号之前的名称，例如 mx.google.com。',
   'mailbox.servers': '服务器',
   'mailbox.signature': '签名',
   'mailbox.signature_hint': '添加在客服回复的末尾。可使用 {agent} 和 {site}。',
