@@ -290,6 +290,25 @@ impl Shard {
         Ok(page)
     }
 
+    /// The number of the last entry before this time, in milliseconds since 1970. It does not read the archive.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn feed_position_at(&self, rows: &dyn Rows, at_ms: u64) -> Result<u64, ApplyError> {
+        let feed = &self.work.feed;
+        let (mut low, mut high) = (feed.first() - 1, feed.head());
+        while low < high {
+            let middle = low + (high - low) / 2;
+            let Some((_, FeedEntryRow { session, seq, .. })) = feed.read(rows, middle, 1)?.pop() else { break };
+            let is_stored = self.with_session(rows, session, |stored| seq > stored.log.archived.last())? == Some(true);
+            if is_stored && self.event(rows, session, seq)?.is_some_and(|event| event.ts_ms >= at_ms) {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
+        }
+        Ok(low)
+    }
+
     /// An event of a session, in its current form.
     /// # Errors
     /// `ApplyError` when rows cannot be read.

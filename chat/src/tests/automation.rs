@@ -244,3 +244,14 @@ fn replies_to_an_echoing_visitor_stop_at_the_hourly_limit() {
     assert!((2..limit + 2).all(|n| echo(n, 0) == 0));
     assert_eq!((echo(limit + 2, 0), echo(limit + 3, 4_000_000)), (1, 1));
 }
+
+#[test]
+fn a_new_rule_finds_the_events_since_it_was_saved() {
+    let mut world = answered();
+    world.now_ms += 5_000;
+    let (saved_ms, before) = (world.now_ms, world.shard.feed_head());
+    run(&mut world, say(1, Party::Visitor, 2, "Order 7"));
+    run(&mut world, say(1, ANN, 2, "One moment"));
+    let position = |at_ms: u64| world.shard.feed_position_at(&world.rows, at_ms).unwrap();
+    assert_eq!([position(0), position(saved_ms), position(u64::MAX)], [0, before, world.shard.feed_head()]);
+}

@@ -51,11 +51,9 @@ async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     let mut chat = Chat { cluster, token, visitor, session: new.session };
     // The reply meets the rule's own condition.
     chat.add_rule("refund", json!({ "say": "About your refund, {{visitor.name|friend}}" })).await?;
-    chat.add_rule("pong", json!({ "label": "after" })).await?;
-    chat.add_rule("ping", json!({ "label": "before" })).await?;
-    chat.probe("ping").await?;
-
+    // No leader knows the rule yet.
     chat.visitor.client.send(chat.session, "I want a REFUND".to_owned()).await?;
+    chat.add_rule("pong", json!({ "label": "after" })).await?;
     let has_run = async || (chat.count("value", "refund").await.ok()? > 0).then_some(());
     wait::until("the rule replies", DEFAULT_TIMEOUT, has_run).await?;
     let leader = chat.cluster.leader_of(chat.session).await?;

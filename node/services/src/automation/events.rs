@@ -3,7 +3,9 @@
 
 use super::CHECK_INTERVAL;
 use super::catalog::{SiteRules, Sites};
+use super::rule::Rule;
 use super::runner::{Runner, TryAgain};
+use cluster::shard::now_ms;
 use futures_util::future::join_all;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
@@ -11,6 +13,7 @@ use proto::model::automation::RULES_CURSOR;
 use proto::model::webhook::{WebhookChange, WebhookStep};
 use proto::peer::ShardReply;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Time between two checks for new events when there were none.
@@ -19,16 +22,21 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The feed entries that are read at a time.
 const PAGE_ENTRIES: usize = 256;
+/// How long a rule counts as new, in milliseconds. It covers a refresh of the catalog and a failover.
+const NEW_RULE_MS: u64 = 60_000;
 
 /// How far this leader has read the feed.
 struct Progress {
     after: u64,
     saved_at: Instant,
+    /// The rules that have seen all of their events up to `after`.
+    caught_up: Arc<Sites>,
 }
 
 /// Runs until it is dropped.
 pub(super) async fn follow(runner: &Runner) {
-    let (mut progress, mut may_have_cursor) = (Progress { after: 0, saved_at: Instant::now() }, true);
+    let mut progress = Progress { after: 0, saved_at: Instant::now(), caught_up: Arc::default() };
+    let mut may_have_cursor = true;
     loop {
         let pause = match runner.catalog.sites() {
             Some(sites) if sites.values().any(|rules| !rules.on_events.is_empty()) => {
@@ -46,13 +54,17 @@ pub(super) async fn follow(runner: &Runner) {
 }
 
 /// Handles one page of the feed. Returns the pause before the next one.
-async fn round(runner: &Runner, sites: &Sites, progress: &mut Progress) -> Result<Duration, TryAgain> {
+async fn round(runner: &Runner, sites: &Arc<Sites>, progress: &mut Progress) -> Result<Duration, TryAgain> {
     let (Some(saved), head) = runner.read(|state, rows| state.webhook(rows, RULES_CURSOR))? else {
         return log(runner, WebhookChange::Begin).await.map(|()| POLL_INTERVAL);
     };
     progress.after = progress.after.max(saved.after);
+    if !Arc::ptr_eq(sites, &progress.caught_up) {
+        catch_up(runner, &new_rules(sites, &progress.caught_up), progress.after).await?;
+        progress.caught_up = Arc::clone(sites);
+    }
     if progress.after < head {
-        progress.after = run_page(runner, sites, progress.after).await?;
+        progress.after = run_page(runner, sites, progress.after, PAGE_ENTRIES).await?;
     }
     if progress.after > saved.after && progress.saved_at.elapsed() >= SAVE_INTERVAL {
         let (version, after) = (saved.version, progress.after);
@@ -63,10 +75,39 @@ async fn round(runner: &Runner, sites: &Sites, progress: &mut Progress) -> Resul
     Ok(if progress.after < head { Duration::ZERO } else { POLL_INTERVAL })
 }
 
+/// The recently saved rules on events that are not in `known`.
+fn new_rules(sites: &Sites, known: &Sites) -> Sites {
+    let (mut found, oldest_ms) = (Sites::new(), now_ms().saturating_sub(NEW_RULE_MS));
+    for (site, rules) in sites {
+        let before: &[Rule] = known.get(site).map(|rules| rules.on_events.as_slice()).unwrap_or_default();
+        let is_known = |rule: &Rule| before.iter().any(|old| old.name == rule.name && old.since_ms == rule.since_ms);
+        let on_events: Vec<Rule> =
+            rules.on_events.iter().filter(|rule| rule.since_ms >= oldest_ms && !is_known(rule)).cloned().collect();
+        if !on_events.is_empty() {
+            found.insert(*site, Arc::new(SiteRules { digest: rules.digest, on_events, on_time: Vec::new() }));
+        }
+    }
+    found
+}
+
+/// Runs new rules for the events up to `upto`, which passed between saving the rules and learning of them.
+async fn catch_up(runner: &Runner, sites: &Sites, upto: u64) -> Result<(), TryAgain> {
+    let Some(since_ms) = sites.values().flat_map(|rules| &rules.on_events).map(|rule| rule.since_ms).min() else {
+        return Ok(());
+    };
+    let position = runner.shard.peek_blocking(|state, rows| state.feed_position_at(rows, since_ms));
+    let mut after = position.map_err(|error| runner.report(&error))?;
+    while after < upto {
+        after = run_page(runner, sites, after, PAGE_ENTRIES.min((upto - after) as usize)).await?;
+        tokio::task::yield_now().await;
+    }
+    Ok(())
+}
+
 /// Returns the number of the last entry that was handled.
-async fn run_page(runner: &Runner, sites: &Sites, after: u64) -> Result<u64, TryAgain> {
+async fn run_page(runner: &Runner, sites: &Sites, after: u64, limit: usize) -> Result<u64, TryAgain> {
     let has_rules = |site: SiteId| sites.get(&site).is_some_and(|rules| !rules.on_events.is_empty());
-    let page = runner.shard.peek_blocking(|state, rows| state.feed_of(rows, after, PAGE_ENTRIES, has_rules));
+    let page = runner.shard.peek_blocking(|state, rows| state.feed_of(rows, after, limit, has_rules));
     let page = page.map_err(|error| runner.report(&error))?;
     if page.first > after + 1 {
         let missed = page.first - after - 1;

@@ -14,12 +14,13 @@ use proto::model::ticket::Priority;
 use proto::variables;
 
 /// A rule that is prepared for evaluation.
+#[derive(Clone)]
 pub(super) struct Rule {
     pub name: String,
     pub order: u32,
     pub trigger: AutomationTrigger,
     pub after_ms: u64,
-    since_ms: u64,
+    pub since_ms: u64,
     conditions: Vec<RuleCondition>,
     actions: Vec<AutomationAction>,
 }
