@@ -8,6 +8,8 @@ LAYERS = [
     ["media", "search", "backup"],
     ["sockets"],
     ["services"],
+    ["bots", "channels"],
+    ["helpdesk"],
     ["actors", "api"],
     ["listeners"],
     ["admin"],

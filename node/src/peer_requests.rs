@@ -18,19 +18,19 @@ use node_admin::api::promotion::{self, QueuedRequest};
 use node_admin::api::replicas::{ReplicaState, ReplicasRequest};
 use node_admin::api::shards::TransferLeaderRequest;
 use node_admin::api::sockets::{self, SocketsRequest};
-use node_api::customers::CustomersRequest;
-use node_api::customers::online::{BlockedRequest, OnlineRequest};
 use node_api::gateway::pictures::PictureRequest;
 use node_api::integrations::plugins::PluginActivityRequest;
 use node_api::integrations::webhook_deliveries::DeliveriesRequest;
 use node_api::members::notices::EnableNoticesRequest;
-use node_api::routing::dry_run::DryRunRequest;
-use node_api::routing::seat::OwnSeatRequest;
 use node_api::settings::embedding_pages::EmbeddingPagesRequest;
 use node_backup::encryption::requests::Request as EncryptionRequest;
 use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
+use node_helpdesk::customers::CustomersRequest;
+use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
+use node_helpdesk::routing::dry_run::DryRunRequest;
+use node_helpdesk::routing::seat::OwnSeatRequest;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
 use node_services::automation::preview::{self, RulePreviewRequest};
 use node_services::automation::{self, RuleDigestsRequest};
@@ -98,7 +98,7 @@ handlers! {
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
     WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
     WarningsRequest => |_| Ok(warnings::all()),
-    EncoderRequest => |_| Ok(node_services::bots::encoder::status()),
+    EncoderRequest => |_| Ok(node_bots::bots::encoder::status()),
     ErasureListsRequest => |_| Ok(node_backup::backup::list_failures(node)),
     HttpsRequest => |_| Ok(node_listeners::https::status()),
     EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,

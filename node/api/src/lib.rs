@@ -1,33 +1,20 @@
 //! The HTTP API of a site, for its agents, visitors and integrations: the route table and its handlers.
+//! The handlers for conversations, customers, routing, content, bots and reports are in `node/helpdesk`.
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
 // The route table and its access check.
 mod guard;
-pub mod names;
 mod routes;
-mod site_cache;
-pub mod tenant;
 
 // The routes that need no agent's token or API key.
 pub mod gateway;
 pub mod sign_in;
 
 // The handlers, by subject.
-mod bots;
-mod content;
-pub mod conversations;
-pub mod customers;
 pub mod integrations;
 pub mod members;
-mod reports;
-pub mod routing;
 pub mod settings;
 
-pub(crate) use bots::reports::entry_stats as entry_usage;
-pub(crate) use bots::{cached_base, current_base};
-pub use conversations::writes::{ExpectedAssignee, wait_for_assignment};
-pub use customers::online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
-pub use customers::visitors::erase_all_sessions as erase_visitor;
 pub use guard::SiteGuard;
 pub use members::accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
 pub(crate) use members::accounts::{
@@ -41,10 +28,15 @@ pub use members::password_links::{
 pub(crate) use members::people::AgentPath;
 pub use members::profile::number_of as picture_number;
 pub(crate) use members::setup::{SETUP_PATH, SetupBody, set_up};
-pub use reports::median_response_ms;
+pub(crate) use node_helpdesk::bots::reports::entry_stats as entry_usage;
+pub(crate) use node_helpdesk::bots::{cached_base, current_base};
+pub use node_helpdesk::conversations::writes::{ExpectedAssignee, wait_for_assignment};
+pub use node_helpdesk::customers::online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
+pub use node_helpdesk::customers::visitors::erase_all_sessions as erase_visitor;
+pub use node_helpdesk::reports::median_response_ms;
+pub use node_helpdesk::routing::dry_run::{DryRunBody, local_dry_run};
+pub use node_helpdesk::routing::seat::{OwnSeat, local_seat};
 pub use routes::table;
-pub use routing::dry_run::{DryRunBody, local_dry_run};
-pub use routing::seat::{OwnSeat, local_seat};
 pub use settings::logo::LOGO_OWNER;
 
 use crate::gateway::open_routes;

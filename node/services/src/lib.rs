@@ -1,4 +1,4 @@
-//! The features that both the routes and the actors use: authentication, attachments, bots, email, channels, webhooks
+//! The features that both the routes and the actors use: authentication, attachments, email, automation, webhooks
 //! and plug-ins.
 //! `app` has the state that all request handlers share.
 
@@ -9,10 +9,7 @@ pub mod attachments;
 pub mod audit;
 pub mod auth;
 pub mod automation;
-pub mod bots;
-pub mod channels;
 pub mod email;
-pub mod experiments;
 pub mod extensions;
 pub mod health;
 pub mod http;

@@ -42,7 +42,7 @@ pub async fn all_for<T: DeserializeOwned>(
     items_for(app, site, kind, agent).await.map(parse)
 }
 
-pub(crate) fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
+pub fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|value| (name, value));
     items.into_iter().filter_map(read).collect()
 }

@@ -21,13 +21,13 @@ use node_base::util::background::half_core_count;
 use node_base::util::egress::Allowed;
 use node_base::util::geo::GeoIp;
 use node_base::util::secrets::{self, Secret};
+use node_bots::bots::{self, Bots};
 use node_listeners::clients;
 use node_listeners::https::Https;
 use node_search::Indexes;
 use node_services::activity::RecentActivity;
 use node_services::app::App;
 use node_services::auth::login_limit::LoginLimit;
-use node_services::bots::{self, Bots};
 use node_services::email::Mailer;
 use node_services::extensions::Outbound;
 use node_services::http::body_budget::{BodyBudget, limit_body};
@@ -142,7 +142,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
 fn install_metrics() -> anyhow::Result<Arc<Recorder>> {
     let recorder = node_base::telemetry::metrics::install()?;
     rate_limits::register_metrics();
-    node_services::channels::register_metrics();
+    node_channels::channels::register_metrics();
     Ok(recorder)
 }
 

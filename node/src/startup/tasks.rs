@@ -16,10 +16,10 @@ use node_backup::archive::retention::{self, RetentionConfig};
 use node_backup::backup;
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
+use node_bots::bots::Bots;
 use node_search::Indexes;
 use node_services::activity::RecentActivity;
 use node_services::app::App;
-use node_services::bots::Bots;
 use node_services::email::{self, Mailer};
 use node_services::{automation, health, webhooks};
 use node_sockets::push::{self, Hub};
@@ -91,7 +91,7 @@ pub fn start_with_hooks(
 
 /// Starts the tasks that need a running cluster, on its runtime.
 pub(super) fn start_watchers(app: &Data<App>, day: Duration) {
-    node_services::channels::start(app, day);
+    node_channels::channels::start(app, day);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(node_backup::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
@@ -108,7 +108,7 @@ pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shed
     actix_web::rt::spawn(node_services::health::load_watch::watch(app.clone(), load_shedding));
     actix_web::rt::spawn(node_admin::alerts::watch(app.clone()));
     actix_web::rt::spawn(node_api::members::leftovers::watch(app.clone()));
-    actix_web::rt::spawn(node_api::customers::directory::tasks::watch(app.clone()));
+    actix_web::rt::spawn(node_helpdesk::customers::directory::tasks::watch(app.clone()));
     actix_web::rt::spawn(api::settings::watch_log_filter(app.clone()));
     actix_web::rt::spawn(revoke_after_first_owner(app.clone(), data_dir.clone()));
     actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));

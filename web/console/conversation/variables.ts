@@ -1,4 +1,4 @@
-// Fills the variables of canned replies by the server's rules (node/api/src/content/canned.rs), with one difference:
+// Fills the variables of canned replies by the server's rules (node/helpdesk/src/content/canned.rs), with one difference:
 // a variable without a value stays in the text, so that the agent notices it.
 import type { ConversationView } from '../../api/types.ts'
 import { factOf } from '../desk/inbox-row.ts'

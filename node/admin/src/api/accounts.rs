@@ -4,11 +4,11 @@
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use node_api::members::agents::{Agents, CreatedAgent, RoleBody, agents_of, create_agent};
-use node_api::names::known_agent;
-use node_api::tenant::Tenant;
 use node_api::{CreatedPasswordLink, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
 use node_base::http::paging::{id_of, limit, truncate_page};
 use node_base::http::problem::Problem;
+use node_helpdesk::names::known_agent;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
 use node_services::auth::login_limit::Queue;
@@ -118,7 +118,7 @@ pub struct AgentsQuery {
 pub async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
     let site = match &query.site {
         None => None,
-        Some(name) => Some(node_api::routing::desk::site_id_by_name(&app, name)?),
+        Some(name) => Some(node_helpdesk::routing::desk::site_id_by_name(&app, name)?),
     };
     agents_of(&app, site, query.after.as_deref(), query.limit)
 }

@@ -4,11 +4,11 @@
 
 use actix_web::web::{Data, Json, Query};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node_api::routing::desk::{desk_of, set};
-use node_api::tenant::Tenant;
 use node_api::{change_account, erase_visitor, remove_profile};
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
+use node_helpdesk::routing::desk::{desk_of, set};
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::resources::remove_all as remove_resources;

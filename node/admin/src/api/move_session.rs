@@ -2,9 +2,9 @@
 //! Invariant: the receiving agent must be online.
 
 use actix_web::web::{Data, Json, Path};
-use node_api::names::agent_of;
 use node_api::{ExpectedAssignee, wait_for_assignment};
 use node_base::http::problem::Problem;
+use node_helpdesk::names::agent_of;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};

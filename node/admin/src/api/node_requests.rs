@@ -2,8 +2,8 @@
 
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::Warning;
+use node_bots::bots::encoder::EncoderStatus;
 use node_listeners::https::HttpsStatus;
-use node_services::bots::encoder::EncoderStatus;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
 

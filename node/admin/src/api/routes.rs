@@ -8,12 +8,12 @@ use super::{
 };
 use crate::api::{agent_routes, cluster_routes};
 use actix_web::web;
-use node_api::conversations::events;
 use node_api::integrations::webhook_deliveries::{self, Deliveries};
 use node_api::integrations::webhooks;
-use node_api::routing::{desk, rules};
 use node_api::settings::audit;
 use node_api::settings::storage_quota::{self, QuotaBody, StorageView};
+use node_helpdesk::conversations::events;
+use node_helpdesk::routing::{desk, rules};
 use node_services::http::route::Route;
 use node_sockets::calls::session_list::Sessions;
 use node_sockets::calls::sessions::SessionView;

@@ -3,9 +3,9 @@
 //! acknowledged before.
 
 use actix_web::web::{Data, Json, Path, Query};
-use node_api::names::agent_filter;
 use node_base::http::paging::{id_of, limit};
 use node_base::http::problem::Problem;
+use node_helpdesk::names::agent_filter;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;

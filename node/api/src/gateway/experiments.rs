@@ -6,10 +6,10 @@ use actix_web::{HttpRequest, HttpResponse};
 use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_base::rate_limit_rules::Limit;
+use node_bots::experiments::Experiment;
+use node_bots::experiments::settings::GOAL_BYTES_MAX;
 use node_services::app::App;
 use node_services::auth::visitor_login;
-use node_services::experiments::Experiment;
-use node_services::experiments::settings::GOAL_BYTES_MAX;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::sessions::{self, SessionView};
 use node_sockets::calls::shards::{call_session, call_shard, done};
@@ -90,6 +90,6 @@ async fn admit(app: &Data<App>, request: &HttpRequest) -> Result<(SessionView, V
     app.hub.rate_limits.take(Limit::VisitorSends, Key::from(session), 1)?;
     let view = sessions::of(app, session).await?;
     visitor_login::check_open(app, view.site)?;
-    let experiments = node_services::experiments::of_site(&app.cluster, view.site);
+    let experiments = node_bots::experiments::of_site(&app.cluster, view.site);
     Ok((view, experiments))
 }

@@ -4,8 +4,8 @@
 use crate::{current_base, entry_usage};
 use actix_web::web::{Bytes, Data};
 use node_base::http::problem::Problem;
+use node_bots::bots::Bots;
 use node_services::app::App;
-use node_services::bots::Bots;
 use proto::ids::SiteId;
 use serde::Serialize;
 use std::cmp::Reverse;

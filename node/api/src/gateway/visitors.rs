@@ -151,7 +151,7 @@ async fn verified_visitor(
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let VerifiedIdentity { identity, proof, until_ms, signed_by } = proven;
-    let visitor = crate::customers::derive_visitor_id(site, "user", identity.user());
+    let visitor = node_helpdesk::customers::derive_visitor_id(site, "user", identity.user());
     let session = session_of(site, visitor);
     // Nodes of version 1 cannot read a token that names its key.
     let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);

@@ -3,18 +3,18 @@
 //! Invariant: the response is public, so it contains no usernames, rules or allowed origins.
 
 use crate::median_response_ms;
-use crate::routing::desk;
-use crate::tenant::Tenant;
 use actix_web::http::header;
 use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
+use node_bots::bots::Bots;
+use node_helpdesk::routing::desk;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::widget_view::{ProfileView, WidgetAgent, WidgetTeam, WidgetView};
 use node_services::appearance::{etag_of, last_known, matches_etag};
 use node_services::attachments::file_bytes_max;
-use node_services::bots::Bots;
 use node_services::email::site_email_settings;
 use node_services::resources::all as all_resources;
 use node_sockets::calls::meta::{find_site_by_name, read_meta};
@@ -137,7 +137,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     agents.truncate(AGENTS_MAX);
     let (_, email) = site_email_settings(app, site)?;
     let can_email = app.mailer.is_some() && email.on;
-    let experiments = node_services::experiments::of_site(&app.cluster, site);
+    let experiments = node_bots::experiments::of_site(&app.cluster, site);
     let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;
     let on_duty = if end_to_end { Vec::new() } else { bots_on_duty(app, bots, site, open)? };
     Ok(WidgetView {

@@ -2,8 +2,6 @@
 //! Invariant: a secret is never returned, and never sent to a server other than the one that it was entered for.
 
 use super::channel_setup::{self, ChannelFinding, ChannelMenuItem};
-use crate::bots::{NamePath, change_connector};
-use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use channels::email::oauth::{self, Provider, REFRESH_TOKEN};
@@ -11,11 +9,13 @@ use channels::{Account, Findings, Settings, platforms};
 use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_channels::channels::accounts::{self, LiveAccount, key_of};
+use node_channels::channels::email::{self, MailboxCheck, MailboxCheckState};
+use node_channels::channels::refusals::{self, ChannelRefusals};
+use node_channels::channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
+use node_helpdesk::bots::{NamePath, change_connector};
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::channels::accounts::{self, LiveAccount, key_of};
-use node_services::channels::email::{self, MailboxCheck, MailboxCheckState};
-use node_services::channels::refusals::{self, ChannelRefusals};
-use node_services::channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, remove_where};

@@ -1,8 +1,6 @@
 //! The routes with which agents contact a visitor first: a new email, and a WhatsApp template after the reply window.
 //! Invariant: a repeated request sends nothing twice, and never changes the thread of an open conversation.
 
-use crate::bots::NamePath;
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::{Sender, email, inbound, outbound};
@@ -11,9 +9,11 @@ use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::util::secrets::mint_plain_token;
+use node_channels::channels::accounts::{self, LiveAccount};
+use node_channels::channels::email::filtered::email_state;
+use node_helpdesk::bots::NamePath;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::channels::accounts::{self, LiveAccount};
-use node_services::channels::email::filtered::email_state;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;

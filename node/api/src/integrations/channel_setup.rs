@@ -1,14 +1,14 @@
 //! Display names, WeChat's menu, and what a connection test finds missing.
 
 use super::channel_accounts::{ChannelTest, find};
-use crate::bots::NamePath;
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use channels::menu::{self, MenuItem};
 use channels::{Finding, Settings};
 use node_base::http::problem::Problem;
+use node_channels::channels::accounts;
+use node_helpdesk::bots::NamePath;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::channels::accounts;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,6 @@
 //! The routes with which agents send WhatsApp templates with variables, also to a number that has never written.
 //! Invariant: only a template that WhatsApp lists as approved is queued, with a value for each of its variables.
 
-use crate::bots::NamePath;
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::templates::{TEMPLATES_SINCE, Template};
@@ -10,8 +8,10 @@ use channels::{Failure, Sender, inbound};
 use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_channels::channels::accounts::{self, LiveAccount};
+use node_helpdesk::bots::NamePath;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::channels::accounts::{self, LiveAccount};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;

@@ -1,13 +1,13 @@
 //! The routes for the API keys with which other systems use a site's API.
 //! Invariant: a key is shown once. The meta group stores only its hash.
 
-use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use cluster::meta::ApiKeyRow;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{SCOPES, Scope};
 use node_services::auth::caller::KEY_PREFIX;

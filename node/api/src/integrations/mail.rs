@@ -3,7 +3,6 @@
 
 use super::transcript_recipient::check_not_chosen_by_key;
 use crate::members::password_links::addresses::approve_base_url;
-use crate::tenant::Tenant;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -11,6 +10,7 @@ use chat::limits::EMAIL_ADDRESS_BYTES_MAX;
 use cluster::shard::now_ms;
 use lettre::Address;
 use node_base::http::problem::Problem;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;

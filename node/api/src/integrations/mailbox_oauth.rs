@@ -2,14 +2,14 @@
 //! Invariant: the code comes with the admin's own credentials, never through an open callback.
 
 use super::channel_accounts::{ChannelTest, find};
-use crate::bots::NamePath;
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use channels::email::oauth::Grant;
 use node_base::http::problem::Problem;
+use node_channels::channels::email;
+use node_channels::channels::status::{self, ChannelError};
+use node_helpdesk::bots::NamePath;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::channels::email;
-use node_services::channels::status::{self, ChannelError};
 use node_services::http::extractors::Answer;
 use serde::Deserialize;
 use utoipa::ToSchema;

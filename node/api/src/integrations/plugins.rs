@@ -2,15 +2,15 @@
 //! secret was set.
 
 use super::webhooks::{self, DeadLetterPath, DeadLetters, ReplayBody};
-use crate::bots::{NamePath, batch_work, change_connector, merged, read_file};
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::{MODULE_CHUNK_BYTES, PluginRow, is_valid_name};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
+use node_bots::bots::Bots;
+use node_helpdesk::bots::{NamePath, batch_work, change_connector, merged, read_file};
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::bots::Bots;
 use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
 use node_services::plugins::{Activity, Plugin, PluginError};

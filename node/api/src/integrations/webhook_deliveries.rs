@@ -1,9 +1,9 @@
 //! The route that lists a webhook's recent deliveries.
 
 use crate::integrations::webhooks::{WebhookPath, find};
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::webhooks::delivery_log::{Delivery, newest};

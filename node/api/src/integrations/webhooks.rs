@@ -1,12 +1,12 @@
 //! The routes for webhooks. Invariant: a secret is shown once, when it is created.
 
-use crate::tenant::Tenant;
 use actix_web::dev::Payload;
 use actix_web::web::{Data, Json, Path};
 use actix_web::{FromRequest, HttpMessage, HttpRequest, HttpResponse};
 use cluster::meta::{MetaState, WebhookRow};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
@@ -37,7 +37,7 @@ fn kinds() -> RefOr<Schema> {
 }
 
 fn all_kinds() -> impl Iterator<Item = &'static str> {
-    EVENT_KINDS.into_iter().chain([node_services::bots::QUESTION_KIND])
+    EVENT_KINDS.into_iter().chain([node_bots::bots::QUESTION_KIND])
 }
 
 /// A webhook's URL and the events it subscribes to.

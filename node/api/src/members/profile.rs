@@ -2,13 +2,13 @@
 //! those of others.
 //! Invariant: a picture is stored before its URL is published, and each picture has its own URL.
 
-use crate::names::agent_of;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};
 use base64ct::{Base64, Encoding};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_helpdesk::names::agent_of;
 use node_services::app::App;
 use node_services::appearance::widget_view::ProfileView;
 use node_services::attachments::{Sender, portrait, read_picture};

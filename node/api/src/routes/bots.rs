@@ -1,12 +1,12 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
-use crate::bots::{
+use actix_web::web;
+use node_bots::bots::settings::BotSettings;
+use node_bots::bots::sources::SourceSettings;
+use node_helpdesk::bots::{
     actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources,
 };
-use actix_web::web;
 use node_services::auth::access::{Access, Scope};
-use node_services::bots::settings::BotSettings;
-use node_services::bots::sources::SourceSettings;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 

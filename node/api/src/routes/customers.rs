@@ -1,9 +1,9 @@
 //! The routes for customers.
 
-use crate::customers;
-use crate::customers::directory::{links, person, profile};
-use crate::customers::visitors;
 use actix_web::web;
+use node_helpdesk::customers;
+use node_helpdesk::customers::directory::{links, person, profile};
+use node_helpdesk::customers::visitors;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use node_sockets::reads::customers::Customer;

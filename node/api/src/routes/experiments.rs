@@ -1,9 +1,9 @@
 //! The routes for experiments.
 
-use crate::content::experiments;
 use actix_web::web;
+use node_bots::experiments::ExperimentSettings;
+use node_helpdesk::content::experiments;
 use node_services::auth::access::{Access, Scope};
-use node_services::experiments::ExperimentSettings;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Admin, Viewer};
 

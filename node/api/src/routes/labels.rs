@@ -1,7 +1,7 @@
 //! The routes for a site's labels.
 
-use crate::content::labels;
 use actix_web::web;
+use node_helpdesk::content::labels;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Supervisor, Viewer};

@@ -15,14 +15,14 @@ pub(crate) mod seats;
 pub(crate) mod visitors;
 pub(crate) mod webhooks;
 
-use crate::content::{canned, macros};
-use crate::conversations::transcript::{self, TranscriptQuery};
-use crate::conversations::{counts, events, inbox, reads, search, views, writes};
 use crate::integrations::keys;
 use crate::members::people;
-use crate::routing::{desk, desk_changes, dry_run, rules};
 use crate::settings::audit;
 use actix_web::web;
+use node_helpdesk::content::{canned, macros};
+use node_helpdesk::conversations::transcript::{self, TranscriptQuery};
+use node_helpdesk::conversations::{counts, events, inbox, reads, search, views, writes};
+use node_helpdesk::routing::{desk, desk_changes, dry_run, rules};
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use node_sockets::site::desk::{DeskView, Seat, TeamView};
@@ -62,12 +62,12 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(channels::channel_routes());
     table.extend(channels::channel_setup_routes());
     table.extend(channels::template_routes());
-    table.extend(crate::conversations::emails::routes());
+    table.extend(node_helpdesk::conversations::emails::routes());
     table.extend(plugins::plugin_routes());
     table.extend(experiments::experiment_routes());
-    table.extend(crate::conversations::end_to_end::routes());
-    table.extend(crate::conversations::tickets::routes());
-    table.extend(crate::content::automations::routes());
+    table.extend(node_helpdesk::conversations::end_to_end::routes());
+    table.extend(node_helpdesk::conversations::tickets::routes());
+    table.extend(node_helpdesk::content::automations::routes());
     table
 }
 

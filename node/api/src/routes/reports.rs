@@ -1,9 +1,9 @@
 //! The routes for reports, exports and the SLA.
 
-use crate::reports::query::ReportQuery;
-use crate::reports::{self, conversations, export, rows};
-use crate::routing::sla;
 use actix_web::web;
+use node_helpdesk::reports::query::ReportQuery;
+use node_helpdesk::reports::{self, conversations, export, rows};
+use node_helpdesk::routing::sla;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use node_sockets::sla::settings::SlaSettings;

@@ -2,8 +2,8 @@
 //! Invariant: API keys cannot use them, because agents act on their own behalf.
 
 use crate::members::notices;
-use crate::routing::seat;
 use actix_web::web;
+use node_helpdesk::routing::seat;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::Agent;

@@ -1,12 +1,12 @@
 //! The routes for visitors, and for the settings of the whole site.
 
-use crate::content::triggers;
-use crate::conversations::writes;
-use crate::customers::{attributes, blocklist, invitations, online, visitors};
 use crate::integrations::{mail, mail_replies};
 use crate::settings::site;
 use crate::settings::storage_quota::{self, StorageView};
 use actix_web::web;
+use node_helpdesk::content::triggers;
+use node_helpdesk::conversations::writes;
+use node_helpdesk::customers::{attributes, blocklist, invitations, online, visitors};
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};

@@ -1,12 +1,12 @@
 //! The routes for a site's appearance.
 
-use crate::names::Named;
-use crate::tenant::Tenant;
 use actix_web::http::header;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_helpdesk::names::Named;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::{Appearance, EXTENDED_SINCE, ITEM, check_unchanged, of_site};
 use node_services::resources;

@@ -2,10 +2,10 @@
 //! the hashes themselves, because the responding node could be compromised.
 //! Invariant: a page contains every field that its hashes are computed from.
 
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use node_base::http::paging;
 use node_base::http::problem::Problem;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::audit::verify::{EntryView, PointView};
 use node_services::http::extractors::Answer;

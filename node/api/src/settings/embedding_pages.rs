@@ -1,8 +1,8 @@
 //! The route that lists the pages that embed a site's widget.
 
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
 use node_base::peer_request::PeerRequest;
+use node_helpdesk::tenant::Tenant;
 use node_services::activity::embedding_pages::{EmbeddingPage, newest};
 use node_services::app::App;
 use node_services::http::extractors::Answer;

@@ -1,13 +1,13 @@
 //! The routes for site-wide settings, such as retention and identity verification. The meta group stores them.
 //! Invariant: a secret is shown once.
 
-use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::MetaState;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Scope, Who};
 use node_services::http::extractors::Answer;

@@ -1,7 +1,7 @@
 //! The routes for a site's storage quota.
 
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask_responsive;

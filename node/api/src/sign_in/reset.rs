@@ -3,12 +3,12 @@
 
 use crate::members::change_notice::ChangeNotice;
 use crate::members::password_links::addresses;
-use crate::names::known_agent;
 use crate::{AgentPath, agent_of_site, change_account, changed_by};
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Path, ReqData};
 use node_base::http::problem::Problem;
+use node_helpdesk::names::known_agent;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::auth::sign_in_store::{self, Account};

@@ -3,11 +3,11 @@
 
 use super::provider;
 use super::sso::find_site_by_name;
-use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_base::sign_in::PROOF_SINCE;
+use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::sign_in_store::{self, FIELD_BYTES_MAX, Policy, SsoSettings};
 use node_services::http::extractors::Answer;

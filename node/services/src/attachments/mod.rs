@@ -125,7 +125,7 @@ fn unknown() -> Problem {
 /// the visitor's.
 /// # Errors
 /// The token is not the visitor's, or the leader is unavailable.
-pub(crate) async fn find_attachment(
+pub async fn find_attachment(
     app: &App,
     session: SessionId,
     attachment: AttachmentId,

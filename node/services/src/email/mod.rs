@@ -31,7 +31,7 @@ pub(crate) mod downloads;
 pub use change_email::{ChangeEmail, Changed};
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
-pub(crate) use in_flight::propose_until_answered;
+pub use in_flight::propose_until_answered;
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;

@@ -8,7 +8,7 @@ mod filter;
 mod plugin;
 
 pub use activity::{Activity, PluginError, one_line};
-pub(crate) use events::act_of;
+pub use events::act_of;
 pub use filter::{FilterRequest, Filters};
 pub use plugin::Plugin;
 

@@ -1,8 +1,0 @@
-//! The routes that decide who gets a conversation: teams, seats, routing rules and SLA targets.
-
-pub mod desk;
-pub(crate) mod desk_changes;
-pub mod dry_run;
-pub mod rules;
-pub mod seat;
-pub(crate) mod sla;

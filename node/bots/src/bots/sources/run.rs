@@ -1,0 +1,195 @@
+//! One run of a source: reads all pages, merges their entries, and stores its progress.
+//! Invariant: a page's ETag is stored only after its entries, so an interrupted run loses no change.
+
+use super::crawl::{Crawl, Read};
+use super::{Source, SourceRun, StoredRun};
+use crate::bots::Bots;
+use crate::bots::entry_writes::to_items;
+use cluster::shard::now_ms;
+use knowledge::merge::{self, Missing, MostlyGone, Page};
+use node_base::http::problem::Problem;
+use node_sockets::calls::shards::done;
+use proto::log::command::{Command, Target};
+use proto::model::connector::ConnectorKey;
+use proto::model::resources::ItemKind;
+use proto::peer::ShardCall;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use url::Url;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// A run stops after this many requests in a row have failed.
+const FAILURES_MAX: usize = 10;
+/// How often entries are merged if admins keep editing them meanwhile.
+const MERGE_TRIES: usize = 3;
+
+/// What was last read from a page.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct PageState {
+    /// The request that had saved the source.
+    request: u64,
+    etag: Option<String>,
+    keys: Vec<u32>,
+}
+
+/// By the name of their resource.
+type PageStates = BTreeMap<String, PageState>;
+
+struct Runner<'a> {
+    bots: &'a Arc<Bots>,
+    key: &'a ConnectorKey,
+    source: &'a Source,
+    crawl: Crawl,
+    stored: StoredRun,
+}
+
+/// `served` is the request of the last run that finished. If the desk does not respond, the run stays unfinished.
+pub(super) async fn run(bots: &Arc<Bots>, key: &ConnectorKey, source: &Source, served: u64) {
+    let Ok(root) = source.settings.validate() else { return };
+    let crawl = Crawl::new(bots.clone(), key.site, source.settings.clone(), root.clone());
+    let stored = StoredRun { run: SourceRun { started_ms: now_ms(), ..SourceRun::default() }, served };
+    let mut runner = Runner { bots, key, source, crawl, stored };
+    match runner.refresh().await {
+        Err(problem) if problem.status == 503 => return,
+        Err(problem) => runner.crawl.fail(&root, &problem.detail),
+        Ok(()) => {}
+    }
+    (runner.stored.run.finished_ms, runner.stored.served) = (Some(now_ms()), source.request);
+    if let Err(problem) = runner.report().await {
+        tracing::warn!(site = %key.site, error = %problem.detail, "failed to store the result of a knowledge source");
+    }
+}
+
+impl Runner<'_> {
+    async fn refresh(&mut self) -> Result<(), Problem> {
+        self.report().await?;
+        let prefix = format!("{}/", self.key.name);
+        let mut items = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
+        items.retain(|item| item.name.starts_with(&prefix));
+        let before: PageStates = node_services::resources::parse(items).into_iter().collect();
+        let urls = self.crawl.list().await;
+        let (pages, after) = self.read(&urls, &before).await?;
+        let missing = match self.crawl.is_complete {
+            false => Missing::Keep,
+            true if self.source.accepts_removals && self.stored.served != self.source.request => Missing::TurnOffAll,
+            true => Missing::TurnOffFew,
+        };
+        let (pages, mut tries) = (Arc::new(pages), 1);
+        loop {
+            match self.merge(pages.clone(), missing).await {
+                Err(problem) if problem.status == 409 && tries < MERGE_TRIES => tries += 1,
+                result => break result?,
+            }
+        }
+        if self.stored.run.removals_held > 0 {
+            return Ok(());
+        }
+        for name in before.keys() {
+            if missing != Missing::Keep && !after.contains_key(name) {
+                self.put(ItemKind::SourcePage, name, None).await?;
+            }
+        }
+        for (name, state) in &after {
+            if before.get(name) != Some(state) {
+                self.put(ItemKind::SourcePage, name, serde_json::to_string(state).ok()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn read(&mut self, urls: &[Url], before: &PageStates) -> Result<(Vec<Page>, PageStates), Problem> {
+        let (mut pages, mut after, mut bytes, mut failures) = (Vec::new(), PageStates::new(), 0, 0);
+        let request = self.source.request;
+        self.stored.run.pages = urls.len();
+        for url in urls {
+            self.report().await?;
+            let name = format!("{}/{:016x}", self.key.name, xxh3_64(url.as_str().as_bytes()));
+            let mut state = before.get(&name).cloned().unwrap_or_default();
+            let read = self.crawl.read(url, state.etag.as_deref().filter(|_| state.request == request)).await;
+            failures = if matches!(read, Read::Failed) { failures + 1 } else { 0 };
+            self.stored.run.pages_read += usize::from(failures == 0);
+            let mut page = Page { address: url.to_string(), entries: None, known: state.keys.clone() };
+            match read {
+                Read::Gone => continue,
+                Read::Entries(entries, etag) => {
+                    state =
+                        PageState { request, etag, keys: entries.iter().map(|(name, _)| merge::key(name)).collect() };
+                    bytes += entries.iter().map(|(name, entry)| size(name, entry)).sum::<usize>();
+                    page.entries = Some(entries);
+                }
+                Read::Unchanged | Read::Unusable | Read::Failed => {}
+            }
+            if bytes > knowledge::FILE_BYTES_MAX {
+                return Err(Problem::refused(
+                    "the pages have more text than a knowledge base holds; add path prefixes",
+                ));
+            }
+            pages.push(page);
+            after.insert(name, state);
+            if failures == FAILURES_MAX {
+                self.crawl.fail(url, "stopped here, because the server keeps failing");
+                break;
+            }
+        }
+        Ok((pages, after))
+    }
+
+    async fn merge(&mut self, pages: Arc<Vec<Page>>, missing: Missing) -> Result<(), Problem> {
+        self.check_source()?;
+        let site = self.bots.site(self.key.site);
+        let base = self.bots.refresh(&site).await.ok_or_else(no_leader)?;
+        let (stored, name) = (base.clone(), self.key.name.clone());
+        let plan = move || {
+            merge::merge_pages(&stored.entries, &name, &pages, missing).map(|mut merged| {
+                let entries = std::mem::take(&mut merged.entries);
+                // A source exists only from this version on.
+                let version = knowledge::NEW_FIELDS_SINCE;
+                (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged)
+            })
+        };
+        let plan = self.bots.compute(plan).await.ok_or_else(|| Problem::fault("the entries could not be merged"))?;
+        match plan {
+            Ok((items, merged)) => {
+                self.bots.replace_entries(self.key.site, &base, items?).await?;
+                let run = &mut self.stored.run;
+                (run.added, run.changed, run.turned_off) = (merged.added, merged.changed, merged.turned_off);
+                merged.warnings.into_iter().for_each(|warning| self.crawl.warn(warning));
+            }
+            Err(MostlyGone { gone, total }) => {
+                self.stored.run.removals_held = gone;
+                self.crawl.warn(format!("nothing was changed, because {gone} of {total} entries are gone"));
+            }
+        }
+        Ok(())
+    }
+
+    async fn report(&mut self) -> Result<(), Problem> {
+        self.stored.run.errors.clone_from(&self.crawl.errors);
+        self.stored.run.warnings.clone_from(&self.crawl.warnings);
+        self.put(ItemKind::SourceRun, &self.key.name, serde_json::to_string(&self.stored).ok()).await
+    }
+
+    async fn put(&self, kind: ItemKind, name: &str, text: Option<String>) -> Result<(), Problem> {
+        self.check_source()?;
+        let command = Command::PutResource { site: self.key.site, kind, name: name.to_owned(), text };
+        done(self.bots.call(Target::Desk(self.key.site), ShardCall::Propose(command)).await).map(drop)
+    }
+
+    /// Stops a run between the removal of its source or site and its cancellation, so that it leaves nothing behind.
+    fn check_source(&self) -> Result<(), Problem> {
+        let node = self.bots.node().ok_or_else(no_leader)?;
+        let exists = node.with_meta(|state| state.connectors.contains_key(self.key) && !state.is_closed(self.key.site));
+        if exists == Some(true) { Ok(()) } else { Err(Problem::unavailable("the source was removed")) }
+    }
+}
+
+/// The approximate size of an entry in memory, in bytes.
+fn size(name: &str, entry: &knowledge::Entry) -> usize {
+    let questions = entry.questions.iter().map(|question| size_of::<String>() + question.len());
+    size_of::<knowledge::Entry>() + name.len() + entry.answer.len() + questions.sum::<usize>()
+}
+
+fn no_leader() -> Problem {
+    Problem::unavailable("the site's shard has no leader right now")
+}

@@ -1,0 +1,328 @@
+//! Sends the queued messages of the shards that this node leads to their platforms, downloads the files that a
+//! callback did not have time to fetch, and stores held messages.
+//! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
+//! repeats at most that part.
+
+use super::accounts::{self, LiveAccount};
+use super::receive::{count, record};
+use super::transfers::Transfers;
+use super::{email, status};
+use actix_web::web::Data;
+use channels::inbound::Outcome;
+use channels::outbound::{Piece, Step, add_quote, next_step, quoted_seq};
+use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
+use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
+use chat::{ChannelTask, ChannelWork};
+use cluster::shard::{Shard, now_ms};
+use host::Host;
+use node_base::isolation;
+use node_base::leader_tasks::LeaderTasks;
+use node_services::app::App;
+use node_services::extensions::NodeHost;
+use node_sockets::calls::meta::catch_up;
+use proto::ids::{Epoch, SessionId};
+use proto::log::command::{Command, Event, Target};
+use proto::model::channel::{ChannelChange, Download, FailureReason};
+use proto::peer::{Page, ShardCall, ShardReply};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use tokio_util::task::AbortOnDropHandle;
+
+/// How often a shard is checked for new work, and how often if the cluster has no channels.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a message or file is retried, in milliseconds.
+const GIVE_UP_MS: u64 = 86_400_000;
+
+/// Runs a task for each shard that this node leads.
+pub async fn watch(weak: Weak<App>) {
+    let mut tasks = LeaderTasks::default();
+    while let Some(app) = weak.upgrade() {
+        if !isolation::is_active() {
+            tasks.update(&app.hub.handle, |shard, epoch| run_shard(weak.clone(), shard, epoch));
+        }
+        drop(app);
+        tokio::time::sleep(IDLE_INTERVAL / 2).await;
+    }
+}
+
+/// Runs a worker for each waiting task, so that a session that is being retried delays no other.
+async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
+    let mut running: BTreeMap<(SessionId, ChannelTask), AbortOnDropHandle<()>> = BTreeMap::new();
+    // The first tasks of an epoch were left by an earlier leader.
+    let mut is_inherited = true;
+    while let Some(app) = app.upgrade() {
+        running.retain(|_, worker| !worker.is_finished());
+        for (session, task) in shard.peek(|state, _| state.channel_tasks()) {
+            running.entry((session, task)).or_insert_with(|| {
+                let worker = Worker {
+                    app: app.clone().into(),
+                    shard: shard.clone(),
+                    epoch,
+                    session,
+                    transfers: Transfers::start(),
+                };
+                AbortOnDropHandle::new(app.runtime.spawn(worker.run(task, is_inherited)))
+            });
+        }
+        is_inherited = false;
+        let interval = if accounts::any(&app) { CHECK_INTERVAL } else { IDLE_INTERVAL };
+        drop(app);
+        tokio::time::sleep(interval).await;
+    }
+}
+
+/// Removes the first message from the queue without sending it.
+fn skipped(work: &ChannelWork) -> ChannelChange {
+    let (queued_send, choices) = (work.messages[0].0, work.link.choices.clone());
+    ChannelChange::Sent { queued_send, completes: 1, platform_id: None, choices }
+}
+
+struct Worker {
+    app: Data<App>,
+    shard: Arc<Shard>,
+    epoch: Epoch,
+    session: SessionId,
+    transfers: Transfers,
+}
+
+impl Worker {
+    /// Runs until the session has no such work, or this node no longer leads its shard.
+    async fn run(self, task: ChannelTask, is_inherited: bool) {
+        if task == ChannelTask::Send
+            && let Ok(Some(work)) = self.shard.peek(|state, rows| state.channel_work(rows, self.session))
+            // A node that has just restarted lists its tasks only after the first `Tick`.
+            && (is_inherited || work.email.as_ref().is_some_and(|email| email.has_started))
+            && let Some(account) = accounts::find(&self.app, work.site, &work.link.account)
+            && account.platform.spec().name == "email"
+        {
+            Box::pin(email::wait_for_earlier_leader(&self.app, &account, self.session)).await;
+        }
+        let mut pause_ms = PAUSE_MS_MIN;
+        while self.shard.serving() == Some(self.epoch) {
+            if task == ChannelTask::Send && email::is_sending(self.session) {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+                continue;
+            }
+            let work = match self.shard.peek(|state, rows| state.channel_work(rows, self.session)) {
+                Ok(Some(work)) if task == ChannelTask::Send && !work.messages.is_empty() => work,
+                Ok(Some(work)) if task == ChannelTask::Download && !work.link.downloads.is_empty() => work,
+                Ok(_) => return,
+                Err(error) => return self.shard.unreadable(&error),
+            };
+            // Held messages come first, because a file can fail for a day.
+            let held = work.link.downloads.iter().find(|entry| task == ChannelTask::Download && entry.is_held());
+            let account = self.account(&work, held.is_some()).await;
+            let result = match (task, account.as_deref().zip(held)) {
+                (_, Some((account, entry))) => Box::pin(self.release(account, &work, entry)).await,
+                (ChannelTask::Send, None) => Box::pin(self.send(account.as_deref(), &work)).await,
+                (ChannelTask::Download, None) => Box::pin(self.download(account.as_deref(), &work)).await,
+            };
+            let (Err(failure), Some(account)) = (result, account) else {
+                pause_ms = PAUSE_MS_MIN;
+                continue;
+            };
+            status::report_error(&self.app, &account, &failure.to_string());
+            let retry_after = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
+            let pause = retry_after.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
+            self.wait(&account, pause).await;
+            pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
+        }
+    }
+
+    /// `None`: the account was deleted, or is off although it must be on.
+    async fn account(&self, work: &ChannelWork, may_be_off: bool) -> Option<Arc<LiveAccount>> {
+        let find = || {
+            accounts::find(&self.app, work.site, &work.link.account).filter(|account| may_be_off || account.settings.on)
+        };
+        if find().is_none() {
+            catch_up(&self.app).await;
+        }
+        find()
+    }
+
+    /// Whether retries have ended. The time before a promotion does not count.
+    fn has_expired(&self, since_ms: u64) -> bool {
+        let promoted_ms = self.app.cluster.with_meta(|state| state.promoted_ms()).flatten();
+        now_ms() > since_ms.max(promoted_ms.unwrap_or(0)) + GIVE_UP_MS
+    }
+
+    /// Ends early when an admin changes the account, which may have fixed it.
+    async fn wait(&self, account: &LiveAccount, pause: Duration) {
+        let until = Instant::now() + pause;
+        let revision = || accounts::find(&self.app, account.site, &account.name).map(|now| now.revision);
+        while Instant::now() < until && revision() == Some(account.revision) {
+            tokio::time::sleep(IDLE_INTERVAL.min(until.saturating_duration_since(Instant::now()))).await;
+        }
+    }
+
+    /// Handles the next part of the first message.
+    /// # Errors
+    /// The message must be tried again.
+    async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
+        let queued_send = work.messages[0].0;
+        let result = match account {
+            _ if channels::rating::must_skip(account.map(|live| &**live), work, now_ms()) => Ok(Some(skipped(work))),
+            None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
+            Some(account) if account.platform.spec().name == "email" => {
+                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work)).await
+            }
+            Some(account) => self.send_part(account, work).await.map(Some),
+        };
+        let (reason, detail) = match result {
+            Ok(None) => return Ok(()),
+            Ok(Some(sent)) => {
+                self.log(work, sent).await;
+                return Ok(());
+            }
+            Err(Failure::Refused(reason, detail)) => (reason, detail),
+            Err(failure) if self.has_expired(queued_send.since_ms) => (FailureReason::Expired, failure.to_string()),
+            Err(failure) => return Err(failure),
+        };
+        self.log(
+            work,
+            ChannelChange::Failed {
+                seq: queued_send.seq,
+                attempt: queued_send.attempt,
+                reason,
+                detail: detail.clone(),
+            },
+        )
+        .await;
+        // The failure is recorded even if the account is turned off.
+        if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
+            count(&account, "out", "failed");
+            status::add_failure(&self.app, &account, self.session, queued_send.seq, detail).await;
+        }
+        Ok(())
+    }
+
+    async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
+        let queued_send = work.messages[0].0;
+        let (mut piece, completes, choices) = match next_step(account, work, now_ms()) {
+            Step::Send { piece, completes, numbered } => (piece, completes, numbered),
+            Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
+            Step::Skip => return Ok(skipped(work)),
+        };
+        let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
+        if let Some(seq) = quoted_seq(account.platform.spec(), work)
+            && let Some(quoted) = Box::pin(self.event_at(&host, work, seq)).await
+        {
+            add_quote(account, &mut piece, &quoted);
+        }
+        let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
+        let new_part = if is_timed { Part::timed } else { Part::new };
+        let empty = new_part(self.session, &queued_send, Body::Text { text: String::new(), choices: Vec::new() });
+        let _turn = match piece {
+            Piece::File(_) | Piece::Captioned { .. } => self.transfers.turn(account, &empty.key).await,
+            Piece::Text { .. } | Piece::Template | Piece::FilledTemplate(_) => account.calls.acquire().await.ok(),
+        };
+        if self.shard.serving() != Some(self.epoch) {
+            return Err(Failure::retry("the shard has a new leader"));
+        }
+        let client = account.client(&host);
+        let mut id = match piece {
+            Piece::Text { text, choices } => {
+                client.send(to, &Part { body: Body::Text { text, choices }, ..empty }).await?
+            }
+            Piece::File(file) => Box::pin(self.transfers.upload((&host, account), to, empty, &file)).await?,
+            Piece::Captioned { text, file } => {
+                Box::pin(self.transfers.upload((&host, account), to, Part { caption: text, ..empty }, &file)).await?
+            }
+            Piece::FilledTemplate(content) => client.send_filled_template(to, &content, &empty.reference()).await?,
+            Piece::Template => client.send_template(to, &empty.reference()).await?,
+        };
+        id.truncate(id.floor_char_boundary(256));
+        count(account, "out", "sent");
+        Ok(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices })
+    }
+
+    /// `None`: the event cannot be read. A reply does not wait for the archive because of its quote.
+    async fn event_at(&self, host: &NodeHost, work: &ChannelWork, seq: u64) -> Option<Event> {
+        let (session, page) = (self.session, Page::After(seq.saturating_sub(1)));
+        let call = ShardCall::History { session, page, limit: 1, site: Some(work.site) };
+        let ShardReply::History { events, .. } = host.call(Target::Session(session), call).await.ok()? else {
+            return None;
+        };
+        events.into_iter().find(|event| event.seq == seq)
+    }
+
+    /// Stores a held message. The account may have been turned off after it accepted the message.
+    /// # Errors
+    /// It must be tried again.
+    async fn release(&self, account: &LiveAccount, work: &ChannelWork, entry: &Download) -> Result<(), Failure> {
+        let host = NodeHost(self.app.clone());
+        let stored = match Box::pin(held::release(&host, &account.client(&host), self.session, entry)).await {
+            Ok(outcome) => Box::pin(record(&self.app, account, outcome)).await,
+            Err(error) => Err(error),
+        };
+        stored.map_err(|error| Failure::retry(format!("a message is waiting: {}", error.detail)))?;
+        self.log(work, ChannelChange::Downloaded { cid: entry.cid.clone() }).await;
+        Ok(())
+    }
+
+    /// Copies the next waiting file.
+    /// # Errors
+    /// It must be tried again.
+    async fn download(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
+        let (file, host) = (self.transfers.next(&work.link.downloads), NodeHost(self.app.clone()));
+        let Some(account) = account else {
+            let why = "the channel is turned off or was deleted";
+            match Box::pin(held::give_up(&host, work.site, self.session, file, why)).await {
+                Err(_) => tokio::time::sleep(IDLE_INTERVAL).await,
+                Ok(()) => self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await,
+            }
+            return Ok(());
+        };
+        let turn = self.transfers.turn(account, &file.cid).await;
+        // The file of a late message has that message's time, and gets its retries nevertheless.
+        let since_ms = file.since_ms.max(self.transfers.started_ms);
+        let downloaded = match Box::pin(self.transfers.download((&host, account), self.session, file)).await {
+            Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(since_ms) => {
+                return Err(failure);
+            }
+            downloaded => downloaded.map_err(|failure| failure.to_string()),
+        };
+        let store = async {
+            let mut before = None;
+            if window::is_late(&host, account, file.since_ms) {
+                before = Some(host.find_message(self.session, &file.cid).await?);
+            }
+            inbound::store_file(&host, work.site, self.session, file, downloaded).await?;
+            match before {
+                Some(before) => {
+                    let cids = vec![file.cid.clone()];
+                    window::backdate(&host, (&**account, self.session), &before, cids, file.since_ms).await
+                }
+                None => Ok(()),
+            }
+        };
+        let stored: Result<(), host::Error> = Box::pin(store).await;
+        let stored = match stored {
+            Err(error) if !error.is_temporary() => {
+                let left_out = LeftOut { session: Some(self.session), ..LeftOut::refused(&file.cid, &error) };
+                Box::pin(record(&self.app, account, Outcome::LeftOut(left_out))).await
+            }
+            stored => stored,
+        };
+        drop(turn);
+        stored.map_err(|error| Failure::retry(error.detail))?;
+        self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await;
+        Ok(())
+    }
+
+    /// Repeats the command while this node leads, because a result that is not logged would cause a duplicate.
+    async fn log(&self, work: &ChannelWork, change: ChannelChange) {
+        let (session, site, account) = (self.session, work.site, work.link.account.clone());
+        let command = Command::Channel { session, site, account, change: Box::new(change) };
+        while self.shard.serving() == Some(self.epoch) {
+            match self.shard.propose_and_wait(&command).await {
+                ShardReply::Done => return,
+                // The visitor was erased, or now writes through another account.
+                ShardReply::Refused(_) => return tokio::time::sleep(IDLE_INTERVAL).await,
+                _ => tokio::time::sleep(CHECK_INTERVAL).await,
+            }
+        }
+    }
+}

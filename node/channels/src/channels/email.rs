@@ -1,0 +1,315 @@
+//! Runs email channels: stores the emails from the inbound route and from IMAP, and sends replies by SMTP.
+//! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in
+//! the operator's networks.
+
+mod check;
+pub mod filtered;
+mod imap;
+mod in_flight;
+mod polling;
+mod tokens;
+
+pub use check::{MailboxCheck, MailboxCheckState, test};
+pub(super) use in_flight::{is_sending, wait_for_earlier_leader};
+pub(super) use polling::poll;
+pub use tokens::authorize;
+
+use super::accounts::{self, LiveAccount};
+use super::receive::{count, record, report_deferred};
+use actix_web::web::Data;
+use bytes::Bytes;
+use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, probe};
+use channels::inbound::Outcome;
+use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
+use chat::ChannelWork;
+use cluster::shard::{Shard, now_ms};
+use host::{Error, Host};
+use lettre::{Address, Message};
+use node_base::util::circuit_breaker::State;
+use node_base::util::egress::CheckedAddresses;
+use node_services::app::App;
+use node_services::attachments::read_file;
+use node_services::email::{Fault, Server, Site, SmtpFailure, Stage, site_email_settings};
+use node_services::extensions::NodeHost;
+use node_services::transcript::clock_and_names;
+use node_sockets::calls::sessions;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Command, Party};
+use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
+use proto::peer::ShardReply;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often a batch that is still open is checked.
+const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum length of the text that lists refused recipients, in bytes.
+const REFUSED_BYTES_MAX: usize = 14 << 10;
+/// The pause after a mailbox has reached its provider's sending limit.
+const QUOTA_PAUSE: Duration = Duration::from_secs(600);
+
+/// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
+/// `size_limit` is the limit that the email exceeds, in bytes, if `raw` is only its start.
+/// # Errors
+/// After a temporary error, deliver the email again.
+pub async fn receive(
+    app: &Data<App>,
+    site: SiteId,
+    raw: Bytes,
+    size_limit: Option<usize>,
+) -> Result<Option<Arrival>, Error> {
+    let accounts = accounts::mailboxes(app, site);
+    if accounts.is_empty() {
+        return Ok(None);
+    }
+    let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
+    let read = move || {
+        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
+    };
+    let (mut at, mut email) = NodeHost(app.clone()).parse(read).await??;
+    email.refusal = size_limit.map(|_| 413).or(email.refusal);
+    // A reply that went through the cluster's mailer bounces to the mailer's address.
+    if let Some(session) = email.bounced_session() {
+        match sessions::of(app, session).await.map_err(Error::from) {
+            Ok(view) => {
+                at = accounts
+                    .iter()
+                    .position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name))
+                    .or(at)
+            }
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(_) => {}
+        }
+    }
+    match at.filter(|_| !email.has_reply_address) {
+        Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
+        // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
+        None if email.is_malformed() && app.cluster.version() >= proto::model::thread::THREADS_SINCE => {
+            Box::pin(store(app, &accounts[0], email)).await.map(|_| None)
+        }
+        None => Ok(None),
+    }
+}
+
+async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
+    if let Some(id) = probe::id_of(&email)
+        && Box::pin(check::record_arrival(app, account, id)).await?
+    {
+        return Ok(Arrival::Ignored(LeftOut::new("test", Reason::Automatic, "this email is a connection test")));
+    }
+    if let Some(mailer) = &app.mailer {
+        email.ignore_notification_from(mailer.from().as_ref());
+    }
+    let (from, is_relayed) = (sender(app, account).map(|from| from.to_string()).unwrap_or_default(), email.is_relayed);
+    let (host, received_ms) = (NodeHost(app.clone()), email.received_ms);
+    email.mailboxes = accounts::mailboxes(app, account.site).iter().map(|one| one.get("address").to_owned()).collect();
+    let cid = email.cid();
+    let arrival = Box::pin(accept(&host, account, email, &from)).await;
+    // Each new thread would get the away text again, and so keep a loop with an auto-responder alive.
+    let is_without_bots = match &arrival {
+        Ok(Arrival::Message(session, _)) if !account.settings.away_text.is_empty() => {
+            let state = host.find_message(*session, &cid).await?;
+            state.email.is_some_and(|email| email.thread.is_some())
+                && state.earlier.is_none_or(|(device, _)| device != DEVICE)
+        }
+        _ => false,
+    };
+    let outcomes = match &arrival {
+        Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
+        Ok(Arrival::Message(session, _))
+            if is_relayed || is_without_bots || host.takeover(*session).follows(received_ms) =>
+        {
+            vec![Outcome::StoredWithoutReply]
+        }
+        Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],
+        Ok(Arrival::Bounce(outcomes)) => outcomes.clone(),
+        Ok(Arrival::Ignored(left_out) | Arrival::Refused(left_out, _)) => vec![Outcome::LeftOut(left_out.clone())],
+        Err(error) if error.is_outage() => Vec::new(),
+        Err(error) => {
+            report_deferred(app, account, error);
+            Vec::new()
+        }
+    };
+    for outcome in outcomes {
+        Box::pin(record(app, account, outcome)).await?;
+    }
+    arrival
+}
+
+/// Lets the cluster's mailer sign in with the tokens of the mailbox that `--smtp-oauth-mailbox` names.
+pub(super) fn provide_tokens(app: &Data<App>) {
+    let Some(mailer) = &app.mailer else { return };
+    let weak = Arc::downgrade(&app.clone().into_inner());
+    mailer.set_token_source(Box::new(move |mailbox, was_rejected| {
+        let app = weak.upgrade().map(Data::<App>::from);
+        Box::pin(async move {
+            let app = app.ok_or_else(|| Failure::retry("this node is shutting down"))?;
+            tokens::cluster_login(&app, &mailbox, was_rejected).await
+        })
+    }));
+}
+
+/// Sends the session's waiting messages as one email. `None`: further messages may still join it.
+/// # Errors
+/// The email was not sent.
+pub async fn send(
+    app: &Data<App>,
+    account: &LiveAccount,
+    (shard, session): (&Arc<Shard>, SessionId),
+    work: &ChannelWork,
+) -> Result<Option<ChannelChange>, Failure> {
+    let Some(mut batch) = Batch::next(account, work, now_ms())? else {
+        tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
+        return Ok(None);
+    };
+    let (queued_send, completes) = (batch.queued_send, batch.completes);
+    if work.email.is_some() {
+        let sends = work.messages.iter().take(completes as usize).map(|(queued, _)| *queued).collect();
+        let (site, change) = (account.site, Box::new(ChannelChange::Start { sends }));
+        let start = Command::Channel { session, site, account: account.name.clone(), change };
+        // An undo came first, or this node no longer leads.
+        if !matches!(shard.propose_and_wait(&start).await, ShardReply::Done) {
+            tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
+            return Ok(None);
+        }
+    }
+    if batch.is_empty() {
+        return Ok(Some(ChannelChange::Sent {
+            queued_send,
+            completes,
+            platform_id: None,
+            choices: work.link.choices.clone(),
+        }));
+    }
+    let (_turn, from, mut files) = (account.calls.acquire().await, sender(app, account)?, Vec::new());
+    for file in &batch.files {
+        let bytes = Box::pin(read_file(app, session, file)).await.map_err(|problem| match problem.status {
+            404 => Failure::Refused(FailureReason::Other, "a file was deleted".into()),
+            _ => Failure::retry(problem.detail),
+        })?;
+        files.push(OutboundFile { name: file.name.clone(), media: file.media.clone(), bytes });
+    }
+    let (name, rules) = site_email_settings(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
+    let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
+    let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let server = Box::pin(smtp_server(app, account, &from)).await?;
+    let name = if server.is_some() { site.sender() } else { site.sender_name() };
+    if let Some(agent) = batch.signer {
+        batch.signature = signature(app, account, agent);
+    }
+    let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
+    let choices = batch.choices;
+    let sent = move |refused: Vec<String>| match refused.is_empty() {
+        true => ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices },
+        false => {
+            let mut detail = refused.iter().map(|one| printable(one)).collect::<Vec<_>>().join("; ");
+            detail.truncate(detail.floor_char_boundary(REFUSED_BYTES_MAX));
+            let addresses: Vec<&str> = refused.iter().filter_map(|one| one.split(':').next()).take(4).collect();
+            let recipients = addresses.join(", ");
+            ChannelChange::SentToSome { queued_send, completes, platform_id: id, choices, recipients, detail }
+        }
+    };
+    Box::pin(deliver(app, account, session, (server, message), sent)).await
+}
+
+/// The mailbox's signature for an email by `author`. Without a display name, it has the site's name.
+pub fn signature(app: &App, account: &Account, author: Party) -> String {
+    let site = match site_email_settings(app, account.site) {
+        Ok((name, rules)) if rules.sender.is_empty() => name,
+        Ok((_, rules)) => rules.sender,
+        Err(_) => String::new(),
+    };
+    let name = match author {
+        Party::Agent(agent) => app.cluster.with_meta(|state| state.display_name(agent).map(str::to_owned)).flatten(),
+        _ => None,
+    };
+    Mailbox::signature(account, name.as_deref().unwrap_or(&site), &site)
+}
+
+/// Sends an email, and logs what `sent` makes of the refused recipients. Returns that if the log has refused it.
+async fn deliver(
+    app: &Data<App>,
+    account: &LiveAccount,
+    session: SessionId,
+    (server, message): (Option<Server>, Message),
+    sent: impl FnOnce(Vec<String>) -> ChannelChange + Send + 'static,
+) -> Result<Option<ChannelChange>, Failure> {
+    let (site, task_app) = (account.site, app.clone());
+    let live = accounts::find(app, site, &account.name).ok_or_else(|| Failure::retry("the channel was deleted"))?;
+    let delivery = async move {
+        let refused = match server {
+            Some(server) => {
+                Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(&live, &failure))?
+            }
+            None => send_through_cluster(&task_app, site, message).await?,
+        };
+        count(&live, "out", "sent");
+        Ok::<ChannelChange, Failure>(sent(refused))
+    };
+    in_flight::deliver(app, (Account::clone(account), session), Box::pin(delivery)).await
+}
+
+async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<Vec<String>, Failure> {
+    let mailer = app.mailer.clone().ok_or_else(no_mailer)?;
+    let is_trial = match mailer.state() {
+        State::Closed => false,
+        State::Trial if mailer.try_once() => true,
+        _ => return Err(Failure::retry("the cluster's SMTP server is failing: sending is paused")),
+    };
+    if !mailer.has_room(site) {
+        return Err(Failure::retry("the site has reached its hourly limit of emails"));
+    }
+    mailer.send_with_files(message, is_trial).await.map_err(|error| {
+        let detail = format!("the cluster's SMTP server did not accept the email: {}", printable(&error.reason));
+        if error.fault == Fault::Email {
+            Failure::Refused(FailureReason::Unreachable, detail)
+        } else {
+            Failure::retry(detail)
+        }
+    })
+}
+
+/// The address in `From`: the mailbox if the account has an SMTP server, or else that of the cluster's mailer.
+fn sender(app: &App, account: &Account) -> Result<Address, Failure> {
+    match MailServer::smtp(account) {
+        Some(_) => address(account.get("address")).ok_or_else(|| Failure::Setup("address is not valid".into())),
+        None => app.mailer.as_ref().map(|mailer| mailer.from().clone()).ok_or_else(no_mailer),
+    }
+}
+
+fn no_mailer() -> Failure {
+    Failure::Setup("replies cannot be sent: set smtp_server, or start the nodes with --smtp-url".into())
+}
+
+async fn smtp_server(app: &Data<App>, account: &LiveAccount, from: &Address) -> Result<Option<Server>, Failure> {
+    let Some(server) = MailServer::smtp(account) else { return Ok(None) };
+    let (login, checked) = (tokens::login(app, account).await?, resolve(app, account, &server).await);
+    let created = checked.and_then(|checked| Server::for_mailbox(&server, checked, login, from));
+    created.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
+}
+
+async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<CheckedAddresses, String> {
+    let (site, _) = site_email_settings(app, account.site).map_err(|problem| problem.detail)?;
+    app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
+}
+
+/// What a server's response means for the email. A rejected access token is not used again.
+fn smtp_failure(account: &LiveAccount, failure: &SmtpFailure) -> Failure {
+    let why = printable(&failure.reason);
+    if failure.stage == Stage::Login {
+        tokens::forget(account);
+    }
+    match (failure.stage, failure.is_permanent()) {
+        _ if failure.is_over_quota() => Failure::Retry(QUOTA_PAUSE, format!("SMTP: {why}")),
+        (_, false) => Failure::retry(format!("SMTP: {why}")),
+        (Stage::Recipient, true) => Failure::Refused(FailureReason::Unreachable, format!("SMTP: {why}")),
+        (Stage::Text, true) => Failure::Refused(FailureReason::Unsupported, format!("SMTP: {why}")),
+        (_, true) if !account.get("oauth").is_empty() => {
+            Failure::Setup(format!("SMTP: check smtp_server, and that the mailbox may use SMTP: {why}"))
+        }
+        (_, true) => Failure::Setup(format!("SMTP: check smtp_server, username and password: {why}")),
+    }
+}
+
+fn printable(text: &str) -> String {
+    text[..text.floor_char_boundary(256)].replace(char::is_control, " ").trim().to_owned()
+}

@@ -1,0 +1,159 @@
+//! Releases filtered emails, and deletes the old ones.
+//! Invariant: an email leaves the list only after it is in a conversation, or when it is too old.
+
+use super::store;
+use crate::channels::accounts;
+use actix_web::web::Data;
+use channels::email::{Arrival, Incoming};
+use cluster::shard::now_ms;
+use host::Host;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::attachments::{find_attachment, read_file};
+use node_services::extensions::NodeHost;
+use node_sockets::calls::shards::call_session;
+use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, inspect};
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::Command;
+use proto::model::thread::{EmailState, Filtered, THREADS_SINCE, ThreadChange};
+use proto::peer::ShardCall;
+
+/// For how many days a filtered email is kept.
+const FILTERED_DAYS: u64 = 30;
+/// Bytes of the originals that a site keeps. Each shard has an equal share.
+const ORIGINALS_BYTES_MAX: u64 = 1 << 30;
+
+/// What a session of the site knows about its mailbox. `None`: it has none, or belongs to another site.
+/// # Errors
+/// The shard has no leader.
+pub async fn email_state(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Option<EmailState>, Problem> {
+    let state = NodeHost(app.clone()).find_message(session, "").await?;
+    Ok(state.email.map(|email| *email).filter(|email| email.site == site))
+}
+
+/// Stores a filtered email in a conversation, and returns its session.
+/// # Errors
+/// The email is not in the list, has no original or no sender, or a message filter refuses it.
+pub async fn release(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    always_allow: bool,
+) -> Result<SessionId, Problem> {
+    let unknown = || Problem::not_found("no such filtered email");
+    let state = email_state(app, site, session).await?.ok_or_else(unknown)?;
+    let (parent, filtered) =
+        state.thread.and_then(|thread| Some((thread.parent, thread.filtered?))).ok_or_else(unknown)?;
+    let mut mailboxes = accounts::mailboxes(app, site).into_iter();
+    let account = mailboxes.find(|account| account.name == state.account);
+    let account = account.ok_or_else(|| Problem::refused("the email's mailbox is off or was deleted"))?;
+    if always_allow && filtered.code != "automatic" {
+        return Err(Problem::refused("always_allow applies only to automatic emails"));
+    }
+    let (mut raw, missing) = (Vec::new(), || Problem::refused("the email's original was not kept"));
+    for id in filtered.original {
+        let part = find_attachment(app, session, id, None).await?.ok_or_else(missing)?;
+        raw.extend(Box::pin(read_file(app, session, &part.attachment)).await?);
+    }
+    if raw.is_empty() {
+        return Err(missing());
+    }
+    let customer = match parent {
+        Some(parent) => email_state(app, site, parent).await?.map(|sender| sender.contact),
+        None => None,
+    };
+    let mut email = NodeHost(app.clone()).parse(move || Incoming::read_leniently(raw.into(), None)).await??;
+    email.release(customer);
+    email.separate_from_placeholder(&filtered.code);
+    let stored = match Box::pin(store(app, &account, email)).await? {
+        Arrival::Message(stored, _) => stored,
+        Arrival::Ignored(left_out) | Arrival::Refused(left_out, _) => {
+            return Err(Problem::refused(format!("the email cannot be released: {}", left_out.reason)));
+        }
+        Arrival::Bounce(_) => return Err(Problem::refused("a bounce cannot be released")),
+    };
+    if let Some(parent) = parent.filter(|_| always_allow) {
+        change_thread(app, site, parent, ThreadChange::AlwaysAllow { on: true }).await?;
+    }
+    // Intake has usually removed it already.
+    match change_thread(app, site, session, ThreadChange::Discard).await {
+        Err(problem) if problem.status != 404 => Err(problem),
+        _ => Ok(stored),
+    }
+}
+
+/// # Errors
+/// The session has no mailbox, or its shard has no leader.
+pub async fn change_thread(app: &App, site: SiteId, session: SessionId, change: ThreadChange) -> Result<(), Problem> {
+    let command = Command::Thread { session, site, change: Box::new(change) };
+    call_session(app, session, ShardCall::Propose(command)).await.map(drop)
+}
+
+/// Applies the limits on age and size to a shard that this node leads.
+pub(in crate::channels) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(), Problem> {
+    if app.cluster.version() < THREADS_SINCE {
+        return Ok(());
+    }
+    let sites: Vec<SiteId> = app.cluster.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
+    let (before_ms, share) = sweep_limits(now_ms(), day_ms, app.cluster.router.shards().len());
+    for site in sites {
+        let (mut after, mut room) = (None, share);
+        loop {
+            let page = inspect(&app.cluster, FilteredRequest { shard, site, after, has_spam: false }).await?;
+            for line in &page {
+                if let Some(change) = due_change(&line.filtered, before_ms, &mut room) {
+                    let changed = change_thread(app, site, line.session, change).await;
+                    changed.or_else(|problem| if problem.status == 503 { Err(problem) } else { Ok(()) })?;
+                }
+            }
+            after = page.get(FILTERED_PAGE_MAX - 1).map(|last| (last.filtered.at_ms, last.session));
+            if after.is_none() {
+                break;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The time before which emails expire, and one shard's bytes for the originals of a site.
+fn sweep_limits(now_ms: u64, day_ms: u64, shards: usize) -> (u64, u64) {
+    (now_ms.saturating_sub(day_ms.saturating_mul(FILTERED_DAYS)), ORIGINALS_BYTES_MAX / shards.max(1) as u64)
+}
+
+/// Call this for the newest email first. `room` is the number of bytes left for originals.
+fn due_change(email: &Filtered, before_ms: u64, room: &mut u64) -> Option<ThreadChange> {
+    if email.at_ms < before_ms {
+        return Some(ThreadChange::Discard);
+    }
+    let fits = email.original_bytes <= *room;
+    *room = room.saturating_sub(email.original_bytes);
+    (!fits).then_some(ThreadChange::DropOriginal)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
+
+    /// Sweeps one of four shards. Each email has its age in milliseconds and the MiB of its original.
+    fn sweep<const N: usize>(emails: [(u64, u64); N]) -> [Option<ThreadChange>; N] {
+        let (before_ms, mut room) = sweep_limits(100 * DAY_MS, DAY_MS, 4);
+        emails.map(|(age_ms, mib)| {
+            let email = Filtered { at_ms: 100 * DAY_MS - age_ms, original_bytes: mib << 20, ..Filtered::default() };
+            due_change(&email, before_ms, &mut room)
+        })
+    }
+
+    #[test]
+    fn emails_are_discarded_after_30_days() {
+        assert_eq!(sweep([(0, 1), (30 * DAY_MS, 1), (30 * DAY_MS + 1, 0)]), [None, None, Some(ThreadChange::Discard)]);
+    }
+
+    #[test]
+    fn oldest_originals_beyond_a_share_of_1_gib_are_dropped_once() {
+        let dropped = || Some(ThreadChange::DropOriginal);
+        assert_eq!(sweep([(1, 200), (2, 56), (3, 1), (4, 0)]), [None, None, dropped(), None]);
+        assert_eq!(sweep([(1, 250), (2, 7), (3, 1)]), [None, dropped(), dropped()]);
+    }
+}

@@ -1,0 +1,131 @@
+//! The routes for bots' HTTP actions.
+//! Invariant: a header's value is never returned, and is sent only to the origin that it was entered for.
+
+use super::{NamePath, change_connector, merged};
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path};
+use bots::{HttpAction, KnowledgeBase};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use knowledge::Entry;
+use node_base::http::problem::Problem;
+use node_bots::bots::Bots;
+use node_bots::bots::actions::{StoredAction, check_headers};
+use node_services::app::App;
+use node_services::auth::access::{Access, Scope, Who};
+use node_services::http::extractors::Answer;
+use node_services::resources::checked_name;
+use node_sockets::calls::meta::catch_up;
+use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use serde::Serialize;
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use url::Url;
+use utoipa::ToSchema;
+
+/// Describes the request body. The handler reads it field by field.
+#[derive(Serialize, ToSchema)]
+pub struct BotActionBody {
+    #[serde(flatten)]
+    pub settings: HttpAction,
+    /// Up to 8 secret headers, which replace the stored ones. If omitted, the stored ones stay.
+    #[schema(nullable = false)]
+    pub headers: Option<BTreeMap<String, String>>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BotActionView {
+    pub name: String,
+    #[serde(flatten)]
+    pub settings: HttpAction,
+    pub header_names: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BotActionList {
+    /// The actions, sorted by name.
+    pub actions: Vec<BotActionView>,
+}
+
+pub fn read_access() -> Access {
+    Access::new(AgentRole::Supervisor, Scope::ReadActions)
+}
+
+pub fn write_access() -> Access {
+    Access::new(AgentRole::Admin, Scope::WriteActions)
+}
+
+/// An entry decides what an action receives and shows, so changing that needs the right to change actions.
+pub(super) fn check_call(who: &Who, base: &KnowledgeBase, name: &str, entry: &Entry) -> Result<(), Problem> {
+    if entry.changes_call(base.entries.get(name)) && !write_access().allows(who) {
+        let text = format!("{name}: to set or change an entry that calls an action, a key needs actions:write");
+        return Err(Problem::new(StatusCode::FORBIDDEN, text));
+    }
+    Ok(())
+}
+
+fn view(StoredAction { name, settings, headers }: StoredAction) -> BotActionView {
+    BotActionView { name, settings, header_names: headers.into_keys().collect() }
+}
+
+pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<BotActionList> {
+    catch_up(&app).await;
+    Ok(Json(BotActionList { actions: bots.actions(site).into_iter().map(view).collect() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(mut fields): Json<Map<String, Value>>,
+) -> Answer<BotActionView> {
+    if app.cluster.version() < ConnectorKind::Action.version() {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    catch_up(&app).await;
+    let existing = bots.action(site, checked_name(&path.name)?);
+    let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });
+    let headers: Option<BTreeMap<String, String>> =
+        serde_json::from_value(fields.remove("headers").unwrap_or_default())
+            .map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
+    let settings: HttpAction = merged(&old.settings, fields, &["name", "header_names"])?;
+    settings.validate().map_err(Problem::refused)?;
+    let sample = settings.request(&|_| Some("x".to_owned())).map_err(Problem::refused)?;
+    let url = Url::parse(&sample.url).ok().filter(|_| !sample.url.contains(char::is_whitespace));
+    let url = url.ok_or_else(|| Problem::refused("url must be a complete URL, without spaces"))?;
+    app.outbound
+        .allowed_for(&bots.site_name(site))
+        .check(&url)
+        .map_err(|reason| Problem::refused(format!("url: {reason}")))?;
+    let is_same_origin = Url::parse(&old.settings.url).is_ok_and(|old| old.origin() == url.origin());
+    if headers.is_none() && !old.headers.is_empty() && !is_same_origin {
+        return Err(Problem::refused("headers: enter the headers again when you change the URL's host"));
+    }
+    let action = StoredAction { name: old.name, settings, headers: headers.unwrap_or(old.headers) };
+    check_headers(&action.headers).map_err(Problem::refused)?;
+    let key = ConnectorKey { site, kind: ConnectorKind::Action, name: action.name.clone() };
+    let settings = serde_json::to_string(&action.settings).expect("settings are plain data");
+    // The headers are always written with their URL, so that a concurrent change cannot pair them with another.
+    let secret =
+        if action.headers.is_empty() { Vec::new() } else { serde_json::to_vec(&action.headers).expect("plain data") };
+    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: Some(SecretBytes(secret)) }).await?;
+    Ok(Json(view(action)))
+}
+
+/// Succeeds even if there is no such action. Entries that call it hand off.
+pub async fn remove(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Result<HttpResponse, Problem> {
+    catch_up(&app).await;
+    if let Some(StoredAction { name, .. }) = bots.action(site, checked_name(&path.name)?) {
+        let key = ConnectorKey { site, kind: ConnectorKind::Action, name };
+        change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}

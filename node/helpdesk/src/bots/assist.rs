@@ -1,0 +1,248 @@
+//! Helps agents write: suggested replies from the knowledge base, and drafts, rewrites, summaries and translations from
+//! an LLM.
+//! Invariant: nothing is stored or sent to the visitor, and only a summary reads private notes.
+
+use super::run;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Bytes, Data, Json, Path};
+use bots::{KnowledgeBase, LastTurn};
+use chat::limits::TEXT_BYTES_MAX;
+use llm::{Call, Style, Task};
+use matcher::{DEFAULT_THRESHOLD, Ranking};
+use node_base::http::problem::Problem;
+use node_base::shedding::{self, Work};
+use node_bots::bots::llm_calls::{Llm, Purpose};
+use node_bots::bots::{Bots, Site, turns, user_of};
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::transcript;
+use node_sockets::calls::meta::unexpected;
+use node_sockets::calls::sessions::{SessionPath, SessionView, own};
+use node_sockets::calls::shards::call_session;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Event;
+use proto::model::desk::RoutingRequest;
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// How many of the newest events are read.
+const EVENTS_MAX: u32 = 100;
+/// How long a request waits for a site's first model on this node.
+const MODEL_WAIT: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SuggestionsBody {
+    /// The text to find entries for. Default: the visitor's last message.
+    #[schema(max_length = 16384)]
+    pub text: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Suggestions {
+    /// Up to three entries, best first.
+    pub suggestions: Vec<SuggestedReply>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SuggestedReply {
+    pub entry: String,
+    /// The entry's answer in Markdown.
+    pub answer: String,
+    pub score: f32,
+}
+
+/// The newest events of the session's last conversation.
+async fn last_conversation(app: &App, site: SiteId, session: SessionId) -> Result<Vec<Event>, Problem> {
+    let call = ShardCall::History { session, page: Page::Latest, limit: EVENTS_MAX, site: Some(site) };
+    let ShardReply::History { mut events, .. } = call_session(app, session, call).await? else {
+        return Err(unexpected());
+    };
+    let first = transcript::conversation(&events, None).map_or(0, |(first, _)| first);
+    events.retain(|event| event.seq >= first);
+    Ok(events)
+}
+
+fn last_question(events: &[Event]) -> String {
+    turns(events).into_iter().rfind(|turn| turn.from_visitor).map(|turn| turn.text).unwrap_or_default()
+}
+
+/// The lowercase names of the bots whose conditions the visitor meets.
+fn bots_for(app: &App, bots: &Bots, site: SiteId, view: &SessionView) -> Vec<String> {
+    let facts = view.facts.iter().map(|fact| (fact.name.clone(), fact.value.clone()));
+    let attributes = view.attributes.visitor.iter().map(|(name, value)| (format!("attribute.{name}"), value.clone()));
+    let mut facts: Vec<(String, String)> = facts.chain(attributes).collect();
+    facts.sort();
+    let visitor = RoutingRequest { facts, channel: view.channel.channel(), ..RoutingRequest::default() };
+    let all = bots.bots_of(&bots.site(site));
+    all.iter().filter(|bot| bot.is_for(&visitor, app.cluster.version())).map(|bot| bot.name.to_lowercase()).collect()
+}
+
+/// An entry that is limited to some bots applies only to their visitors.
+fn is_for_visitor(entry: &knowledge::Entry, bot_names: &[String]) -> bool {
+    entry.bots.is_empty() || entry.bots.iter().any(|name| bot_names.contains(&name.to_lowercase()))
+}
+
+/// Ranks the entries of all bots.
+pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Option<(Arc<KnowledgeBase>, Ranking)> {
+    let base = bots.base_of(site).await?;
+    let model = match base.entries.is_empty() {
+        true => Default::default(),
+        false => tokio::time::timeout(MODEL_WAIT, bots.model_of(site, None)).await.unwrap_or_default(),
+    };
+    let ranking = bots.rank(&model, Some(base.clone()), text, DEFAULT_THRESHOLD).await;
+    Some((base, ranking))
+}
+
+pub async fn suggestions(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    Json(SuggestionsBody { text }): Json<SuggestionsBody>,
+) -> Answer<Suggestions> {
+    let view = own(&app, site, &path.session).await?;
+    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
+    let text = match text {
+        Some(text) => text,
+        None => last_question(&last_conversation(&app, site, session).await?),
+    };
+    let (base, ranking) = run(&app, &bots, site, |bots, site| async move { rank(&bots, &site, &text).await }).await?;
+    let reply = |found: &matcher::Match| {
+        let entry = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?;
+        let answer = is_for_visitor(entry, &bot_names).then(|| entry.answer.clone())?;
+        Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score })
+    };
+    Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AssistStatus {
+    /// Whether the site has an LLM that agents may use.
+    pub on: bool,
+}
+
+fn assist_llm(bots: &Bots, site: SiteId) -> Option<Llm> {
+    bots.llms(site).into_iter().find(|llm| llm.settings.on && llm.settings.assist)
+}
+
+pub async fn status(bots: Data<Bots>, Tenant(site): Tenant) -> Answer<AssistStatus> {
+    Ok(Json(AssistStatus { on: assist_llm(&bots, site).is_some() }))
+}
+
+#[derive(Debug, Clone, Copy, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum AssistTask {
+    /// Writes a reply from the knowledge base.
+    Draft,
+    Rewrite,
+    /// Summarizes the conversation, including its private notes.
+    Summary,
+    Translate,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AssistBody {
+    pub task: AssistTask,
+    /// The text to rewrite or translate.
+    #[schema(max_length = 16384)]
+    pub text: Option<String>,
+    /// How to rewrite the text.
+    pub style: Option<Style>,
+    /// The language to translate into, such as `en` or `zh-CN`.
+    #[schema(max_length = 64)]
+    pub language: Option<String>,
+}
+
+impl AssistBody {
+    /// The task and its name. A draft's sources are added later.
+    fn task(self, events: &[Event]) -> Result<(Task, &'static str), Problem> {
+        let text = self.text.filter(|text| !text.trim().is_empty() && text.len() <= TEXT_BYTES_MAX);
+        let text = text.ok_or_else(|| Problem::refused("text must be 1 to 16384 bytes"));
+        Ok(match self.task {
+            AssistTask::Draft => (Task::Draft { history: turns(events), sources: Vec::new() }, "draft"),
+            AssistTask::Rewrite => {
+                let style = self.style.ok_or_else(|| Problem::refused("style is required to rewrite a text"))?;
+                (Task::Rewrite { text: text?, style }, "rewrite")
+            }
+            AssistTask::Summary => {
+                let notes = transcript::lines(events, true, |_| String::new()).into_iter().filter(|line| line.note);
+                (
+                    Task::Summary { history: turns(events), notes: notes.filter_map(|line| line.text).collect() },
+                    "summary",
+                )
+            }
+            AssistTask::Translate => {
+                let language = self.language.filter(|language| (1..=64).contains(&language.len()));
+                let language = language.ok_or_else(|| Problem::refused("language must be 1 to 64 bytes"))?;
+                (Task::Translate { text: text?, language }, "translate")
+            }
+        })
+    }
+}
+
+/// Streams the LLM's text as server-sent events. Closing the connection cancels the call.
+pub async fn assist(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    Json(body): Json<AssistBody>,
+) -> Result<HttpResponse, Problem> {
+    let view = own(&app, site, &path.session).await?;
+    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
+    shedding::admit(Work::Llm)?;
+    let llm = assist_llm(&bots, site)
+        .ok_or_else(|| Problem::refused("agent assist is off: an admin can turn it on for an LLM"))?;
+    let events = last_conversation(&app, site, session).await?;
+    let ((mut task, name), question) = (body.task(&events)?, last_question(&events));
+    metrics::counter!("chat_assist_requests_total", "task" => name).increment(1);
+    // Every event but the last has at least one byte of the LLM's text, so the queue cannot fill up.
+    let (sender, mut receiver) = tokio::sync::mpsc::channel::<Value>(llm::TEXT_BYTES_MAX + 1);
+    let (site, bots) = (bots.site(site), bots.into_inner());
+    app.hub.spawn(async move {
+        let work = async {
+            if let Task::Draft { history, sources } = &mut task
+                && let Some((base, ranking)) = rank(&bots, &site, &question).await
+            {
+                let before = history.iter().rev().filter(|turn| turn.from_visitor).nth(1);
+                let last = LastTurn {
+                    question: before.map(|turn| turn.text.clone()).unwrap_or_default(),
+                    entries: Vec::new(),
+                };
+                *sources = base.sources(&question, &ranking, &last, None);
+                sources.retain(|source| base.entries.get(&source.name).is_none_or(|it| is_for_visitor(it, &bot_names)));
+            }
+            let (user, send) = (user_of(session, true), |event: Value| drop(sender.try_send(event)));
+            let on_text = |text: &str| {
+                if !text.is_empty() {
+                    send(json!({ "text": text }))
+                }
+            };
+            match bots
+                .call_llm(&site, &llm, Purpose::Assist, |endpoint| Call::assist(endpoint, &task, &user), on_text)
+                .await
+            {
+                Ok(reply) => send(json!({ "done": true, "sources": reply.sources })),
+                Err(error) => send(json!({ "error": error.to_string() })),
+            }
+        };
+        tokio::select! {
+            () = Box::pin(work) => {}
+            () = sender.closed() => {}
+        }
+    });
+    let frame = |event: Value| Ok::<_, std::convert::Infallible>(Bytes::from(format!("data: {event}\n\n")));
+    let events =
+        futures_util::stream::poll_fn(move |context| receiver.poll_recv(context).map(|event| event.map(frame)));
+    Ok(HttpResponse::Ok()
+        .content_type("text/event-stream")
+        .insert_header(("cache-control", "no-store"))
+        .streaming(events))
+}

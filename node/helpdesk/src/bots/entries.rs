@@ -1,0 +1,205 @@
+//! The routes that list, read and change the entries of the knowledge base.
+//! Invariant: names that differ only in letter case are the same entry.
+
+use super::{NamePath, actions, current_base, reports};
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query, ReqData};
+use bots::KnowledgeBase;
+use knowledge::Entry;
+use matcher::normalize;
+use node_base::http::problem::Problem;
+use node_base::util::background;
+use node_bots::bots::Bots;
+use node_bots::bots::entry_writes::to_items;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_services::http::json_errors;
+use node_services::resources::write_many;
+use proto::ids::SiteId;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use utoipa::{IntoParams, ToSchema};
+
+const PAGE_DEFAULT: u32 = 50;
+const PAGE_MAX: u32 = 200;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct EntriesQuery {
+    /// Returns only entries whose name, phrasings or answer contain all of these words.
+    #[param(max_length = 256, nullable = false)]
+    q: Option<String>,
+    /// Returns only entries of this category.
+    #[param(nullable = false)]
+    category: Option<String>,
+    /// Returns only public entries, or only private ones.
+    #[param(nullable = false)]
+    public: Option<bool>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 100, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = NamedEntry)]
+pub struct EntryView {
+    pub name: String,
+    #[serde(flatten)]
+    pub entry: Entry,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = CountedEntry)]
+pub struct EntryWithStats {
+    #[serde(flatten)]
+    pub entry: EntryView,
+    /// How often bots answered with this entry in the last 30 days.
+    pub answered: u64,
+    /// How often it was a bot's last answer before a handoff, in the last 30 days.
+    pub handed_off: u64,
+    /// How often visitors chose "That helped" in the last 30 days.
+    pub helped: u64,
+    /// How often visitors chose "That didn't help" in the last 30 days.
+    pub not_helped: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EntryPage {
+    /// The entries, sorted by name.
+    pub entries: Vec<EntryWithStats>,
+    /// The number of matching entries on all pages.
+    pub total: usize,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    pub next: Option<String>,
+    /// The categories of all entries, sorted.
+    pub categories: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SavedEntry {
+    #[serde(flatten)]
+    pub entry: EntryView,
+    /// Phrasings of other entries that are nearly the same. A bot cannot tell such entries apart.
+    pub similar: Vec<SimilarPhrasing>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SimilarPhrasing {
+    pub entry: String,
+    pub question: String,
+}
+
+fn failed() -> Problem {
+    Problem::fault("the knowledge base could not be searched")
+}
+
+pub async fn list(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    query: Query<EntriesQuery>,
+) -> Answer<EntryPage> {
+    let EntriesQuery { q, category, public, after, limit } = query.into_inner();
+    let (limit, q) = (limit.unwrap_or(PAGE_DEFAULT), q.unwrap_or_default());
+    if !(1..=PAGE_MAX).contains(&limit) || q.chars().count() > 256 {
+        return Err(Problem::bad_request("limit must be 1 to 200, and q at most 256 characters"));
+    }
+    let (base, words) = (current_base(&app, &bots, site).await?, normalize(&q));
+    let search = move || {
+        let has_words = |(name, entry): &(&String, &Entry)| {
+            let text = normalize(&format!("{name}\n{}\n{}", entry.questions.join("\n"), entry.answer));
+            words.split_whitespace().all(|word| text.contains(word))
+        };
+        let is_selected = |(_, entry): &(&String, &Entry)| {
+            category.as_ref().is_none_or(|it| *it == entry.category) && public.is_none_or(|it| it == entry.public)
+        };
+        let categories: BTreeSet<&String> = base.entries.values().map(|entry| &entry.category).collect();
+        let categories: Vec<String> = categories.into_iter().filter(|it| !it.is_empty()).cloned().collect();
+        let found: Vec<_> =
+            base.entries.iter().filter(is_selected).filter(|entry| words.is_empty() || has_words(entry)).collect();
+        let rest = &found[found.partition_point(|(name, _)| Some(*name) <= after.as_ref())..];
+        let page = rest
+            .iter()
+            .take(limit as usize)
+            .map(|(name, entry)| EntryView { name: (*name).clone(), entry: (*entry).clone() });
+        (page.collect::<Vec<_>>(), found.len(), rest.len() > limit as usize, categories)
+    };
+    let (page, total, has_more, categories) = background::run(search).await.ok_or_else(failed)?;
+    let next = page.last().filter(|_| has_more).map(|last| last.name.clone());
+    let counts = reports::entry_stats(&app, site).await;
+    let counted = |entry: EntryView| {
+        let (answered, handed_off, (helped, not_helped)) =
+            counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
+        EntryWithStats { entry, answered, handed_off, helped, not_helped }
+    };
+    Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next, categories }))
+}
+
+/// Returns the name from a path with the spelling that the knowledge base stores.
+pub(super) fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Problem> {
+    let name = knowledge::check_name(name).map_err(Problem::refused)?;
+    Ok(chat::text::find_name(base.entries.keys().map(String::as_str), name).unwrap_or(name).to_owned())
+}
+
+pub async fn one(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<EntryView> {
+    let base = current_base(&app, &bots, site).await?;
+    let found = stored_name(&base, &path.name).ok().and_then(|name| base.entries.get_key_value(&name));
+    let (name, entry) = found.ok_or_else(|| Problem::not_found("no such entry"))?;
+    Ok(Json(EntryView { name: name.clone(), entry: entry.clone() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
+    path: Path<NamePath>,
+    Named(mut body): Named<Value>,
+) -> Answer<SavedEntry> {
+    let base = current_base(&app, &bots, site).await?;
+    let name = stored_name(&base, &path.name);
+    if let (Some(stored), Some(fields)) = (name.as_ref().ok().and_then(|it| base.entries.get(it)), body.as_object_mut())
+    {
+        stored.keep_new_fields(fields);
+    }
+    let entry: Entry = json_errors::from_value(&body)?;
+    entry.validate().map_err(Problem::refused)?;
+    let name = name?;
+    actions::check_call(&caller.who, &base, &name, &entry)?;
+    let items = to_items(app.cluster.version(), &base, [(&name, &entry)].into_iter())?;
+    store(&app, &bots, site, items).await?;
+    let (entry_name, questions) = (name.clone(), entry.questions.clone());
+    let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;
+    let similar = similar.into_iter().map(|(entry, question)| SimilarPhrasing { entry, question }).collect();
+    Ok(Json(SavedEntry { entry: EntryView { name, entry }, similar }))
+}
+
+/// Succeeds even if there is no such entry.
+pub async fn remove(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Result<HttpResponse, Problem> {
+    let name = stored_name(&*current_base(&app, &bots, site).await?, &path.name)?;
+    store(&app, &bots, site, vec![(name, None)]).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Stores entries, and starts training on this node. Other nodes notice the change within a second.
+pub(super) async fn store(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    items: Vec<(String, Option<String>)>,
+) -> Result<(), Problem> {
+    write_many(app, site, ItemKind::Knowledge, items).await?;
+    current_base(app, bots, site).await.map(drop)
+}

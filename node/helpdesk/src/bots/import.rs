@@ -1,0 +1,152 @@
+//! Imports a file into the knowledge base. Invariant: a file that does not fit is refused before anything is stored.
+
+use super::entries::{EntryView, store};
+use super::{actions, busy, current_base, read_file, run, settings, work_with_permit};
+use actix_web::HttpRequest;
+use actix_web::web::{Data, Json, Payload, Query, ReqData};
+use bots::KnowledgeBase;
+use chat::text::is_same;
+use knowledge::merge::{Entries, File, Merged, keep_new_fields, merge_file};
+use knowledge::{Content, ImportOptions, Imported, Parsed};
+use node_base::http::problem::Problem;
+use node_bots::bots::entry_writes::to_items;
+use node_bots::bots::{Bots, document_parser};
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, HashMap};
+use url::Url;
+use utoipa::{IntoParams, ToSchema};
+
+const PREVIEW_MAX: usize = 20;
+const MERGE_WARNINGS_MAX: usize = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ImportMode {
+    Replace,
+    Merge,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct ImportQuery {
+    /// The file's name. Its extension helps to detect the format.
+    #[param(max_length = 256, nullable = false, example = "faq.xlsx")]
+    file: Option<String>,
+    /// Set to true to see the result without changing anything.
+    #[param(nullable = false)]
+    dry_run: Option<bool>,
+    /// Restricts the imported entries to this bot.
+    #[param(max_length = 64, nullable = false)]
+    bot: Option<String>,
+    /// `replace` (default) overwrites entries with the same name. `merge` keeps edits, and what the file has no
+    /// column for.
+    #[param(inline, nullable = false)]
+    mode: Option<ImportMode>,
+    /// Set to true to make a heading that is not a question the phrasing of its section.
+    #[param(nullable = false)]
+    headings: Option<bool>,
+    /// The document's web address, against which relative links are resolved.
+    #[param(max_length = 512, nullable = false, example = "https://shop.example/help/")]
+    base_url: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ImportResult {
+    /// The number of entries in the file.
+    pub entries: usize,
+    pub added: usize,
+    /// The number of existing entries that the file replaces with different content.
+    pub changed: usize,
+    /// The parts of the file that were skipped or shortened.
+    pub warnings: Vec<String>,
+    /// The first 20 entries.
+    pub preview: Vec<EntryView>,
+}
+
+pub async fn import(
+    app: Data<App>,
+    bots: Data<Bots>,
+    caller: ReqData<Caller>,
+    query: Query<ImportQuery>,
+    request: HttpRequest,
+    body: Payload,
+) -> Answer<ImportResult> {
+    let Caller { site, who, .. } = caller.into_inner();
+    let ImportQuery { file, dry_run, bot, mode, headings, base_url } = query.into_inner();
+    let all = settings::all(&app, &bots, site).await;
+    let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
+    let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
+    let (file_name, headings) = (file.unwrap_or_default(), headings == Some(true));
+    let base_url = base_url.as_deref().map(checked_base_url).transpose()?.unwrap_or_default();
+    let options = ImportOptions { file_name, headings, base_url, is_fetched: false };
+    let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
+    let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
+    let Parsed { content, imported: Imported { mut entries, mut warnings }, cleared } =
+        document_parser::parse(&options, &bytes).await?;
+    let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
+    let is_merged = mode == Some(ImportMode::Merge) && content != Content::Export;
+    let (stored, has_origin) = (base.clone(), version >= knowledge::NEW_FIELDS_SINCE);
+    let prepare = move || {
+        if let Some(bot) = bot {
+            entries.iter_mut().for_each(|(_, entry)| entry.bots = vec![bot.clone()]);
+        }
+        let (count, is_separate) = (entries.len(), headings && content == Content::Document);
+        let merged = match is_merged {
+            true => merge_file(
+                &stored.entries,
+                &File { name: &options.file_name, is_separate, has_origin, cleared: &cleared },
+                entries,
+            ),
+            false => replace(&stored, entries, &cleared)?,
+        };
+        merged.entries.iter().try_for_each(|(name, entry)| actions::check_call(&who, &stored, name, entry))?;
+        let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
+        let Merged { entries, added, changed, warnings: more, .. } = merged;
+        let omitted = more.len().saturating_sub(MERGE_WARNINGS_MAX);
+        warnings.extend(more.into_iter().take(MERGE_WARNINGS_MAX));
+        warnings.extend((omitted > 0).then(|| format!("further entries that were skipped or keep an edit: {omitted}")));
+        let preview = entries.into_iter().take(PREVIEW_MAX).map(|(name, entry)| EntryView { name, entry }).collect();
+        Ok::<_, Problem>((items, ImportResult { entries: count, added, changed, warnings, preview }))
+    };
+    let (mut items, result) = work_with_permit(permit, prepare).await??;
+    if dry_run != Some(true) {
+        if is_merged && has_origin {
+            let all = std::mem::take(&mut items);
+            run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, all).await) })
+                .await??;
+        }
+        store(&app, &bots, site, items).await?;
+    }
+    Ok(Json(result))
+}
+
+fn checked_base_url(text: &str) -> Result<String, Problem> {
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https")).map(String::from);
+    url.filter(|url| url.len() <= knowledge::PAGE_BYTES_MAX)
+        .ok_or_else(|| Problem::bad_request("base_url must be an http or https URL of at most 512 bytes"))
+}
+
+/// Lets each entry replace the stored one with its name.
+fn replace(
+    base: &KnowledgeBase,
+    mut entries: Entries,
+    cleared: &BTreeMap<String, Vec<String>>,
+) -> Result<Merged, Problem> {
+    let stored: HashMap<String, _> = base.entries.iter().map(|known| (known.0.to_lowercase(), known)).collect();
+    let (mut added, mut changed) = (0, 0);
+    for (name, entry) in &mut entries {
+        match stored.get(&name.to_lowercase()).copied() {
+            Some((spelling, old)) => {
+                keep_new_fields(old, entry, cleared.get(name.as_str()).map_or(&[][..], Vec::as_slice));
+                name.clone_from(spelling);
+                changed += usize::from(*old != *entry);
+            }
+            None => added += 1,
+        }
+        entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
+    }
+    Ok(Merged { entries, added, changed, ..Merged::default() })
+}

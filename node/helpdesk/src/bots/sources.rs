@@ -1,0 +1,165 @@
+//! The routes for the websites and documents that the knowledge base follows.
+
+use super::entries::EntryView;
+use super::{NamePath, change_connector, merged, run};
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query};
+use chat::text::is_same;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_bots::bots::Bots;
+use node_bots::bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun};
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::resources::{checked_name, remove_where};
+use node_sockets::calls::meta::{catch_up, read_meta};
+use proto::ids::SiteId;
+use proto::log::command::MetaCommand;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use utoipa::{IntoParams, ToSchema};
+
+/// A preview reads this many pages, and returns this many of their entries.
+const PREVIEW_PAGES: usize = 3;
+const PREVIEW_ENTRIES: usize = 20;
+const PREVIEW_TIMEOUT: Duration = Duration::from_secs(90);
+/// The previews that a node reads at the same time.
+static PREVIEWS: Semaphore = Semaphore::const_new(2);
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct SourceQuery {
+    /// Set to true to get a `preview` of the first pages without saving anything.
+    #[param(nullable = false)]
+    dry_run: Option<bool>,
+    /// Set to true to let this run turn off missing entries even if they are more than half.
+    #[param(nullable = false)]
+    accept_removals: Option<bool>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SourceView {
+    pub name: String,
+    #[serde(flatten)]
+    pub settings: SourceSettings,
+    /// Whether a run is waiting or in progress.
+    pub running: bool,
+    /// The latest run. Null before the first.
+    pub run: Option<SourceRun>,
+    /// Null unless `dry_run` is set.
+    pub preview: Option<SourcePreview>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SourcePreview {
+    /// The number of pages that a run would read.
+    pub pages: usize,
+    /// Up to 20 entries from the first three pages.
+    pub entries: Vec<EntryView>,
+    pub errors: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SourceList {
+    pub sources: Vec<SourceView>,
+}
+
+async fn all(app: &App, site: SiteId) -> Result<Vec<(String, Source)>, Problem> {
+    catch_up(app).await;
+    read_meta(app, |state| {
+        let all = state.connectors_of(site, ConnectorKind::Source);
+        all.filter_map(|(key, json)| Some((key.name.clone(), serde_json::from_str(json).ok()?))).collect()
+    })
+}
+
+async fn find(app: &App, site: SiteId, name: &str) -> Result<Option<(String, Source)>, Problem> {
+    let name = checked_name(name)?;
+    Ok(all(app, site).await?.into_iter().find(|(known, _)| is_same(known, name)))
+}
+
+fn view(name: String, source: Source, last: Option<StoredRun>) -> SourceView {
+    let running = source.settings.on && last.as_ref().is_none_or(|last| source.due_ms(last) == 0);
+    SourceView { name, settings: source.settings, running, run: last.map(|last| last.run), preview: None }
+}
+
+pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<SourceList> {
+    let sources = all(&app, site).await?;
+    // Before the upgrade is finalized, there are none, and the desk's leader may not know their runs.
+    if sources.is_empty() {
+        return Ok(Json(SourceList { sources: Vec::new() }));
+    }
+    let mut runs = run(&app, &bots, site, |bots, site| async move { bots.source_runs(site.id).await }).await?;
+    let with_run = |(name, source): (String, Source)| {
+        let last = runs.remove(&name);
+        view(name, source, last)
+    };
+    Ok(Json(SourceList { sources: sources.into_iter().map(with_run).collect() }))
+}
+
+/// Omitted fields keep their values. Every request starts a run.
+pub async fn set(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    query: Query<SourceQuery>,
+    Json(fields): Json<Map<String, Value>>,
+) -> Answer<SourceView> {
+    let (name, old, previous) = match find(&app, site, &path.name).await? {
+        Some((name, source)) => (name, source.settings, source.request),
+        None => (path.name.clone(), SourceSettings::default(), 0),
+    };
+    let mut settings: SourceSettings = merged(&old, fields, &["name", "running", "run", "preview"])?;
+    settings.url = settings.url.trim().to_owned();
+    let url = settings.validate().map_err(Problem::refused)?;
+    let allowed = app.outbound.allowed_for(&bots.site_name(site));
+    allowed.check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
+    if app.cluster.version() < ConnectorKind::Source.version() {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    if query.dry_run == Some(true) {
+        let crawl = Crawl::new(bots.clone().into_inner(), site, settings.clone(), url);
+        let busy = || Problem::unavailable("this node is busy with other previews: try again in a moment");
+        let turn = PREVIEWS.try_acquire().map_err(|_| busy())?;
+        let read = Box::pin(async move { (tokio::time::timeout(PREVIEW_TIMEOUT, preview(crawl)).await.ok(), turn).0 });
+        let preview = app.on_cluster_runtime(read).await.flatten();
+        let preview = preview.ok_or_else(|| Problem::refused("the site responds too slowly for a preview"))?;
+        return Ok(Json(SourceView { name, settings, running: false, run: None, preview: Some(preview) }));
+    }
+    let request = cluster::shard::now_ms().max(previous + 1);
+    let source = Source { settings, request, accepts_removals: query.accept_removals == Some(true) };
+    let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
+    let settings = serde_json::to_string(&source).expect("settings are plain data");
+    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
+    Ok(Json(view(name, source, None)))
+}
+
+async fn preview(mut crawl: Crawl) -> SourcePreview {
+    let (pages, mut entries) = (crawl.list().await, Vec::new());
+    for url in pages.iter().take(PREVIEW_PAGES) {
+        if let Read::Entries(found, _) = crawl.read(url, None).await {
+            entries.extend(found.into_iter().map(|(name, entry)| EntryView { name, entry }));
+            entries.truncate(PREVIEW_ENTRIES);
+        }
+    }
+    SourcePreview { pages: pages.len(), entries, errors: crawl.errors, warnings: crawl.warnings }
+}
+
+/// Succeeds even if there is no such source. Its entries stay.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+    let name = find(&app, site, &path.name).await?.map_or_else(|| path.name.clone(), |(name, _)| name);
+    if app.cluster.version() >= ConnectorKind::Source.version() {
+        let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
+        change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
+        for kind in [ItemKind::SourceRun, ItemKind::SourcePage] {
+            remove_where(&app, site, kind, |item| item.split('/').next() == Some(name.as_str())).await?;
+        }
+    }
+    Ok(HttpResponse::NoContent().finish())
+}

@@ -1,0 +1,147 @@
+//! The routes for automation rules. `node_services::automation` runs them.
+//! Invariant: a preview changes nothing, and returns no content of a conversation.
+
+use crate::conversations::inbox::{ask_leaders, is_partial};
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{self, Data, Json, Path};
+use chat::limits::RULES_MAX;
+use chat::text::is_same;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
+use node_services::automation::preview::{PartialPreview, RulePreviewRequest};
+use node_services::automation::settings::{AutomationSettings, StoredAutomation};
+use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use node_services::resources;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole::Supervisor;
+use proto::model::automation::AUTOMATION_SINCE;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// How many matches a preview lists.
+const LISTED_MAX: usize = 20;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Supervisor, Scope::ReadDesk), Access::new(Supervisor, Scope::WriteDesk));
+    let path = "/v1/automations/{name}";
+    vec![
+        Route::get("/v1/automations", read, "automations list", "List automation rules", || web::get().to(list))
+            .answers::<Automations>(200),
+        Route::put(path, write, "automations set", "Create or update an automation rule", || web::put().to(set))
+            .audited()
+            .takes::<AutomationSettings>()
+            .answers::<AutomationView>(200),
+        Route::delete(path, write, "automations remove", "Remove an automation rule", || web::delete().to(remove))
+            .audited(),
+        Route::post(
+            "/v1/automation-preview",
+            Access::new(Supervisor, Scope::ReadConversations),
+            "automations preview",
+            "List the conversations that a rule matches",
+            || web::post().to(preview),
+        )
+        .unaudited()
+        .takes::<AutomationSettings>()
+        .answers::<AutomationPreview>(200),
+    ]
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AutomationView {
+    pub name: String,
+    #[serde(flatten)]
+    pub settings: AutomationSettings,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Automations {
+    /// In the order in which they run.
+    pub automations: Vec<AutomationView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AutomationPreview {
+    /// How many conversations were checked: open ones for elapsed time, and recent ones for events.
+    pub checked: usize,
+    pub matched: usize,
+    /// The 20 most recent matches.
+    #[schema(value_type = Vec<String>)]
+    pub sessions: Vec<SessionId>,
+    /// Whether some conversations are missing because a shard currently has no leader.
+    pub partial: bool,
+}
+
+/// The path parameter that identifies a rule.
+#[derive(Debug, Deserialize)]
+pub struct AutomationPath {
+    name: String,
+}
+
+async fn stored(app: &App, site: SiteId) -> Result<Vec<(String, StoredAutomation)>, Problem> {
+    // Nodes of an earlier release cannot decode the kind.
+    if app.cluster.version() < AUTOMATION_SINCE {
+        return Ok(Vec::new());
+    }
+    resources::all(app, site, ItemKind::Rule).await
+}
+
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Automations> {
+    let mut all = stored(&app, site).await?;
+    all.sort_by_key(|(_, rule)| rule.settings.order);
+    let automations = all.into_iter().map(|(name, rule)| AutomationView { name, settings: rule.settings }).collect();
+    Ok(Json(Automations { automations }))
+}
+
+async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<AutomationPath>,
+    Named(settings): Named<AutomationSettings>,
+) -> Answer<AutomationView> {
+    let name = resources::checked_title(&path.name)?.to_owned();
+    settings.validate()?;
+    let all = stored(&app, site).await?;
+    let before = all.iter().find(|(known, _)| is_same(known, &name)).map(|(_, rule)| rule);
+    if before.is_none() && all.len() >= RULES_MAX {
+        return Err(Problem::refused("a site can have at most 100 automation rules"));
+    }
+    let rule = StoredAutomation::replacing(before, settings, now_ms());
+    let name = resources::put(&app, site, ItemKind::Rule, name, Some(&rule)).await?;
+    Ok(Json(AutomationView { name, settings: rule.settings }))
+}
+
+/// Succeeds even if there is no such rule.
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AutomationPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&path.name)?.to_owned();
+    resources::put::<StoredAutomation>(&app, site, ItemKind::Rule, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+async fn preview(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    Named(settings): Named<AutomationSettings>,
+) -> Answer<AutomationPreview> {
+    settings.validate()?;
+    if app.cluster.version() < AUTOMATION_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let request = RulePreviewRequest { site, settings };
+    let parts: Vec<PartialPreview> = ask_leaders(&app, &request).await?;
+    let mut matches: Vec<(u64, SessionId)> = parts.iter().flat_map(|part| part.matches.iter().copied()).collect();
+    matches.sort_unstable();
+    matches.dedup();
+    Ok(Json(AutomationPreview {
+        checked: parts.iter().map(|part| part.checked).sum(),
+        matched: matches.len(),
+        sessions: matches.iter().rev().take(LISTED_MAX).map(|(_, session)| *session).collect(),
+        partial: is_partial(&app, parts.iter().flat_map(|part| &part.shards)),
+    }))
+}

@@ -1,0 +1,154 @@
+//! The routes for experiments and their reports.
+
+use crate::bots::{NamePath, change_connector, merged};
+use crate::names::Named;
+use crate::reports::{ReportQuery, totals};
+use crate::routing::desk::desk_of;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use chat::text::is_same;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_bots::experiments::statistics::{self, VariantMetrics};
+use node_bots::experiments::{self, Experiment, ExperimentSettings};
+use node_services::app::App;
+use node_services::appearance::Appearance;
+use node_services::http::extractors::Answer;
+use node_services::http::query::QueryTime;
+use node_services::resources::checked_name;
+use node_sockets::calls::meta::{catch_up, read_meta};
+use proto::ids::SiteId;
+use proto::log::command::MetaCommand;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::peer::report::{HOUR_MS, ReportKind};
+use serde::Serialize;
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+const DAY_MS: u64 = 24 * HOUR_MS;
+const REPORT_MS_MAX: u64 = 365 * DAY_MS;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExperimentView {
+    name: String,
+    /// When the experiment was created, as a Unix timestamp in milliseconds.
+    started_ms: u64,
+    #[serde(flatten)]
+    settings: ExperimentSettings,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExperimentList {
+    /// The experiments, sorted by name.
+    experiments: Vec<ExperimentView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExperimentReport {
+    /// Whether some figures are missing because a shard currently has no leader.
+    partial: bool,
+    verdict: ExperimentVerdict,
+    /// The verdict in English.
+    summary: &'static str,
+    variants: Vec<VariantReport>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum ExperimentVerdict {
+    NoClearDifference,
+    Difference,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct VariantReport {
+    name: String,
+    percent: u8,
+    visitors: u64,
+    metrics: VariantMetrics,
+}
+
+fn view(Experiment { name, started_ms, settings, .. }: Experiment) -> ExperimentView {
+    ExperimentView { name, started_ms, settings }
+}
+
+async fn find(app: &App, site: SiteId, name: &str) -> Option<Experiment> {
+    catch_up(app).await;
+    experiments::of_site(&app.cluster, site).into_iter().find(|experiment| is_same(&experiment.name, name))
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ExperimentList> {
+    catch_up(&app).await;
+    Ok(Json(ExperimentList { experiments: experiments::of_site(&app.cluster, site).into_iter().map(view).collect() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Named(fields): Named<Map<String, Value>>,
+) -> Answer<ExperimentView> {
+    let found = find(&app, site, checked_name(&path.name)?).await;
+    let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
+    let mut settings = merged(&experiment.settings, fields, &["name", "started_ms"])?;
+    // Deleted bots and teams stay valid here, so that the experiment can still be turned off.
+    let old = &experiment.settings.variants;
+    let mut bots: Vec<String> = old.iter().filter_map(|variant| variant.bot.clone()).collect();
+    read_meta(&app, |state| {
+        bots.extend(state.connectors_of(site, ConnectorKind::Bot).map(|(key, _)| key.name.clone()))
+    })?;
+    let mut teams: Vec<_> = old.iter().filter_map(|variant| variant.team).collect();
+    teams.extend(desk_of(&app, site).await?.teams.iter().map(|team| team.team));
+    for variant in &mut settings.variants {
+        variant.name = variant.name.trim().to_owned();
+        Appearance { greeting: variant.greeting.clone(), ..Appearance::default() }.checked()?;
+        if let Some(bot) = &mut variant.bot {
+            let name = chat::text::find_name(bots.iter().map(String::as_str), bot);
+            *bot = name.ok_or_else(|| Problem::refused(format!("bot: there is no bot {bot:?}")))?.to_owned();
+        }
+        if let Some(team) = variant.team.filter(|team| !teams.contains(team)) {
+            return Err(Problem::refused(format!("team: there is no team {team}")));
+        }
+    }
+    experiment.update(settings).map_err(Problem::refused)?;
+    let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name: experiment.name.clone() };
+    let settings = serde_json::to_string(&experiment).expect("settings are plain data");
+    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
+    app.public_sites.forget(site);
+    Ok(Json(view(experiment)))
+}
+
+/// Succeeds even if there is no such experiment.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+    if let Some(Experiment { name, .. }) = find(&app, site, &path.name).await {
+        let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name };
+        change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ExperimentReport> {
+    let experiment = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such experiment"))?;
+    // A day's figures are stored in its first hour.
+    let from_ms = experiment.started_ms.max(now_ms().saturating_sub(REPORT_MS_MAX)).saturating_sub(DAY_MS);
+    let period = ReportQuery::for_period(Some(QueryTime::At(from_ms)), None, None);
+    let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;
+    let all = &experiment.settings.variants;
+    let variant_totals: Vec<_> =
+        all.iter().map(|variant| sums.remove(&experiment.variant_id(variant).into()).unwrap_or_default()).collect();
+    let rows = all.iter().zip(&variant_totals).zip(statistics::compare(&variant_totals));
+    let variants: Vec<_> = rows
+        .map(|((variant, variant_totals), metrics)| VariantReport {
+            name: variant.name.clone(),
+            percent: variant.percent,
+            visitors: variant_totals.opened,
+            metrics,
+        })
+        .collect();
+    let (verdict, summary) = match variants.iter().any(|variant| variant.metrics.has_difference) {
+        true => (ExperimentVerdict::Difference, "A variant differs from the control"),
+        false => (ExperimentVerdict::NoClearDifference, "No clear difference yet"),
+    };
+    Ok(Json(ExperimentReport { partial, verdict, summary, variants }))
+}

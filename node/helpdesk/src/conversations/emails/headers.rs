@@ -1,0 +1,172 @@
+//! The route that returns the headers of a session's emails, and the recipients of its next reply.
+
+use actix_web::web::{Data, Json, Path, Query, ReqData};
+use cluster::shard::now_ms;
+use node_channels::channels::accounts;
+use node_channels::channels::email::filtered::email_state;
+use node_channels::channels::email::signature;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_sockets::attachment_urls;
+use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::shards::call_session;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody};
+use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, THREADS_SINCE};
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct EmailsQuery {
+    /// Return the emails among the 200 events before this sequence number. Default: among the latest events.
+    #[param(nullable = false)]
+    before: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ConversationEmails {
+    /// Oldest first. Emails from before version 0.4.0 are not listed.
+    emails: Vec<EmailHeadersView>,
+    /// Pass this as `before` to get earlier emails. Null if there are no earlier events.
+    next: Option<u64>,
+    /// Null if the session is not linked to a mailbox.
+    thread: Option<EmailThreadView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EmailThreadView {
+    /// The name of the channel account.
+    mailbox: String,
+    /// The subject of the next reply, without `Re:`.
+    subject: String,
+    /// The contact, who gets every reply.
+    to: String,
+    /// The others who get the next reply.
+    cc: Vec<String>,
+    /// The addresses whose replies join this thread.
+    participants: Vec<String>,
+    /// The contact's session at this mailbox. Null if this is that session.
+    #[schema(value_type = Option<String>)]
+    parent: Option<SessionId>,
+    /// Whether the contact's automatic emails open conversations.
+    always_allowed: bool,
+    /// The Markdown that is added to your replies. May be empty. Null until an upgrade to format version 5 is finalized.
+    signature: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EmailHeadersView {
+    #[schema(value_type = String)]
+    session: SessionId,
+    /// The sequence number of the email's first message. Null for a filtered email.
+    of: Option<u64>,
+    /// The sequence number of its last message. A long email, or one with many files, has several.
+    last: Option<u64>,
+    /// When it was stored, in milliseconds since 1970.
+    at_ms: u64,
+    /// The address of the person who wrote it. It differs from `from` if a group or a form sent the email.
+    author: String,
+    /// Whether DMARC confirms `author`.
+    verified: bool,
+    from: Option<EmailAddressView>,
+    reply_to: Vec<EmailAddressView>,
+    to: Vec<EmailAddressView>,
+    cc: Vec<EmailAddressView>,
+    bcc: Vec<EmailAddressView>,
+    subject: String,
+    /// Without brackets. Empty if the email has none.
+    message_id: String,
+    references: Vec<String>,
+    /// A signed URL of the sanitized HTML, for a sandboxed frame. It is valid for at least an hour.
+    html_url: Option<String>,
+    /// The start of a filtered email's text.
+    preview: String,
+    /// Signed URLs of the consecutive parts of a filtered email's original.
+    original_urls: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EmailAddressView {
+    address: String,
+    /// May be empty.
+    name: String,
+}
+
+pub async fn list(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    query: Query<EmailsQuery>,
+) -> Answer<ConversationEmails> {
+    let site = caller.site;
+    let session = own(&app, site, &path.session).await?.session;
+    let (page, limit) = (query.before.map_or(Page::Latest, Page::Before), HISTORY_LIMIT_MAX as u32);
+    let call = ShardCall::History { session, page, limit, site: Some(site) };
+    let ShardReply::History { events, .. } = call_session(&app, session, call).await? else {
+        return Err(node_sockets::calls::meta::unexpected());
+    };
+    let state = email_state(&app, site, session).await?;
+    let thread = state.as_ref().and_then(|state| state.thread.as_ref());
+    let filtered = thread.and_then(|thread| thread.filtered.as_ref());
+    let has_original = filtered.is_some_and(|filtered| filtered.allows_download && !filtered.original.is_empty());
+    let sender = match thread.and_then(|thread| thread.parent) {
+        Some(parent) => email_state(&app, site, parent).await?,
+        None => state.clone(),
+    };
+    let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
+    let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
+    let account = account.filter(|_| app.cluster.version() >= THREADS_SINCE);
+    let signature = account.map(|account| signature(&app, &account, caller.party()));
+    Ok(Json(ConversationEmails {
+        emails: events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original)).collect(),
+        next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
+        thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
+    }))
+}
+
+impl EmailThreadView {
+    fn of(state: EmailState, always_allowed: bool, signature: Option<String>) -> EmailThreadView {
+        let (cc, participants, parent) = match state.thread {
+            Some(thread) => (thread.cc, thread.participants, thread.parent),
+            None => (Vec::new(), vec![state.contact.clone()], None),
+        };
+        let (mailbox, subject, to) = (state.account, state.subject, state.contact);
+        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed, signature }
+    }
+}
+
+impl EmailHeadersView {
+    /// `None`: the event has no headers.
+    pub fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
+        let EventBody::Headers(email) = &event.body else { return None };
+        let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
+        let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
+        let list = |all: &[EmailAddress]| -> Vec<EmailAddressView> { all.iter().map(view).collect() };
+        let originals = files.iter().filter(|_| has_original);
+        Some(EmailHeadersView {
+            session,
+            of: Some(*of).filter(|seq| *seq > 0),
+            last: Some(*last).filter(|seq| *seq > 0),
+            at_ms: event.ts_ms,
+            author: headers.author.clone(),
+            verified: headers.is_verified,
+            from: headers.from.as_ref().map(view),
+            reply_to: list(&headers.reply_to),
+            to: list(&headers.to),
+            cc: list(&headers.cc),
+            bcc: list(&headers.bcc),
+            subject: headers.subject.clone(),
+            message_id: headers.message_id.clone(),
+            references: headers.references.clone(),
+            html_url: files.first().filter(|_| *of > 0).map(|file| attachment_urls::for_html(session, file, now_ms())),
+            preview: preview.clone(),
+            original_urls: originals
+                .map(|file| attachment_urls::for_client(session, file, now_ms()).url.into_owned())
+                .collect(),
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! The route that sends an email with its own recipients and subject.
+
+use crate::conversations::event_writer::{EventWriter, SentView};
+use crate::conversations::send_body::WriteKind;
+use actix_web::HttpRequest;
+use actix_web::web::{Data, Json, Path, ReqData};
+use channels::email::{address, subject_line};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_channels::channels::accounts;
+use node_channels::channels::email::filtered::email_state;
+use node_channels::channels::email::signature;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::catch_up;
+use node_sockets::calls::sessions::{SessionPath, own};
+use proto::ids::AttachmentId;
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, THREADS_SINCE};
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+/// The maximum length of a subject, in bytes.
+const SUBJECT_BYTES_MAX: usize = 1_024;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SendEmailBody {
+    /// Up to 16 KiB. It can be empty if the email has files.
+    #[serde(default)]
+    #[schema(max_length = 16384)]
+    text: String,
+    /// The IDs of files that you uploaded to this session.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>, max_items = 8)]
+    attachments: Vec<AttachmentId>,
+    /// The sequence number of a message whose email this one answers. Default: the latest email.
+    reply_to: Option<u64>,
+    /// Without `Re:`. Default: the subject of the email that this one answers.
+    #[serde(default)]
+    #[schema(max_length = 1024)]
+    subject: String,
+    /// Default: the thread's contact. An email has up to 50 recipients in all.
+    to: Option<Vec<String>>,
+    /// Default: the thread's `cc`.
+    cc: Option<Vec<String>>,
+    /// These recipients appear in no header, and their answers do not join the thread.
+    #[serde(default)]
+    bcc: Vec<String>,
+    /// Whether to add the mailbox's signature. Default: true.
+    signature: Option<bool>,
+}
+
+pub async fn send(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    request: HttpRequest,
+    Json(body): Json<SendEmailBody>,
+) -> Answer<SentView> {
+    let session = own(&app, caller.site, &path.session).await?.session;
+    if app.cluster.version() < THREADS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    if body.subject.len() > SUBJECT_BYTES_MAX {
+        return Err(Problem::refused(format!("subject must be at most {SUBJECT_BYTES_MAX} bytes")));
+    }
+    let state = email_state(&app, caller.site, session).await?;
+    let state = state.ok_or_else(|| Problem::refused("this is not an email conversation"))?;
+    catch_up(&app).await;
+    let account = accounts::find(&app, caller.site, &state.account);
+    let account = account.ok_or_else(|| Problem::refused("the conversation's mailbox was deleted"))?;
+    // The defaults may change before a retry, so only the request identifies it.
+    let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed } = body;
+    let request_bytes = proto::codec::encode_bare(&(&text, &attachments, reply_to, &subject, &to, &cc, &bcc));
+    let to = to.unwrap_or_else(|| vec![state.contact.clone()]);
+    let cc = cc.or_else(|| state.thread.map(|thread| thread.cc)).unwrap_or_default();
+    let mut headers = recipients(account.get("address"), [to, cc, bcc]).map_err(Problem::refused)?;
+    headers.subject = subject_line(&subject);
+    if is_signed != Some(false) {
+        headers.signature = signature(&app, &account, caller.party());
+    }
+    let kind = WriteKind::Email { text, reply_to, attachments, headers: Box::new(headers) };
+    let part = format!("email {}", hex::encode(request_bytes));
+    EventWriter::new(&app, &caller, &request)?.write(session, &part, kind).await.map(Json)
+}
+
+/// Builds the headers from the addresses in To, Cc and Bcc. An address is kept only where it first appears.
+fn recipients(mailbox: &str, lists: [Vec<String>; 3]) -> Result<EmailHeaders, String> {
+    if lists.iter().map(Vec::len).sum::<usize>() > EMAIL_ADDRESSES_MAX {
+        return Err(format!("an email can have at most {EMAIL_ADDRESSES_MAX} recipients"));
+    }
+    let mailbox = mailbox.to_ascii_lowercase();
+    let mut checked: [Vec<EmailAddress>; 3] = Default::default();
+    for (at, (field, list)) in ["to", "cc", "bcc"].into_iter().zip(lists).enumerate() {
+        for text in list {
+            let parsed = address(&text).ok_or_else(|| format!("{field}: enter addresses such as ada@example.org"))?;
+            let one = EmailAddress { address: parsed.to_string().to_ascii_lowercase(), name: String::new() };
+            if one.address == mailbox {
+                return Err(format!("{field}: a recipient must not be the mailbox itself"));
+            }
+            if !checked.iter().any(|known| known.contains(&one)) {
+                checked[at].push(one);
+            }
+        }
+    }
+    let [to, cc, bcc] = checked;
+    if to.is_empty() {
+        return Err("to: enter at least one address".into());
+    }
+    let from = Some(EmailAddress { address: mailbox.clone(), name: String::new() });
+    Ok(EmailHeaders { from, to, cc, bcc, author: mailbox, is_verified: true, ..EmailHeaders::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(lists: [&[&str]; 3]) -> Result<[usize; 3], String> {
+        let lists = lists.map(|list| list.iter().map(|text| (*text).to_owned()).collect::<Vec<String>>());
+        recipients("Help@shop.example", lists).map(|headers| [headers.to.len(), headers.cc.len(), headers.bcc.len()])
+    }
+
+    #[test]
+    fn recipients_are_valid_distinct_and_limited() {
+        assert_eq!(check([&["A@a.org"], &["a@a.org", "b@a.org"], &["b@a.org"]]), Ok([1, 1, 0]));
+        assert!(check([&[], &["a@a.org"], &[]]).is_err());
+        assert!(check([&["a@a.org"], &["b@a.org\r\nBcc: c@a.org"], &[]]).is_err());
+        assert!(check([&["a@a.org"], &[], &["help@shop.example"]]).is_err());
+        assert!(check([&["a@a.org"; 51], &[], &[]]).is_err());
+    }
+}

@@ -1,0 +1,271 @@
+//! Lists a site's conversations across all shards, as rows that are ready to display. Each shard's leader
+//! searches its own conversations.
+//! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
+
+use crate::conversations::search::ratings;
+use crate::names::{agent_filter, team_filter};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::http::query::{QueryTime, range_ms};
+use node_sockets::calls::ask::ask_all;
+use node_sockets::calls::sessions::SessionState;
+use node_sockets::reads::inbox::{
+    InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
+};
+use node_sockets::site::desk::ChannelName;
+use proto::client::{InboxLine, SlaState};
+use proto::ids::{SessionId, ShardId};
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::{IntoParams, ToSchema};
+
+/// Default number of rows per response.
+const LINES_DEFAULT: usize = 50;
+/// Maximum number of sessions whose rows can be requested at once.
+const SESSIONS_MAX: usize = 100;
+/// Maximum length of a visitor search, in bytes.
+const WHO_BYTES_MAX: usize = 128;
+
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct InboxQuery {
+    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`. Default: all states.
+    #[param(pattern = "^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$", nullable = false)]
+    state: Option<String>,
+    /// Filter by the current or last assigned agent.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    /// Filter by the current or last assigned team.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+    #[param(max_length = 64, nullable = false)]
+    label: Option<String>,
+    #[param(inline, nullable = false)]
+    channel: Option<ChannelName>,
+    /// The minimum value of the visitor's latest rating, from 1 to 5.
+    #[param(minimum = 1, maximum = 5, nullable = false)]
+    rating_min: Option<u8>,
+    /// The maximum value of the visitor's latest rating, from 1 to 5.
+    #[param(minimum = 1, maximum = 5, nullable = false)]
+    rating_max: Option<u8>,
+    /// Return only conversations last active at or after this time: milliseconds since 1970, a timestamp like
+    /// `2026-12-17T08:00:00Z`, or a date in `zone`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    from: Option<QueryTime>,
+    /// Return only conversations last active before this time. Accepts the same formats as `from`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    to: Option<QueryTime>,
+    /// The IANA time zone of dates. If it is given, the same date in `from` and `to` selects that whole day. Default:
+    /// UTC.
+    #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
+    zone: Option<String>,
+    /// Filter by visitor. Each word must appear in the visitor's name, email address, attributes or form fields.
+    /// Partial words match.
+    #[param(max_length = 128, nullable = false)]
+    who: Option<String>,
+    /// Filter by SLA: `at_risk` for conversations past their warning time, including breached ones, or `breached`.
+    #[param(inline, nullable = false)]
+    sla: Option<SlaState>,
+    /// Return only conversations that wait for the customer. Their state is `snoozed`. Default: false.
+    #[param(nullable = false)]
+    waiting_for_customer: Option<bool>,
+    /// The sort order: `last` (default) for most recent activity first, or `wait` for longest wait for a reply first.
+    #[param(inline, nullable = false)]
+    sort: Option<Sort>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 128, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<usize>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct InboxView {
+    pub lines: Vec<InboxLine>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<Place>,
+    /// The total number of matches, or null if the list includes closed conversations, or with `waiting_for_customer`.
+    pub total: Option<u64>,
+    /// Whether some conversations are missing because a shard currently has no leader.
+    pub partial: bool,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
+    let (from_ms, to_ms) = range_ms(query.from, query.to, query.zone.as_deref())?;
+    let request = InboxRequest {
+        site,
+        states: states(query.state.as_deref())?,
+        agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
+        team: team_filter(&app, site, query.team.as_deref()).await?,
+        label: query.label.clone(),
+        channel: query.channel,
+        rating: ratings(query.rating_min, query.rating_max)?,
+        from_ms,
+        to_ms,
+        who: words("who", query.who.as_deref())?,
+        sla: query.sla,
+        waiting_for_customer: query.waiting_for_customer == Some(true),
+        sort: query.sort.unwrap_or_default(),
+        after: id_of("after", query.after.as_deref())?,
+        limit: query.limit.unwrap_or(LINES_DEFAULT),
+    };
+    if !(1..=LINES_MAX).contains(&request.limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let found: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;
+    let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
+    let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
+    let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
+        .then(|| found.iter().map(|found| found.open).sum());
+    let (lines, next) = merge(found, request.limit);
+    Ok(Json(InboxView { lines, next, total, partial }))
+}
+
+/// Merges the pages of all nodes into one.
+pub fn merge<Line>(found: Vec<PartialInboxPage<Line>>, limit: usize) -> (Vec<Line>, Option<Place>) {
+    let mut next = found.iter().fold(None, |next, found| earlier(next, found.next));
+    let mut lines: Vec<(Place, Line)> = found.into_iter().flat_map(|found| found.lines).collect();
+    lines.retain(|(place, _)| next.is_none_or(|next| *place <= next));
+    lines.sort_by_key(|(place, _)| *place);
+    if lines.len() > limit {
+        lines.truncate(limit);
+        next = lines.last().map(|(place, _)| *place);
+    }
+    (lines.into_iter().map(|(_, line)| line).collect(), next)
+}
+
+/// Splits the search text of the parameter `name` into lowercase words.
+pub fn words(name: &str, text: Option<&str>) -> Result<Vec<String>, Problem> {
+    let text = text.unwrap_or_default();
+    if text.len() > WHO_BYTES_MAX {
+        return Err(Problem::bad_request(format!("{name} must be at most 128 bytes")));
+    }
+    Ok(text.split_whitespace().map(str::to_lowercase).collect())
+}
+
+/// Parses a comma-separated list of states. Returns an empty list if there is no text.
+/// # Errors
+/// 400: the list contains an unknown state.
+pub fn states(text: Option<&str>) -> Result<Vec<SessionState>, Problem> {
+    let state = |name: &str| SessionState::deserialize(name.into_deserializer());
+    let states = text.map_or(Ok(Vec::new()), |text| text.split(',').map(state).collect());
+    states.map_err(|_: serde::de::value::Error| {
+        Problem::bad_request("state must be open, waiting, snoozed or closed, or a comma-separated list of these")
+    })
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct LinesQuery {
+    /// A comma-separated list of up to 100 session IDs.
+    #[param(pattern = "^[0-9a-f]{32}(,[0-9a-f]{32}){0,99}$")]
+    sessions: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LinesView {
+    /// The inbox rows, in the order requested. Unknown sessions are omitted.
+    pub lines: Vec<InboxLine>,
+    /// Whether some rows are missing because a shard currently has no leader.
+    pub partial: bool,
+}
+
+/// Parses the `sessions` parameter.
+pub fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
+    let invalid = |_| Problem::bad_request("sessions must be a comma-separated list of session IDs");
+    let sessions: Vec<SessionId> = text.split(',').map(str::parse).collect::<Result<_, _>>().map_err(invalid)?;
+    if sessions.len() > SESSIONS_MAX {
+        return Err(Problem::bad_request("sessions must have at most 100 IDs"));
+    }
+    Ok(sessions)
+}
+
+pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
+    let sessions = session_ids(&query.sessions)?;
+    let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { site, sessions: sessions.clone() }).await?;
+    let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
+    let mut by_session: BTreeMap<SessionId, InboxLine> =
+        found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();
+    Ok(Json(LinesView { lines: sessions.iter().filter_map(|session| by_session.remove(session)).collect(), partial }))
+}
+
+/// Sends the request to all nodes, and skips those that do not respond.
+/// # Errors
+/// No node responds.
+pub async fn ask_leaders<R: PeerRequest>(app: &App, request: &R) -> Result<Vec<R::Response>, Problem> {
+    let found: Vec<_> = ask_all(app, request).await.into_iter().map(|(_, found)| found).collect();
+    if found.is_empty() {
+        return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
+    }
+    Ok(found)
+}
+
+/// Whether any shard is missing from the responses.
+pub fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool {
+    let shards: std::collections::BTreeSet<&ShardId> = shards.collect();
+    shards.len() < app.cluster.shards as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use chat::InboxPosition;
+    use proto::ids::VisitorId;
+    use proto::peer::search::Standing;
+
+    fn place(ms: u64) -> Place {
+        Place(InboxPosition { group: 0, ms, session: SessionId(ms.into()) })
+    }
+
+    fn found(times: &[u64], next: Option<u64>) -> PartialInboxPage {
+        let line = |ms: &u64| InboxLine {
+            session: SessionId((*ms).into()),
+            visitor: VisitorId(1),
+            state: Standing::Open,
+            conversation: 1,
+            agent: None,
+            team: None,
+            labels: Vec::new(),
+            channel: "web".into(),
+            name: None,
+            email: None,
+            identified: false,
+            text: String::new(),
+            by: None,
+            author: None,
+            at_ms: *ms,
+            waits_since_ms: None,
+            unread: 0,
+            score: None,
+            comment: None,
+            snoozed_until_ms: None,
+            sla: None,
+            left_ms: None,
+        };
+        let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
+        PartialInboxPage { shards: Vec::new(), lines, next: next.map(place), open: 0 }
+    }
+
+    fn times((lines, next): (Vec<InboxLine>, Option<Place>)) -> (Vec<u64>, Option<Place>) {
+        (lines.iter().map(|line| line.at_ms).collect(), next)
+    }
+
+    #[test]
+    fn node_pages_merge_without_gaps() {
+        let whole = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 10);
+        assert_eq!(times(whole), (vec![1, 2, 5, 7], None));
+        let truncated = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 3);
+        assert_eq!(times(truncated), (vec![1, 2, 5], Some(place(5))));
+        // The second node may have more between 2 and 5.
+        let stopped = merge(vec![found(&[1, 5], None), found(&[2], Some(2))], 10);
+        assert_eq!(times(stopped), (vec![1, 2], Some(place(2))));
+    }
+}

@@ -1,0 +1,15 @@
+//! The routes that list, read, search and write conversations.
+
+pub mod counts;
+pub mod emails;
+pub mod end_to_end;
+mod event_writer;
+pub mod events;
+pub mod inbox;
+pub mod reads;
+pub mod search;
+mod send_body;
+pub mod tickets;
+pub mod transcript;
+pub mod views;
+pub mod writes;

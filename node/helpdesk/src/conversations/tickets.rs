@@ -1,0 +1,150 @@
+//! Reads and changes tickets: a conversation's number, subject, priority and status.
+//! Invariant: only conversations of the credential's site are returned.
+
+use super::inbox::{ask_leaders, is_partial, session_ids};
+use super::writes::SessionWriter;
+use crate::tenant::Tenant;
+use actix_web::HttpRequest;
+use actix_web::web::{self, Data, Json, Path, Query, ReqData};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::extractors::Answer;
+use node_services::http::redaction::conversation_for;
+use node_services::http::route::Route;
+use node_sockets::calls::conversation_actions::closed_by;
+use node_sockets::calls::sessions::{Conversation, SessionPath};
+use node_sockets::calls::shards::call_session;
+use node_sockets::reads::tickets::{PartialTickets, TicketPriority, TicketView, TicketsRequest};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{AgentRole, Command};
+use proto::model::ticket::{TICKETS_SINCE, TicketChange};
+use proto::peer::ShardCall;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/tickets", read, "tickets list", "Get tickets by session or by number", || web::get().to(list))
+            .query::<TicketsQuery>()
+            .answers::<Tickets>(200),
+        Route::put(
+            "/v1/conversations/{session}/ticket",
+            Access::new(AgentRole::Agent, Scope::WriteConversations),
+            "conversations mark",
+            "Set the priority, or mark as waiting, spam or unread",
+            || web::put().to(mark),
+        )
+        .unaudited()
+        .takes::<MarkBody>()
+        .answers::<Conversation>(200),
+    ]
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct TicketsQuery {
+    /// A comma-separated list of up to 100 session IDs. Returns the open or last conversation of each.
+    #[param(pattern = "^[0-9a-f]{32}(,[0-9a-f]{32}){0,99}$", nullable = false)]
+    sessions: Option<String>,
+    /// Returns the conversation with this number instead.
+    #[param(nullable = false)]
+    number: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Tickets {
+    /// In the order requested. Unknown sessions and those without a conversation are omitted.
+    pub tickets: Vec<TicketView>,
+    /// Whether some tickets or numbers are missing because a shard currently has no leader.
+    pub partial: bool,
+}
+
+async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) -> Answer<Tickets> {
+    let found = match (query.sessions.as_deref(), query.number) {
+        (Some(sessions), None) => by_sessions(&app, site, session_ids(sessions)?).await?,
+        (None, Some(number)) => by_number(&app, site, number).await?,
+        _ => return Err(Problem::bad_request("specify either sessions or number")),
+    };
+    Ok(Json(found))
+}
+
+async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
+    let request = TicketsRequest { site, sessions, number: None };
+    let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
+    let ticket_of = |session: &SessionId| {
+        let ticket = found.iter().flat_map(|part| &part.tickets).find(|ticket| ticket.session == *session)?;
+        let mut numbers = found.iter().flat_map(|part| &part.numbers);
+        let number = numbers.find(|(of, conversation, _)| (*of, *conversation) == (*session, ticket.conversation));
+        let customer =
+            found.iter().flat_map(|part| &part.customers).find(|(of, _)| of == session).map(|(_, root)| *root);
+        Some(TicketView { number: number.map(|(.., number)| *number), customer, ..ticket.clone() })
+    };
+    let tickets = request.sessions.iter().filter_map(ticket_of).collect();
+    Ok(Tickets { tickets, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
+}
+
+async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Problem> {
+    let request = TicketsRequest { site, sessions: Vec::new(), number: Some(number) };
+    let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
+    let Some((session, conversation, _)) = found.iter().find_map(|part| part.numbers.first().copied()) else {
+        let partial = is_partial(app, found.iter().flat_map(|part| &part.shards));
+        return Ok(Tickets { tickets: Vec::new(), partial });
+    };
+    let mut result = by_sessions(app, site, vec![session]).await?;
+    // A restore may have lost the conversation.
+    result.tickets.retain(|ticket| ticket.conversation >= conversation);
+    for ticket in &mut result.tickets {
+        // A session keeps the subject and marks of its last conversation only.
+        if ticket.conversation > conversation {
+            let earlier = TicketView::of(session, chat::Ticket { conversation, ..chat::Ticket::default() });
+            *ticket = TicketView { customer: ticket.customer, ..earlier };
+        }
+        ticket.number = Some(number);
+    }
+    Ok(result)
+}
+
+/// Set exactly one of `priority`, `waiting`, `spam` and `unread`.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MarkBody {
+    pub priority: Option<TicketPriority>,
+    /// True snoozes the conversation until the customer writes. To end the wait earlier, reopen the conversation.
+    pub waiting: Option<bool>,
+    /// True also closes the conversation. It does not block the sender.
+    pub spam: Option<bool>,
+    pub unread: Option<bool>,
+    /// The `seq` of the latest event that you have seen. `waiting` is refused if the customer has written since.
+    pub seen: Option<u64>,
+}
+
+/// Any agent can set the priority. The other marks need the assignee, a supervisor or an API key.
+async fn mark(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    request: HttpRequest,
+    Json(body): Json<MarkBody>,
+) -> Answer<Conversation> {
+    let writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let change = match (body.priority, body.waiting, body.spam, body.unread) {
+        (Some(priority), None, None, None) => TicketChange::Priority(priority.into()),
+        (None, Some(true), None, None) => TicketChange::Wait { seen: body.seen.unwrap_or(writer.view.head) },
+        (None, Some(false), None, None) => return Err(Problem::refused("waiting: reopen the conversation instead")),
+        (None, None, Some(on), None) => TicketChange::Spam(on),
+        (None, None, None, Some(on)) => TicketChange::Unread(on),
+        _ => return Err(Problem::refused("set exactly one of priority, waiting, spam and unread")),
+    };
+    if app.cluster.version() < TICKETS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let (session, open) = (writer.view.session, writer.view.conversation);
+    let needs_assignee = open.is_some() && body.priority.is_none();
+    let by = closed_by(caller.party(), writer.view.agent, needs_assignee && caller.role() >= AgentRole::Supervisor);
+    let command = Command::Ticket { session, site: caller.site, by, open, change };
+    call_session(&app, session, ShardCall::Propose(command)).await?;
+    Ok(Json(conversation_for(&caller, writer.end().await)))
+}

@@ -1,0 +1,338 @@
+//! The routes that add, change, import and merge customers.
+//! Invariant: every request is idempotent.
+
+use super::details::{Detail, checked_detail, visitor_of};
+use super::directory::{links, lookup, view};
+use super::find;
+use crate::customers::attributes::Definitions;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use chat::limits::{ATTRIBUTES_MAX, MERGED_MAX};
+use chat::session_of;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use futures_util::{StreamExt, stream};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_services::http::redaction::{customer_for, is_placeholder};
+use node_sockets::calls::sessions::{SessionPath, SessionState, known, of};
+use node_sockets::calls::shards::{call_shard, done};
+use node_sockets::reads::customers::Customer;
+use node_sockets::site::storage_quota;
+use proto::ids::{SessionId, VisitorId};
+use proto::log::command::{AgentRole, Command, Target};
+use proto::model::action::Whose;
+use proto::model::customer::CustomerChange;
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// The first version in which customers can be changed.
+const CUSTOMERS_SINCE: u16 = 4;
+/// Maximum number of customers per import request, and how many are stored concurrently.
+const IMPORT_MAX: usize = 500;
+const IMPORT_IN_FLIGHT: usize = 128;
+/// How many times, and at what interval, a merge request checks whether the other shard has received the merge.
+const MERGE_CHECKS: (usize, Duration) = (100, Duration::from_millis(30));
+
+/// The details to change. Omitted fields stay unchanged, and null or an empty string removes a value.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CustomerBody {
+    #[serde(default, deserialize_with = "present")]
+    #[schema(value_type = Option<String>, max_length = 256)]
+    name: Option<Value>,
+    #[serde(default, deserialize_with = "present")]
+    #[schema(value_type = Option<String>, max_length = 256)]
+    email: Option<Value>,
+    #[serde(default, deserialize_with = "present")]
+    #[schema(value_type = Option<String>, max_length = 256)]
+    phone: Option<Value>,
+    /// Values of the site's visitor attributes, by name.
+    #[serde(default)]
+    #[schema(value_type = Object)]
+    attributes: BTreeMap<String, Value>,
+}
+
+/// Distinguishes null from an omitted field.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}
+
+/// A customer to add or update. `session` or `user` identifies them, or else a known `email` or `phone`. Empty values
+/// are ignored.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewCustomer {
+    /// The session ID of an existing customer.
+    session: Option<String>,
+    /// The customer's user ID on your site, as used for identity verification. Requires the supervisor role.
+    #[schema(max_length = 256)]
+    user: Option<String>,
+    #[schema(max_length = 256)]
+    name: Option<String>,
+    #[schema(max_length = 256)]
+    email: Option<String>,
+    #[schema(max_length = 256)]
+    phone: Option<String>,
+    /// Values of the site's visitor attributes, by name. Numbers and booleans can be strings.
+    #[serde(default)]
+    #[schema(value_type = Object)]
+    attributes: BTreeMap<String, Value>,
+}
+
+fn checked<const N: usize>(
+    caller: &Caller,
+    details: [(&str, Option<Value>); N],
+    attributes: BTreeMap<String, Value>,
+    definitions: &Definitions,
+) -> Result<Vec<Detail>, Problem> {
+    if attributes.len() > ATTRIBUTES_MAX {
+        return Err(Problem::refused("attributes: must have at most 32 entries"));
+    }
+    let details = details.into_iter().filter_map(|(name, value)| {
+        Some(checked_detail(name, &value.filter(|value| !is_placeholder(caller, name, value))?))
+    });
+    let attribute = |(name, value): (String, Value)| {
+        let is_blank = value.as_str().is_some_and(|text| text.trim().is_empty());
+        definitions.checked(
+            Whose::Visitor,
+            &name,
+            &if is_blank { Value::Null } else { definitions.typed(&name, value) },
+        )
+    };
+    details.chain(attributes.into_iter().map(attribute)).collect()
+}
+
+async fn propose(
+    app: &App,
+    caller: &Caller,
+    session: SessionId,
+    change: CustomerChange,
+) -> Result<ShardReply, Problem> {
+    if app.cluster.version() < CUSTOMERS_SINCE {
+        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
+    }
+    let command = Command::Customer { session, site: caller.site, change: Box::new(change) };
+    Ok(call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await)
+}
+
+/// Stores the details in the session, or in the one that it was merged into. Returns that session.
+async fn store(
+    app: &App,
+    caller: &Caller,
+    (mut session, create): (SessionId, Option<VisitorId>),
+    values: Vec<Detail>,
+) -> Result<SessionId, Problem> {
+    let change = CustomerChange::Set { by: caller.party(), create, values };
+    let mut reply = propose(app, caller, session, change.clone()).await?;
+    if matches!(reply, ShardReply::Refused(Refused::Changed)) {
+        session = find(app, caller.site, session).await?.session;
+        reply = propose(app, caller, session, change).await?;
+    }
+    done(reply).map(|_| session)
+}
+
+/// Only supervisors can redirect the emails of a verified customer.
+fn check_email_change(caller: &Caller, customer: &Customer, values: &[Detail]) -> Result<(), Problem> {
+    let is_changed = values.iter().any(|(name, value)| name == "email" && *value != customer.email);
+    match customer.identified && customer.email.is_some() && is_changed {
+        true => {
+            require_supervisor(caller, "email: changing a verified customer's address requires the supervisor role")
+        }
+        false => Ok(()),
+    }
+}
+
+fn require_supervisor(caller: &Caller, detail: &str) -> Result<(), Problem> {
+    if caller.role() >= AgentRole::Supervisor { Ok(()) } else { Err(Problem::new(StatusCode::FORBIDDEN, detail)) }
+}
+
+/// Changes the details of an existing session.
+pub async fn change_details(
+    app: &App,
+    caller: &Caller,
+    session: SessionId,
+    values: Vec<Detail>,
+) -> Result<(), Problem> {
+    let customer = find(app, caller.site, session).await?;
+    check_email_change(caller, &customer, &values)?;
+    store(app, caller, (customer.session, None), values).await.map(drop)
+}
+
+/// Changes the details of the customer that the session belongs to.
+async fn change_customer(app: &App, caller: &Caller, session: SessionId, values: &[Detail]) -> Result<(), Problem> {
+    let (root, _) = view::root(app, caller.site, session).await?;
+    check_email_change(caller, &root, values)?;
+    let session = store(app, caller, (root.session, None), values.to_vec()).await?;
+    lookup::wait_for_report(app, caller.site, session, values).await;
+    Ok(())
+}
+
+pub async fn update(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    body: Json<CustomerBody>,
+) -> Answer<Customer> {
+    let CustomerBody { name, email, phone, attributes } = body.into_inner();
+    let root = view::root(&app, caller.site, known(&path.session)?).await?.0.session;
+    let definitions = Definitions::of(&app, caller.site).await?;
+    let values = checked(&caller, [("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
+    change_customer(&app, &caller, root, &values).await?;
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, root).await?, values)))
+}
+
+/// Adds or updates one customer, and returns their session and the values that were set.
+async fn upsert(
+    app: &App,
+    caller: &Caller,
+    definitions: &Definitions,
+    new: NewCustomer,
+) -> Result<(SessionId, Vec<Detail>), Problem> {
+    let NewCustomer { session, user, name, email, phone, attributes } = new;
+    let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
+    let mut values =
+        checked(caller, details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
+    values.retain(|(_, value)| value.is_some());
+    if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
+        // The session ID identifies the customer, so `user` is ignored.
+        let session = known(session.trim())?;
+        values.retain(|(name, _)| name != "user");
+        return change_customer(app, caller, session, &values).await.map(|()| (session, values));
+    }
+    let has_user = values.iter().any(|(name, _)| name == "user");
+    if has_user {
+        require_supervisor(caller, "user: requires the supervisor role")?;
+    }
+    let visitor = visitor_of(caller.site, &values)
+        .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
+    let session = session_of(caller.site, visitor);
+    // A user has a session of their own, which the directory then links to the others.
+    let known = if has_user { None } else { lookup::known(app, caller.site, &values).await? };
+    if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
+        // The address may be that of another member, and must not replace the root's.
+        let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
+        return change_customer(app, caller, root, &others).await.map(|()| (root, values));
+    }
+    if caller.role() < AgentRole::Supervisor {
+        // This customer may have been merged into a verified one.
+        match find(app, caller.site, session).await {
+            Ok(customer) => check_email_change(caller, &customer, &values)?,
+            Err(problem) if problem.status == 404 => {}
+            Err(problem) => return Err(problem),
+        }
+    }
+    let session = store(app, caller, (session, Some(visitor)), values.clone()).await?;
+    lookup::wait_for_report(app, caller.site, session, &values).await;
+    Ok((session, values))
+}
+
+pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
+    storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
+    let definitions = Definitions::of(&app, caller.site).await?;
+    let (session, values) = upsert(&app, &caller, &definitions, body.into_inner()).await?;
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, session).await?, values)))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CustomerImportBody)]
+pub struct ImportBody {
+    #[schema(min_items = 1, max_items = 500)]
+    customers: Vec<NewCustomer>,
+}
+
+#[derive(Debug, Default, Serialize, ToSchema)]
+#[schema(as = ImportedCustomers)]
+pub struct Imported {
+    /// The number of customers that were added or updated.
+    imported: usize,
+    rejected: Vec<RejectedCustomer>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct RejectedCustomer {
+    /// The position in `customers`, from 0.
+    index: usize,
+    /// What is wrong. It starts with the name of the field, if one is at fault.
+    detail: String,
+}
+
+pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBody>) -> Answer<Imported> {
+    let customers = body.into_inner().customers;
+    if !(1..=IMPORT_MAX).contains(&customers.len()) {
+        return Err(Problem::refused("send 1 to 500 customers per request"));
+    }
+    storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
+    let definitions = Definitions::of(&app, caller.site).await?;
+    let stored = stream::iter(customers).map(|new| upsert(&app, &caller, &definitions, new));
+    let (mut stored, mut result) = (stored.buffered(IMPORT_IN_FLIGHT).enumerate(), Imported::default());
+    while let Some((index, outcome)) = stored.next().await {
+        match outcome {
+            Ok(_) => result.imported += 1,
+            Err(problem) if matches!(problem.status, 404 | 422) => {
+                result.rejected.push(RejectedCustomer { index, detail: problem.detail });
+            }
+            Err(problem) => return Err(problem),
+        }
+    }
+    Ok(Json(result))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MergeBody {
+    /// The session ID of the customer to keep.
+    #[schema(value_type = String)]
+    into: SessionId,
+}
+
+pub async fn merge(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    body: Json<MergeBody>,
+) -> Answer<Customer> {
+    let session = known(&path.session)?;
+    let (source, target) = (find(&app, caller.site, session).await?, find(&app, caller.site, body.into).await?);
+    let into = target.session;
+    if session != into && of(&app, session).await?.link.is_some() {
+        // A channel's session must stay, because it receives the next messages.
+        return links::join(&app, &caller, session, into).await;
+    }
+    let refusal = match () {
+        () if session == into => Some("a customer cannot be merged into itself"),
+        // This is a retry.
+        () if source.session == into => return Ok(Json(customer_for(&caller, target, Vec::new()))),
+        () if source.session != session => Some("the customer is already merged into another one"),
+        () if source.identified || source.user.is_some() => {
+            Some("a customer with a user ID cannot be merged into another one: merge the other way")
+        }
+        () if source.state != SessionState::Closed => {
+            Some("the customer has an open conversation: resolve it first, or merge the other way")
+        }
+        () if of(&app, into).await?.merged.len() >= MERGED_MAX => Some("too many customers were merged into this one"),
+        () => None,
+    };
+    if let Some(refusal) = refusal {
+        return Err(Problem::conflict(refusal));
+    }
+    // A verified customer can read the merged history, and the key's holder could be that customer.
+    if source.conversations > 0 && (target.identified || target.user.is_some()) && !caller.can_read_conversations() {
+        let detail = "merging conversations into a verified customer requires the scope conversations:read";
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    }
+    done(propose(&app, &caller, session, CustomerChange::Merge { into }).await?)?;
+    for _ in 0..MERGE_CHECKS.0 {
+        if of(&app, into).await?.merged.contains(&session) {
+            break;
+        }
+        tokio::time::sleep(MERGE_CHECKS.1).await;
+    }
+    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, into).await?, Vec::new())))
+}

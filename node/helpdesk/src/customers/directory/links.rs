@@ -1,0 +1,82 @@
+//! The routes that link, unlink and block customers.
+//! Invariant: every request is idempotent.
+
+use super::{change, if_exists, tree, view};
+use crate::customers::visitors::{BlockBody, block_session};
+use crate::customers::{find, read};
+use actix_web::web::{Data, Json, Path, ReqData};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_services::http::redaction::customer_for;
+use node_sockets::calls::sessions::{SessionPath, known};
+use node_sockets::reads::customers::Customer;
+use proto::ids::SessionId;
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange};
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ParentBody {
+    /// Any session of the other customer.
+    #[schema(value_type = String)]
+    parent: SessionId,
+}
+
+async fn answer(app: &App, caller: &Caller, session: SessionId) -> Answer<Customer> {
+    Ok(Json(customer_for(caller, view::customer(app, caller.site, session).await?, Vec::new())))
+}
+
+/// Joins the customers of two existing sessions of the caller's site.
+pub async fn join(app: &App, caller: &Caller, session: SessionId, parent: SessionId) -> Answer<Customer> {
+    change(app, caller.site, DirectoryChange::Link { session, parent }).await?;
+    answer(app, caller, session).await
+}
+
+pub async fn link(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    body: Json<ParentBody>,
+) -> Answer<Customer> {
+    let session = find(&app, caller.site, known(&path.session)?).await?.session;
+    let parent = find(&app, caller.site, body.parent).await?.session;
+    if session == parent {
+        return Err(Problem::conflict("a customer cannot be linked to itself"));
+    }
+    join(&app, &caller, session, parent).await
+}
+
+pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
+    let session = read(&app, caller.site, known(&path.session)?).await?.0.session;
+    change(&app, caller.site, DirectoryChange::Unlink { session }).await?;
+    answer(&app, &caller, session).await
+}
+
+async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Customer> {
+    let session = find(app, caller.site, known(session)?).await?.session;
+    if app.cluster.version() >= DIRECTORY_SINCE {
+        change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
+    }
+    // The directory's mails do the same, but they may take a moment, and a restore would not repeat them.
+    for member in tree(app, caller.site, session).await?.members {
+        if_exists(block_session(app, member.session, until_ms).await)?;
+    }
+    answer(app, caller, session).await
+}
+
+/// Blocks all sessions of the customer, including those that are linked later.
+pub async fn block(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    body: Json<BlockBody>,
+) -> Answer<Customer> {
+    set_block(&app, &caller, &path.session, Some(body.until_ms()?)).await
+}
+
+pub async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
+    set_block(&app, &caller, &path.session, None).await
+}

@@ -1,0 +1,185 @@
+//! The routes that export and erase all sessions of a customer, and the sessions that the visitor routes cover.
+//! Invariant: an erasure that has sealed a customer is completed, by the request or by the desk's leader.
+
+use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
+use crate::customers::visitors::{Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, export_sessions};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, Query};
+use chat::limits::DIRECTORY_PAGE_MAX;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, known, of};
+use node_sockets::calls::shards::call_session;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::Command;
+use proto::model::customer::CustomerChange;
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange, DirectoryQuery, LinkKind, Tree};
+use proto::peer::ShardCall;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// Maximum number of sessions in a customer's timeline or export. An erasure has no limit.
+const SESSIONS_MAX: usize = 10_000;
+
+/// What erasing a customer would remove.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ErasurePreview {
+    /// The customer's sessions on all channels, including email threads and merged sessions.
+    #[schema(value_type = Vec<String>)]
+    sessions: Vec<SessionId>,
+    conversations: u64,
+    /// The conversations that would be closed first.
+    open: usize,
+    /// Whether the customer has an email address. What they wrote in another customer's email thread stays there.
+    may_remain_in_other_threads: bool,
+}
+
+async fn threads(
+    app: &App,
+    site: SiteId,
+    parent: SessionId,
+    after: Option<SessionId>,
+) -> Result<Vec<SessionId>, Problem> {
+    sessions(app, site, DirectoryQuery::Threads { parent, after }).await
+}
+
+/// The sessions of these members: the threads and merged sessions of each, then the member. The first member is last.
+pub(super) async fn sessions_of(app: &App, site: SiteId, members: &[SessionId]) -> Result<Vec<SessionId>, Problem> {
+    let mut all: Vec<SessionId> = Vec::new();
+    for &member in members.iter().rev() {
+        let mut after = None;
+        while all.len() <= SESSIONS_MAX {
+            let page = threads(app, site, member, after).await?;
+            all.extend(&page);
+            after = page.get(DIRECTORY_PAGE_MAX - 1).copied();
+            if after.is_none() {
+                break;
+            }
+        }
+        if let Some(view) = if_exists(of(app, member).await)? {
+            let earlier = earlier_sessions(app, &view).await?.into_iter().map(|view| view.session);
+            all.retain(|session| *session != member);
+            let new: Vec<SessionId> = earlier.filter(|session| !all.contains(session)).collect();
+            all.extend(new.into_iter().chain([member]));
+        }
+    }
+    match all.len() > SESSIONS_MAX {
+        true => Err(Problem::refused("the customer has more than 10000 sessions: read them one by one")),
+        false => Ok(all),
+    }
+}
+
+pub(super) fn members_of(tree: &Tree) -> Vec<SessionId> {
+    tree.members.iter().map(|member| member.session).collect()
+}
+
+/// The members that the visitor routes cover: the session or a thread's parent, and those that supervisors put under it.
+async fn visitor_members(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
+    let tree = tree(app, view.site, view.session).await?;
+    let mut members = vec![tree.thread_of.unwrap_or(view.session)];
+    for member in &tree.members {
+        if matches!(member.parent, Some((parent, LinkKind::Staff)) if members.contains(&parent)) {
+            members.push(member.session);
+        }
+    }
+    Ok(members)
+}
+
+/// The views of the members' sessions, with `last` at the end.
+async fn views_of(app: &App, members: &[SessionId], last: SessionView) -> Result<Vec<SessionView>, Problem> {
+    let mut others = sessions_of(app, last.site, members).await?;
+    others.retain(|session| *session != last.session);
+    let reads = stream::iter(others).map(|session| async move { if_exists(of(app, session).await) });
+    let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
+    Ok(found.into_iter().flatten().chain([last]).collect())
+}
+
+/// The sessions in a visitor's export.
+pub async fn visitor_views(app: &App, view: SessionView) -> Result<Vec<SessionView>, Problem> {
+    views_of(app, &visitor_members(app, &view).await?, view).await
+}
+
+/// Erases the sessions in a visitor's export. The visitor's own is last, so that a retry still finds the others.
+pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem> {
+    for member in visitor_members(app, view).await?.into_iter().rev() {
+        let mut after = None;
+        while let page @ [.., last] = &threads(app, view.site, member, after).await?[..] {
+            after = Some(*last);
+            for &thread in page.iter().filter(|thread| **thread != view.session) {
+                erase_thread(app, view.site, thread).await?;
+            }
+        }
+        if member != view.session {
+            erase_member(app, member).await?;
+        }
+    }
+    Box::pin(erase_all_sessions(app, view)).await
+}
+
+pub async fn export(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    query: Query<ExportQuery>,
+) -> Answer<Export> {
+    let (root, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let views = views_of(&app, &members_of(&tree), of(&app, root.session).await?).await?;
+    export_sessions(&app, site, views, &query).await
+}
+
+pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
+    let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let found = view::read_all(&app, site, sessions_of(&app, site, &members_of(&tree)).await?).await?;
+    let all = || found.iter().map(|(one, _)| one);
+    Ok(Json(ErasurePreview {
+        sessions: all().map(|one| one.session).collect(),
+        conversations: all().map(|one| one.conversations).sum(),
+        open: all().filter(|one| one.state != SessionState::Closed).count(),
+        may_remain_in_other_threads: all().any(|one| one.email.is_some()),
+    }))
+}
+
+pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
+    let root = view::root(&app, site, known(&path.session)?).await?.1.root();
+    if app.cluster.version() < DIRECTORY_SINCE {
+        return Ok(Json(Erased { erased: erase_member(&app, root).await?.into_iter().collect(), unknown: Vec::new() }));
+    }
+    change(&app, site, DirectoryChange::Seal { root }).await?;
+    Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new() }))
+}
+
+/// Erases the threads and members of a sealed customer, then their links. Returns the members' visitors.
+pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Result<Vec<VisitorId>, Problem> {
+    let mut erased = Vec::new();
+    for member in members_of(&tree(app, site, root).await?).into_iter().rev() {
+        // If another node has completed the erasure, what the sessions hold now is new.
+        while tree(app, site, root).await?.is_sealed {
+            let threads = threads(app, site, member, None).await?;
+            if threads.is_empty() {
+                erased.extend(erase_member(app, member).await?);
+                break;
+            }
+            for &thread in &threads {
+                erase_thread(app, site, thread).await?;
+            }
+            change(app, site, DirectoryChange::Erased { root, threads }).await?;
+        }
+    }
+    change(app, site, DirectoryChange::Erased { root, threads: Vec::new() }).await?;
+    Ok(erased)
+}
+
+async fn erase_thread(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {
+    // A thread is pinned before it is created, so its first email may still be on its way.
+    let tombstone = Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) };
+    call_session(app, session, ShardCall::Propose(tombstone)).await?;
+    erase_member(app, session).await.map(drop)
+}
+
+async fn erase_member(app: &App, session: SessionId) -> Result<Option<VisitorId>, Problem> {
+    let Some(view) = if_exists(of(app, session).await)? else { return Ok(None) };
+    Box::pin(erase_all_sessions(app, &view)).await?;
+    Ok(Some(view.visitor))
+}

@@ -1,0 +1,189 @@
+//! The routes that show a customer's identities, suggested links, channels and timeline.
+//! Invariant: a channel is listed only if a message that is sent through it now can arrive.
+
+use super::person::{members_of, sessions_of};
+use super::{if_exists, sessions, view};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, Query};
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_channels::channels::accounts;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::catch_up;
+use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, known, of};
+use node_sockets::reads::customers::Customer;
+use node_sockets::site::desk::ChannelName;
+use proto::ids::SessionId;
+use proto::model::directory::{DirectoryQuery, LinkKind, Member, Source};
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use utoipa::{IntoParams, ToSchema};
+
+const TIMELINE_LIMIT_DEFAULT: usize = 50;
+const TIMELINE_LIMIT_MAX: usize = 200;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CustomerProfile {
+    customer: Customer,
+    /// The customer's sessions, without email threads. The first is the one that receives edits.
+    identities: Vec<CustomerIdentity>,
+    /// Other customers with one of the same email addresses or phone numbers. Nothing proves that they are this person.
+    suggestions: Vec<Customer>,
+    /// The ways to contact the customer. If there is none, a message reaches nobody.
+    reach: Vec<CustomerReach>,
+    /// Whether the customer is being erased.
+    erasing: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CustomerIdentity {
+    /// The session with only its own details.
+    details: Customer,
+    source: IdentitySource,
+    /// Why the session belongs to the customer. Null for the first.
+    link: Option<IdentityLink>,
+}
+
+/// How a session began: with a user ID, added by an agent or an import, on a channel, or as an anonymous visitor.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum IdentitySource {
+    User,
+    Added,
+    Channel,
+    Anonymous,
+}
+
+/// `match`: a shared address or number. `staff`: a supervisor linked it. `merge`: it was merged, and cannot be unlinked.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum IdentityLink {
+    Match,
+    Staff,
+    Merge,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CustomerReach {
+    channel: ChannelName,
+    /// The session to write in. Null for a new email, which needs `mailbox` and `address`.
+    #[schema(value_type = Option<String>)]
+    session: Option<SessionId>,
+    mailbox: Option<String>,
+    address: Option<String>,
+}
+
+fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIdentity {
+    let source = match member.identifiers.source {
+        Source::User => IdentitySource::User,
+        Source::Added => IdentitySource::Added,
+        Source::Channel => IdentitySource::Channel,
+        Source::Anonymous => IdentitySource::Anonymous,
+    };
+    let link = member.parent.map(|(_, kind)| match kind {
+        _ if is_merged => IdentityLink::Merge,
+        LinkKind::Match => IdentityLink::Match,
+        LinkKind::Staff | LinkKind::Thread => IdentityLink::Staff,
+    });
+    CustomerIdentity { details, source, link }
+}
+
+/// A web session reaches its visitor when they come back. One that no page has ever opened reaches nobody.
+fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerReach> {
+    let is_reachable = match &view.link {
+        Some(link) => {
+            accounts::find(app, view.site, &link.account).is_some_and(|account| account.settings.on)
+                && link.reply_until_ms.is_none_or(|until_ms| until_ms > now_ms())
+                && link.messages_left != Some(0)
+        }
+        None => view.merged_into.is_none() && (view.identified || source == Source::Anonymous),
+    };
+    let address = view.link.as_ref().map(|link| link.address.clone());
+    is_reachable.then_some(CustomerReach { channel: view.channel, session: Some(view.session), mailbox: None, address })
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<CustomerProfile> {
+    let (root, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let customer = view::completed(&app, site, root, &tree).await?;
+    catch_up(&app).await;
+    let (mut identities, mut reach) = (Vec::new(), Vec::new());
+    for (details, merged_into) in view::read_all(&app, site, members_of(&tree)).await? {
+        let Some(member) = tree.members.iter().find(|member| member.session == details.session) else { continue };
+        let view = if_exists(of(&app, member.session).await)?;
+        reach.extend(view.and_then(|view| reach_of(&app, &view, member.identifiers.source)));
+        identities.push(identity(member, details, merged_into.is_some()));
+    }
+    if customer.email.is_some() {
+        reach.extend(accounts::mailboxes(&app, site).iter().map(|account| CustomerReach {
+            channel: ChannelName::Email,
+            session: None,
+            mailbox: Some(account.name.clone()),
+            address: customer.email.clone(),
+        }));
+    }
+    let roots = sessions(&app, site, DirectoryQuery::Suggestions(tree.root())).await?;
+    let roots: Vec<Customer> = view::read_all(&app, site, roots).await?.into_iter().map(|(root, _)| root).collect();
+    let suggestions = view::listed(&app, site, &roots, None).await?;
+    Ok(Json(CustomerProfile { customer, identities, suggestions, reach, erasing: tree.is_sealed }))
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct TimelineQuery {
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 64, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<usize>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CustomerTimeline {
+    /// The customer's sessions that have conversations, most recently active first.
+    sessions: Vec<TimelineEntry>,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    next: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct TimelineEntry {
+    #[schema(value_type = String)]
+    session: SessionId,
+    channel: ChannelName,
+    state: SessionState,
+    conversations: u64,
+    /// The time of the last activity, in milliseconds since 1970.
+    at_ms: u64,
+}
+
+fn parse_cursor(text: &str) -> Option<(u64, SessionId)> {
+    let (at_ms, session) = text.split_once('-')?;
+    Some((at_ms.parse().ok()?, session.parse().ok()?))
+}
+
+pub async fn timeline(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    query: Query<TimelineQuery>,
+) -> Answer<CustomerTimeline> {
+    let limit = query.limit.unwrap_or(TIMELINE_LIMIT_DEFAULT);
+    if !(1..=TIMELINE_LIMIT_MAX).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let invalid = || Problem::bad_request("after: must be the `next` value of a timeline");
+    let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
+    let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let found = view::read_all(&app, site, sessions_of(&app, site, &members_of(&tree)).await?).await?;
+    let entry = |(Customer { session, channel, state, conversations, at_ms, .. }, _): (Customer, Option<SessionId>)| {
+        TimelineEntry { session, channel, state, conversations, at_ms }
+    };
+    let mut sessions: Vec<TimelineEntry> = found.into_iter().map(entry).collect();
+    sessions.retain(|one| one.conversations > 0 && after.is_none_or(|after| (one.at_ms, one.session) < after));
+    sessions.sort_unstable_by_key(|one| Reverse((one.at_ms, one.session)));
+    let last = sessions.get(limit - 1).filter(|_| sessions.len() > limit);
+    let next = last.map(|last| format!("{}-{}", last.at_ms, last.session));
+    sessions.truncate(limit);
+    Ok(Json(CustomerTimeline { sessions, next }))
+}

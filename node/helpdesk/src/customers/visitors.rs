@@ -1,0 +1,299 @@
+//! The routes that block, log out, export and erase a visitor.
+//! Invariant: a visitor of another site looks like one that does not exist.
+
+use super::directory::person::{erase_visitor, visitor_views};
+use crate::conversations::emails::headers::EmailHeadersView;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, ReqData};
+use chat::session_of;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::auth::restore_record::record_for_restore;
+use node_services::http::extractors::Answer;
+use node_services::http::redaction::conversation_for;
+use node_sockets::calls::meta::propose;
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
+use node_sockets::calls::shards::{call_session, call_shard, done};
+use node_sockets::connection::client_event;
+use proto::client;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use utoipa::ToSchema;
+
+/// Maximum number of visitors in one request.
+const ERASE_MAX: usize = 100;
+/// How many times an erasure closes a conversation that was opened in the meantime.
+const CLOSE_TRIES: usize = 5;
+/// Maximum length of a temporary block, in seconds (ten years).
+const BLOCK_S_MAX: u64 = 315_360_000;
+/// Maximum number of events per page of an export.
+const EXPORT_EVENTS_MAX: usize = 10_000;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BlockBody {
+    /// How many seconds to block the visitor for. If omitted, the block lasts until you remove it.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 315_360_000)]
+    pub for_s: Option<u64>,
+}
+
+impl BlockBody {
+    /// When the block ends, in milliseconds since 1970.
+    pub(super) fn until_ms(&self) -> Result<u64, Problem> {
+        match self.for_s {
+            None => Ok(u64::MAX >> 1),
+            Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => Ok(now_ms() + seconds * 1_000),
+            Some(_) => Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
+        }
+    }
+}
+
+pub(super) async fn block_session(app: &App, session: SessionId, until_ms: Option<u64>) -> Result<(), Problem> {
+    call_session(app, session, ShardCall::Propose(Command::Block { session, until_ms })).await?;
+    record_for_restore(app, session, Some(until_ms.unwrap_or(0))).await
+}
+
+async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
+    let view = own(app, caller.site, session).await?;
+    block_session(app, view.session, until_ms).await?;
+    Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
+}
+
+/// Refuses everything that the visitor sends from now on.
+pub async fn block(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    body: Json<BlockBody>,
+) -> Answer<Conversation> {
+    set_block(&app, &caller, &path.session, Some(body.until_ms()?)).await
+}
+
+/// Succeeds even if the visitor was not blocked.
+pub async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Conversation> {
+    set_block(&app, &caller, &path.session, None).await
+}
+
+/// The path parameter that identifies a visitor.
+#[derive(Debug, Deserialize)]
+pub struct VisitorPath {
+    visitor: String,
+}
+
+/// The session of a visitor of this site.
+fn visitor_session(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
+    let visitor: VisitorId = visitor.parse().map_err(|_| Problem::not_found("no such visitor"))?;
+    Ok(session_of(site, visitor))
+}
+
+async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
+    let view = of(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
+        404 => Problem::not_found("no such visitor"),
+        _ => problem,
+    })?;
+    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such visitor")) }
+}
+
+/// The sessions that were merged into this one, directly or through others. Each comes before the one that it was
+/// merged into.
+pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
+    let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
+    while let Some(session) = pending.pop() {
+        if seen.insert(session) {
+            let earlier = of(app, session).await?;
+            pending.extend(&earlier.merged);
+            found.push(earlier);
+        }
+    }
+    found.reverse();
+    Ok(found)
+}
+
+/// Everything that is stored about a visitor.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Export {
+    pub session: Conversation,
+    /// The other sessions: merged ones, oldest first, and email threads and linked sessions.
+    pub earlier: Vec<Conversation>,
+    /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
+    /// See `event` in docs/PROTOCOL.md.
+    #[schema(value_type = Vec<Object>)]
+    pub events: Vec<client::Event<'static>>,
+    /// The headers of the emails among `events`. Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub emails: Vec<EmailHeadersView>,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    pub next: Option<String>,
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct ExportQuery {
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})$", nullable = false)]
+    after: Option<String>,
+}
+
+/// Reads a cursor: the number of a session, and a `seq` in it.
+fn parse_cursor(text: &str) -> Option<(usize, u64)> {
+    let (number, seq) = text.split_once('-')?;
+    Some((number.parse().ok()?, seq.parse().ok()?))
+}
+
+pub async fn export(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+    query: actix_web::web::Query<ExportQuery>,
+) -> Answer<Export> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    export_sessions(&app, site, visitor_views(&app, view).await?, &query).await
+}
+
+/// Returns a page of the sessions' events. The last session is the main one.
+pub(super) async fn export_sessions(
+    app: &App,
+    site: SiteId,
+    mut views: Vec<SessionView>,
+    query: &ExportQuery,
+) -> Answer<Export> {
+    let invalid = || Problem::bad_request("after: must be the `next` value of an export");
+    let cursor = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(invalid));
+    let (mut number, mut after) = cursor?;
+    let mut events: Vec<client::Event<'static>> = Vec::new();
+    let mut emails = Vec::new();
+    while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
+        && events.len() < EXPORT_EVENTS_MAX
+    {
+        let (session, visitor) = (*session, *visitor);
+        let call =
+            ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
+        let ShardReply::History { events: found, .. } = call_session(app, session, call).await? else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        match found.last() {
+            Some(last) if last.seq < *head => after = last.seq,
+            _ => (number, after) = (number + 1, 0),
+        }
+        emails.extend(found.iter().filter_map(|event| EmailHeadersView::of(session, event, false)));
+        events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
+    }
+    let next = (number < views.len()).then(|| format!("{number}-{after}"));
+    let session = views.pop().ok_or_else(node_sockets::calls::meta::unexpected)?.shown;
+    let earlier = views.into_iter().map(|view| view.shown).collect();
+    Ok(Json(Export { session, earlier, events, emails, next }))
+}
+
+/// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
+pub async fn end_logins(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+) -> Result<HttpResponse, Problem> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    if app.cluster.version() < 2 {
+        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
+    }
+    let sessions: Vec<SessionId> =
+        earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session).collect();
+    for &session in &sessions {
+        call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
+    }
+    for session in sessions {
+        record_for_restore(&app, session, None).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The result of an erasure.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Erased {
+    #[schema(value_type = Vec<String>)]
+    pub erased: Vec<VisitorId>,
+    /// The IDs that do not match a visitor of this site.
+    pub unknown: Vec<String>,
+}
+
+/// Closes any open conversation, then erases the visitor's messages and all other data about them.
+pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    erase_visitor(&app, &view).await?;
+    Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EraseBody {
+    #[schema(min_items = 1, max_items = 100)]
+    pub visitors: Vec<String>,
+}
+
+/// Erases several visitors like [`erase`]. It is safe to retry.
+pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
+    if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
+        return Err(Problem::refused("send 1 to 100 visitors per request"));
+    }
+    let mut result = Erased { erased: Vec::new(), unknown: Vec::new() };
+    for visitor in &body.visitors {
+        match view_of(&app, caller.site, visitor).await {
+            Ok(view) => {
+                erase_visitor(&app, &view).await?;
+                result.erased.push(view.visitor);
+            }
+            Err(problem) if problem.status == 404 => result.unknown.push(visitor.chars().take(64).collect()),
+            Err(problem) => return Err(problem),
+        }
+    }
+    Ok(Json(result))
+}
+
+/// Erases the sessions that were merged into the visitor's, then their current one.
+/// # Errors
+/// A shard has no leader. A retry erases the rest.
+pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Problem> {
+    // Record the erasure first, so that restoring a backup does not bring the sessions back.
+    let earlier = earlier_sessions(app, view).await?;
+    let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
+    match propose(app, MetaCommand::RecordErasures { sessions }).await {
+        // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
+        Err(problem) if problem.status != 422 => return Err(problem),
+        Ok(_) | Err(_) => {}
+    }
+    for earlier in &earlier {
+        erase_session(app, earlier.session, earlier.head).await?;
+    }
+    erase_session(app, view.session, view.head).await?;
+    let account = view.link.as_ref().map(|link| link.account.as_str());
+    Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account)).await
+}
+
+/// Erases a session up to its newest event, in as many steps as needed.
+async fn erase_session(app: &App, session: SessionId, head: u64) -> Result<(), Problem> {
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    let (mut upto, mut tries) = (head, 0);
+    loop {
+        let command = Command::Erase { session, upto, forget: true };
+        match call_shard(app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
+                tries += 1;
+                let by = Party::System;
+                call_session(app, session, ShardCall::Propose(Command::Close { session, by })).await?;
+                // This includes the event that closed the conversation.
+                upto = of(app, session).await?.head;
+            }
+            ShardReply::Sent { seq, .. } if seq >= upto => return Ok(()),
+            ShardReply::Sent { .. } => {}
+            other => drop(done(other)?),
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The routes that decide who gets a conversation: teams, seats, routing rules and SLA targets.
+
+pub mod desk;
+pub mod desk_changes;
+pub mod dry_run;
+pub mod rules;
+pub mod seat;
+pub mod sla;
