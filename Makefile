@@ -376,6 +376,11 @@ bench-directory: build ## measure address lookups and assignments with a million
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' directory $(ARGS)
 
+.PHONY: bench-import
+bench-import: build ## import a million messages into three nodes; fails below 5,000 a second or at 256 MiB (ARGS="--messages N")
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' import $(ARGS)
+
 .PHONY: bench-formats
 bench-formats: build ## compare JSON with Protobuf, and measure compression: make bench-formats ARGS="--corpus FILE"
 	@'$(EVERDESK_BENCH_BIN)' formats $(ARGS)

@@ -45,7 +45,8 @@ BESIDE = {
     "bots": ["proto", "knowledge", "matcher", "llm"],
     "plugins": ["proto", "host"],
     "grpc": [],
-    "node": ["at-rest", "sm-tls", "web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc"],
+    "history": ["proto", "chat", "host"],
+    "node": ["at-rest", "sm-tls", "web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc", "history"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

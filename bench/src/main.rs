@@ -45,6 +45,7 @@ mod texts;
 mod tls;
 
 mod fan_out;
+mod import;
 mod indexing;
 mod pushes;
 mod tiers;
@@ -118,6 +119,8 @@ enum BenchCommand {
     Channels(channels::ChannelsArgs),
     /// Measure the search for an exact address, and the assignment rate, as the number of customers grows.
     Directory(directory::DirectoryArgs),
+    /// Measure the rate and the memory of `everdesk import`, and fail if a target is missed.
+    Import(import::ImportArgs),
     /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
     Formats(formats::FormatsArgs),
     /// Measure thousands of connected visitors who chat with agents, send images, or ask a bot.
@@ -258,6 +261,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::DialogLines(args)) => bots::dialog_lines::run(&args).await,
         Some(BenchCommand::Directory(args)) => directory::run(args).await,
         Some(BenchCommand::Channels(args)) => channels::run(args).await,
+        Some(BenchCommand::Import(args)) => import::run(&args).await,
         Some(BenchCommand::Formats(args)) => formats::run(&args).await,
         Some(BenchCommand::Scenarios(args)) => scenarios::run(&args).await,
         Some(BenchCommand::Sustained(args)) => sustained::run(&args).await,

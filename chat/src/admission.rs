@@ -62,6 +62,8 @@ impl<'a> Message<'a> {
             }
             // Intake filters all parts of a visitor's email.
             Command::SendEmail { .. } | Command::Thread { .. } => None,
+            // The import runs the filters. Like a channel's messages, history is never end-to-end encrypted.
+            Command::Import { .. } => None,
             // No node can read it.
             Command::SendEncrypted { .. } => None,
             // The site's own texts.

@@ -268,8 +268,7 @@ impl Shard {
             Command::DeliverMail { from, seq, message } => self.receive(rows, from, seq, message)?,
             Command::OutboxAcked { to, upto } => self.outbox_acked(rows, to, upto)?,
             Command::SetShardVersion { version } => self.set_version(rows, version)?,
-            Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules)?,
-            Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules)?,
+            Command::PutTeam { .. } | Command::PutSeat { .. } => self.dispatch_staffing(rows, command)?,
             Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules)?,
             Command::Accept { .. } | Command::Decline { .. } | Command::Take { .. } | Command::Transfer { .. } => {
                 self.dispatch_claim(rows, command)?
@@ -291,6 +290,7 @@ impl Shard {
             Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
             Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
             Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms)?,
+            Command::Import { session, site, change } => self.import(rows, (session, site), *change)?,
             Command::Directory { site, change } => self.change_directory(rows, site, *change)?,
             Command::ReportIdentifiers { sessions, next } => self.report_identifiers(rows, &sessions, next)?,
             Command::Merge { session, token, into } => self.merge(rows, session, token, into)?,
@@ -328,6 +328,14 @@ impl Shard {
             Command::AttachmentDone { session, by, attachment, source, sha256 } => {
                 self.attachment_done(rows, session, by, attachment, (source, sha256))
             }
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
+    }
+
+    fn dispatch_staffing(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules),
+            Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules),
             _ => unreachable!("`dispatch` passes only these commands"),
         }
     }

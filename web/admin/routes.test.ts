@@ -82,6 +82,7 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   encryption: ['* /v1/end-to-end*'],
+  import: ['GET /v1/imports'],
   audit: ['GET /v1/audit'],
   experiments: [
     ...['GET /v1/experiments', 'PUT /v1/experiments/{name}', 'DELETE /v1/experiments/{name}'],
@@ -105,6 +106,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     'GET /v1/channel-names',
     '* /v1/whatsapp-numbers*',
   ],
+  'the import command sends its batches': ['POST /v1/imports'],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems read the event stream': ['GET /v1/events'],
   'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],

@@ -116,6 +116,7 @@ export const groups: readonly Group[] = [
       section('canned', 'tab.canned', () => import('./replies/canned.tsx').then(file => file.Canned), SUPERVISORS),
       section('labels', 'tab.labels', () => import('./labels/labels.tsx').then(file => file.Labels), SUPERVISORS),
       section('attributes', 'tab.attributes', () => import('./labels/attributes.tsx').then(file => file.Attributes)),
+      section('import', 'tab.imports', () => import('./data/imports.tsx').then(file => file.Imports)),
     ],
   },
   {

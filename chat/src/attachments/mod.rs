@@ -28,6 +28,7 @@ use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, Variant};
+use proto::model::import::IMPORT_SINCE;
 use row::{bytes_max, is_well_formed};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -100,6 +101,8 @@ struct UploadedChunk {
     by: Party,
     position: (Variant, u32),
     bytes: Vec<u8>,
+    /// An import brings the files of many days at once.
+    is_imported: bool,
 }
 
 impl Attachments {
@@ -154,7 +157,7 @@ impl Attachments {
         key: AttachmentKey,
         piece: UploadedChunk,
     ) -> Result<Reply, ApplyError> {
-        let UploadedChunk { site, by, position: (variant, number), bytes } = piece;
+        let UploadedChunk { site, by, position: (variant, number), bytes, is_imported } = piece;
         let (len, hash) = (bytes.len(), xxh3_64(&bytes));
         let before = self.row(rows, key)?;
         let is_new = before.is_none();
@@ -177,7 +180,7 @@ impl Attachments {
         day.files += u64::from(is_new);
         day.bytes += len as u64;
         let day_bytes_max = if is_legacy { LEGACY_ATTACHMENT_DAY_BYTES_MAX } else { ATTACHMENT_DAY_BYTES_MAX };
-        if day.files > ATTACHMENT_DAY_FILES_MAX || day.bytes > day_bytes_max {
+        if !is_imported && (day.files > ATTACHMENT_DAY_FILES_MAX || day.bytes > day_bytes_max) {
             return Ok(Reply::Rejected(Rejection::DailyUploadLimit));
         }
         let mut usage = self.usage(rows, site)?;
@@ -398,6 +401,8 @@ impl Shard {
         position: (Variant, u32),
         bytes: Vec<u8>,
     ) -> Result<Reply, ApplyError> {
+        let is_imported =
+            by != Party::Visitor && self.work.version >= IMPORT_SINCE && self.is_importing(rows, key.0)?;
         let work = &mut self.work;
         // The node may still have been receiving the file when the visitor was erased.
         let needs_visitor = by == Party::Visitor && work.version >= UPLOADS_ERASED_SINCE;
@@ -405,7 +410,8 @@ impl Shard {
         let Some(site) = session.filter(|one| !(needs_visitor && one.is_forgotten())).map(|one| one.site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        self.attachments.store_chunk(rows, work, &mut self.timers, key, UploadedChunk { site, by, position, bytes })
+        let chunk = UploadedChunk { site, by, position, bytes, is_imported };
+        self.attachments.store_chunk(rows, work, &mut self.timers, key, chunk)
     }
 
     pub(crate) fn attachment_done(

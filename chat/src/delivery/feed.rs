@@ -12,6 +12,7 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Event;
 use proto::peer::feed::{FeedItem, FeedPage};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// A page of a shard's events across all sites, oldest first. It is never sent to another node.
@@ -46,6 +47,17 @@ struct ReadAhead {
 /// The read-ahead limits per session: a number of events, and an approximate number of bytes.
 const READ_AHEAD_EVENTS: usize = 64;
 const READ_AHEAD_BYTES: usize = 8 << 10;
+
+/// Marks an entry that stands for the events of one import command. The low 16 bits of its seq are their number, and
+/// the other bits the first seq. Only search and the lists read such entries.
+const IMPORTED: u64 = 1 << 63;
+
+impl FeedEntryRow {
+    fn imported_seqs(self) -> Option<Range<u64>> {
+        let first = ((self.seq & !IMPORTED) >> 16).max(1);
+        (self.seq & IMPORTED != 0).then(|| first..first + (self.seq & 0xffff))
+    }
+}
 
 /// The newest entries are in memory. The rest are in rows of `FEED_BLOCK` entries each.
 pub(crate) struct Feed {
@@ -84,6 +96,12 @@ impl Feed {
     pub(crate) fn push(&mut self, site: SiteId, session: SessionId, seq: u64) {
         self.head += 1;
         self.entries.push_back(FeedEntryRow { site, session, seq });
+    }
+
+    pub(crate) fn push_imported(&mut self, site: SiteId, session: SessionId, seqs: Range<u64>) {
+        if !seqs.is_empty() {
+            self.push(site, session, IMPORTED | (seqs.start << 16) | (seqs.end - seqs.start));
+        }
     }
 
     /// The lowest number in memory; `head + 1` if there is none.
@@ -195,7 +213,7 @@ impl Shard {
         let mut bytes = 0;
         let mut ahead = BTreeMap::new();
         for (number, entry) in feed.read(rows, page.next, FEED_SCAN_MAX)? {
-            if entry.site == site {
+            if entry.site == site && entry.imported_seqs().is_none() {
                 if page.items.len() >= limit || bytes >= bytes_max {
                     break;
                 }
@@ -259,6 +277,13 @@ impl Shard {
         self.feed_of(rows, after, limit, |_| true)
     }
 
+    /// Like `feed_for_all_sites`, with imported events. Several of those can have the same number.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn feed_with_imports(&self, rows: &dyn Rows, after: u64, limit: usize) -> Result<ShardEvents, ApplyError> {
+        self.feed_page(rows, after, limit, |_| true)
+    }
+
     /// Like `feed_for_all_sites`, but only for some sites. Reads `limit` entries.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
@@ -269,12 +294,30 @@ impl Shard {
         limit: usize,
         is_wanted: impl Fn(SiteId) -> bool,
     ) -> Result<ShardEvents, ApplyError> {
+        self.feed_page(rows, after, limit, |entry| entry.imported_seqs().is_none() && is_wanted(entry.site))
+    }
+
+    fn feed_page(
+        &self,
+        rows: &dyn Rows,
+        after: u64,
+        limit: usize,
+        is_wanted: impl Fn(FeedEntryRow) -> bool,
+    ) -> Result<ShardEvents, ApplyError> {
         let feed = &self.work.feed;
         let (head, first) = (feed.head(), feed.first());
         let mut page = ShardEvents { events: Vec::new(), next: after.max(first - 1).min(head), head, first };
-        let mut entries = feed.read(rows, page.next, limit)?;
-        page.next = entries.last().map_or(page.next, |(number, _)| *number);
-        entries.retain(|(_, entry)| is_wanted(entry.site));
+        let mut entries = Vec::new();
+        for (number, entry) in feed.read(rows, page.next, limit)? {
+            if entries.len() >= limit {
+                break;
+            }
+            page.next = number;
+            if is_wanted(entry) {
+                let seqs = entry.imported_seqs().unwrap_or_else(|| entry.seq..entry.seq + 1);
+                entries.extend(seqs.map(|seq| (number, FeedEntryRow { seq, ..entry })));
+            }
+        }
         // The events of a session are read together, so that their block is decoded once per page.
         let last_seqs: BTreeMap<SessionId, u64> = entries.iter().map(|(_, entry)| (entry.session, entry.seq)).collect();
         let mut events = BTreeMap::new();

@@ -9,6 +9,7 @@ use crate::state::rows::{self, Changes, RequestRow, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
+use proto::model::import::IMPORT_NUMBER_MAX;
 use proto::model::ticket::TICKETS_SINCE;
 
 /// By default, a restore skips this many numbers, because customers may know some that were issued after the backup.
@@ -91,6 +92,34 @@ impl Shard {
             None => rows::read::<RequestRow>(rows, "want", &keys::request(site, session))?.map(|row| row.conversation),
         };
         conversation.map_or(Ok(()), |conversation| self.ensure_number(rows, site, session, conversation))
+    }
+
+    /// Raises the counter to `number_max`, and gives an imported conversation the number that it had, if that is free.
+    pub(crate) fn keep_number(
+        &mut self,
+        rows: &dyn Rows,
+        (site, session): (SiteId, SessionId),
+        number: Option<u64>,
+        number_max: u64,
+    ) -> Result<(), ApplyError> {
+        if self.find_number(rows, site, NumberKey::Session(session))?.is_some() {
+            return Ok(());
+        }
+        let number_max = number_max.min(IMPORT_NUMBER_MAX);
+        if self.find_number(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) < number_max {
+            let last = NumberRow { number: number_max, session: SessionId(0), conversation: 0 };
+            self.numbers.put((site, NumberKey::Last), self.work.tick, last);
+        }
+        match number.filter(|number| (1..=number_max).contains(number)) {
+            Some(number) if self.find_number(rows, site, NumberKey::Number(number))?.is_none() => {
+                for key in [NumberKey::Session(session), NumberKey::Number(number)] {
+                    self.numbers.put((site, key), self.work.tick, NumberRow { number, session, conversation: 1 });
+                }
+                self.work.journal.note_session(Note::Number, session, &[number]);
+                Ok(())
+            }
+            _ => self.issue_number(rows, site, session, 1),
+        }
     }
 
     /// Numbers a returning conversation if only a bot had it, or if it began before version 5.

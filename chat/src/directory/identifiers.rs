@@ -12,6 +12,7 @@ use proto::log::command::{Command, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Identifiers, Source};
+use proto::model::import::ImportChange;
 use proto::peer::search::Standing;
 use sha2::{Digest, Sha256};
 
@@ -39,7 +40,7 @@ impl Session {
     /// `entered`: the identifiers that an agent or an import has just set.
     fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
         // The parent of a thread has its address.
-        if self.link.thread().is_some() {
+        if self.link.thread().is_some() || self.is_imported() {
             return Identifiers::default();
         }
         let is_channel = !self.about.channel.is_visitor_selectable() && self.link.get().is_some();
@@ -85,6 +86,7 @@ pub(crate) struct Watched {
 /// The session whose identifiers the command can change. Messages change none.
 fn affected_by(command: &Command) -> Option<SessionId> {
     match command {
+        Command::Import { session, change, .. } if matches!(**change, ImportChange::Customer { .. }) => Some(*session),
         Command::Customer { session, .. }
         | Command::Channel { session, .. }
         | Command::SetIdentity { session, .. }

@@ -31,7 +31,12 @@ impl Shard {
         change: DirectoryChange,
     ) -> Result<Reply, ApplyError> {
         self.work.journal.note_bytes(Note::Directory, u64::from(site.0), &proto::codec::encode_bare(&change));
+        let numbered = match &change {
+            DirectoryChange::Import(link) => Some((link.thread, link.number, link.number_max)),
+            _ => None,
+        };
         let refusal = self.edit_directory(rows, site, |editor| match change {
+            DirectoryChange::Import(link) => editor.link_imported(&link),
             DirectoryChange::Pin(pin) => editor.pin(&pin),
             DirectoryChange::Link { session, parent } => editor.link(session, parent),
             DirectoryChange::Unlink { session } => editor.unlink(session),
@@ -39,6 +44,9 @@ impl Shard {
             DirectoryChange::Seal { root } => editor.seal(root),
             DirectoryChange::Erased { root, threads } => editor.erased(root, &threads),
         })?;
+        if let Some((session, number, number_max)) = numbered.filter(|_| refusal.is_none()) {
+            self.keep_number(rows, (site, session), number, number_max)?;
+        }
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))
     }
 

@@ -6,6 +6,7 @@ use super::store::{DirectoryRow, Editor, Node, Section, Usage};
 use crate::outcome::{ApplyError, Rejection};
 use proto::ids::SessionId;
 use proto::model::directory::{LinkKind, Pin, SenderQuota};
+use proto::model::import::{IMPORT_MESSAGES_MAX, ImportLink};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -51,6 +52,21 @@ impl Editor<'_> {
             })?;
         }
         Ok(None)
+    }
+
+    pub(super) fn link_imported(&mut self, link: &ImportLink) -> Refusal {
+        if link.pins.len() > IMPORT_MESSAGES_MAX {
+            return Ok(Some(Rejection::ActInvalid));
+        }
+        if link.parent.is_some() && self.read().node(link.thread)?.parent.is_none() {
+            // A new hash, because a restore removes the link of a missing thread, but not its pin.
+            let email = link.thread.0 ^ u128::from(self.now_ms);
+            let pin = Pin { email, message_id: Some(email), thread: link.thread, parent: link.parent, quota: None };
+            if let Some(refusal) = self.pin(&pin)? {
+                return Ok(Some(refusal));
+            }
+        }
+        self.repin(link.thread, None, &link.pins).map(|()| None)
     }
 
     /// Restores the link and the pins of a thread.

@@ -206,6 +206,10 @@ impl Session {
     /// conversation can also wake it early. Since version 3, an agent can start a visitor's first conversation by
     /// reopening conversation 0.
     fn check_reopen(&self, author: Author, conversation: u64) -> Option<Rejection> {
+        // A reply would reach nobody.
+        if self.is_imported() && self.link.get().is_none() {
+            return Some(Rejection::ConversationClosed);
+        }
         let is_allowed = match self.open {
             None if conversation == 0 => author.version >= 3 && self.conversations == 0 && self.merged_into.is_none(),
             None => self.conversations == conversation,

@@ -18,6 +18,7 @@ pub(crate) mod expiry;
 mod filtered;
 pub(crate) mod history;
 pub(crate) mod identity;
+mod import;
 pub(crate) mod inherited;
 pub(crate) mod merge;
 pub(crate) mod message;

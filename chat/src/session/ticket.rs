@@ -13,6 +13,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
+use proto::model::import::IMPORTED;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
 /// The device of the events that marks add.
@@ -191,6 +192,7 @@ impl SessionRow {
 impl AttributeRow {
     /// Marks do not count toward the limit of attributes.
     pub(crate) fn is_mark(&self) -> bool {
-        self.whose == Whose::Conversation && [PRIORITY, STATUS, UNDELIVERED, UNREAD].contains(&self.name.as_str())
+        self.whose == Whose::Conversation
+            && [IMPORTED, PRIORITY, STATUS, UNDELIVERED, UNREAD].contains(&self.name.as_str())
     }
 }

@@ -94,6 +94,8 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         ItemKind::Review => (Erase::Never, Expire::Automatic),
         // It holds only hashes and an ETag.
         ItemKind::SourcePage => (Erase::Never, Expire::Automatic),
+        // It holds counts, line numbers and causes, which quote no values.
+        ItemKind::ImportRun => (Erase::Never, Expire::Never),
         ItemKind::TriggerCount | ItemKind::Revision | ItemKind::TokenCount => (Erase::Never, Expire::Never),
     };
     // Subscriptions are left out with the site's private key, because a browser accepts no other key.

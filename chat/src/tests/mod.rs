@@ -26,6 +26,7 @@ mod file_objects;
 mod golden;
 mod golden_side;
 mod identity;
+mod import;
 mod inbox;
 mod inherited;
 mod mails;

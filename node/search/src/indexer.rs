@@ -363,7 +363,7 @@ impl OpenIndex {
     fn read_feed(&mut self, shard: &Shard, after: u64, again: u64, slice: usize) -> Result<bool, IndexError> {
         let is_serving = shard.serving().is_some();
         let page =
-            shard.peek_blocking(|state, rows| state.feed_for_all_sites(rows, after, slice)).map_err(unreadable)?;
+            shard.peek_blocking(|state, rows| state.feed_with_imports(rows, after, slice)).map_err(unreadable)?;
         self.head = page.head;
         if after > page.head {
             // After a crash the replica may still have to apply its log. A serving leader has applied it, so in that

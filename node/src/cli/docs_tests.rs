@@ -3,7 +3,8 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 17] = [
+const GUIDES: [&str; 18] = [
+    "docs/guides/import.md",
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",

@@ -99,6 +99,10 @@ enum Command {
         #[command(subcommand)]
         command: knowledge::KnowledgeCommand,
     },
+    /// Write a site's customers, conversations and files to a directory.
+    Export(history::cli::ExportArgs),
+    /// Import customers, conversations and files from a directory or from Chatwoot. Nothing is sent to anyone.
+    Import(history::cli::ImportArgs),
     /// Create a plug-in, and try it without a node.
     Plugin {
         #[command(subcommand)]
@@ -221,6 +225,9 @@ fn parse_and_run() -> anyhow::Result<()> {
     run(line, &matches, file.as_ref())
 }
 
+/// The timeout of one request of an export or an import, which may carry a large file.
+const HISTORY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(900);
+
 /// The exit status of clap's errors. systemd does not restart a node after it.
 const EXIT_USAGE: u8 = 2;
 
@@ -271,6 +278,8 @@ fn run(line: Cli, matches: &ArgMatches, file: Option<&ConfigFile>) -> anyhow::Re
         Command::Encryption { command } => encryption::main(command),
         Command::Audit { command } => audit::main(command),
         Command::Knowledge { command } => knowledge::main(command),
+        Command::Export(args) => history::cli::export(&call::http_agent(Some(HISTORY_TIMEOUT)), &args),
+        Command::Import(args) => history::cli::import(&call::http_agent(Some(HISTORY_TIMEOUT)), &args),
         Command::Plugin { command } => plugin::main(command),
         Command::Health(args) => health::check(&args),
         Command::Chat(args) => chat(args),

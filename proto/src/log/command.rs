@@ -19,6 +19,7 @@ use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
 use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
 use crate::model::identity::{IDENTITY_SINCE, SignedIdentity};
+use crate::model::import::{IMPORT_SINCE, ImportChange};
 use crate::model::notice::{NOTICES_SINCE, Notice};
 use crate::model::resources::ItemKind;
 use crate::model::sla::{SiteSla, SlaSchedule};
@@ -280,6 +281,8 @@ pub enum Command {
     Thread { session: SessionId, site: SiteId, change: Box<ThreadChange> },
     /// Runs the actions of an automation rule, once per anchor. Refused if the conversation has changed. Version 5.
     RunRule { session: SessionId, site: SiteId, run: Box<RuleRun> },
+    /// Stores a customer or a part of a conversation from another system. Nobody is notified. Idempotent. Version 5.
+    Import { session: SessionId, site: SiteId, change: Box<ImportChange> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -309,6 +312,7 @@ impl Command {
             {
                 THREADS_SINCE
             }
+            Command::Import { .. } => IMPORT_SINCE,
             Command::SetIdentity { .. } => IDENTITY_SINCE,
             Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
             Command::SendOpening { .. }
@@ -371,6 +375,7 @@ impl Command {
             | Command::Channel { session, .. }
             | Command::SendEmail { session, .. }
             | Command::Thread { session, .. }
+            | Command::Import { session, .. }
             | Command::Experiment { session, .. }
             | Command::SendEncrypted { session, .. }
             | Command::RejectPlainText { session, .. }

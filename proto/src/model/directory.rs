@@ -3,6 +3,7 @@
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::SessionId;
+use crate::model::import::ImportLink;
 use bincode::{Decode, Encode};
 
 /// The first format version with a directory.
@@ -35,6 +36,7 @@ pub enum DirectoryChange {
         root: SessionId,
         threads: Vec<SessionId>,
     },
+    Import(ImportLink),
 }
 
 /// Records the thread of an email. If `email` is already pinned, nothing changes.

@@ -18,6 +18,7 @@ pub mod end_to_end;
 pub mod experiment;
 pub mod expiry;
 pub mod identity;
+pub mod import;
 pub mod notice;
 pub mod resources;
 pub mod restore_record;

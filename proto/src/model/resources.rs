@@ -62,10 +62,12 @@ pub enum ItemKind {
     SourcePage,
     /// An automation rule. Version 5.
     Rule,
+    /// The progress of an import, under the name of its source.
+    ImportRun,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 25] = [
+    pub const ALL: [ItemKind; 26] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -91,6 +93,7 @@ impl ItemKind {
         ItemKind::SourceRun,
         ItemKind::SourcePage,
         ItemKind::Rule,
+        ItemKind::ImportRun,
     ];
 
     /// The version that introduced the kind.
@@ -107,7 +110,7 @@ impl ItemKind {
             | ItemKind::TokenCount
             | ItemKind::AgentEmail => 4,
             ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
-            ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule => 5,
+            ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule | ItemKind::ImportRun => 5,
             _ => VERSION_FIRST,
         }
     }

@@ -26,6 +26,7 @@ mod end_to_end;
 mod expiry;
 mod extensions;
 mod handshake;
+mod import;
 mod meta;
 mod report;
 mod resources;

@@ -103,6 +103,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.push(super::resources::replace_sample());
     commands.extend(super::threads::command_samples());
     commands.push(super::tickets::run_rule());
+    commands.extend(super::import::command_samples());
     commands
 }
 

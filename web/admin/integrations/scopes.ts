@@ -14,6 +14,7 @@ export const SCOPES = [
     'actions',
   ].flatMap(readAndWrite),
   'messages:write',
+  'imports:write',
   ...['events:read', 'visitors:erase', 'audit:read', 'reports:read', 'settings:write', 'mail:receive'],
 ]
 

@@ -52,6 +52,7 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
     zh: '大模型, 人工智能, 扣子, 翻译',
   },
   canned: { en: 'saved reply, quick reply, template, shortcut', zh: '常用语, 话术, 模板, 快捷回复' },
+  import: { en: 'import, migrate, Chatwoot, move, history', zh: '导入, 迁移, 搬家, 历史记录' },
   labels: { en: 'label, tag, category', zh: '标签, 分类' },
   attributes: { en: 'attribute, custom field, property', zh: '属性, 自定义字段' },
   reports: {

@@ -225,6 +225,19 @@ export const initialData = () => ({
     ],
     total: 2,
   },
+  imports: {
+    imports: [
+      {
+        source: 'chatwoot-1',
+        at_ms: 1_700_000_000_000,
+        messages: 900,
+        messages_done: 300,
+        finished: false,
+        rejected_count: 1,
+        rejected: [{ line: 12, cause: 'at_ms: is in the future' }],
+      },
+    ],
+  },
   blocklist: {
     blocked: [
       { name: 'casino', word: 'casino' },

@@ -990,6 +990,26 @@ export interface components {
             };
         };
         readonly IdentitySource: "user" | "added" | "channel" | "anonymous";
+        readonly ImportedBatch: {
+            readonly rejected: readonly components["schemas"]["RejectedLine"][];
+            readonly sessions: readonly (string | null)[];
+        };
+        readonly ImportRun: {
+            readonly at_ms: number;
+            readonly finished: boolean;
+            readonly messages: number;
+            readonly messages_done: number;
+            readonly rejected: readonly components["schemas"]["RejectedLine"][];
+            readonly rejected_count: number;
+            readonly source: string;
+        };
+        readonly Imports: {
+            readonly imports: readonly components["schemas"]["ImportRun"][];
+        };
+        readonly RejectedLine: {
+            readonly cause: string;
+            readonly line: number;
+        };
         readonly ImportedCustomers: {
             readonly imported: number;
             readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
@@ -1301,7 +1321,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write" | "actions:read" | "actions:write")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write" | "actions:read" | "actions:write" | "imports:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;

@@ -2,6 +2,22 @@ import type { Word } from '../words.ts'
 
 /** Texts of the admin pages for integrations, email, data and reports. */
 export const adminSystemsEn = {
+  'tab.imports': 'Import',
+  'imports.description':
+    'Bring your customers and conversations from another system. Nothing is sent to anyone. Run these commands on any computer with the everdesk program.',
+  'imports.directory': 'Import a directory',
+  'imports.directory_hint':
+    'Use an API key with the scopes imports:write, messages:write, desk:read and desk:write. Add --dry-run to check the directory first.',
+  'imports.chatwoot': 'Import from Chatwoot',
+  'imports.chatwoot_hint':
+    'Use the same key, and the access token of a Chatwoot administrator. Labels and canned replies are imported too.',
+  'imports.export': 'Export this site',
+  'imports.export_hint': 'Use an API key with the scopes conversations:read, people:read and desk:read.',
+  'imports.running': 'Importing: {done} of {total} messages.',
+  'imports.silent': 'No progress since {done} of {total} messages. If the command has stopped, run it again to resume.',
+  'imports.finished': 'Finished: {done} of {total} messages processed.',
+  'imports.rejected': 'Rejected lines: {total}. The first ones are listed here, and the command prints all of them.',
+  'imports.line': 'Line {line}: {cause}',
   'webhook.description': 'Webhooks notify your systems in real time about messages, labels, ratings, and other events.',
   'webhook.new': 'New webhook',
   'webhook.url': 'Endpoint URL',

@@ -2,6 +2,21 @@ import type { Word } from '../words.ts'
 import type { adminSystemsEn } from './admin-systems-en.ts'
 
 export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word>> = {
+  'tab.imports': '导入',
+  'imports.description':
+    '从其他系统导入客户和会话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
+  'imports.directory': '导入目录',
+  'imports.directory_hint':
+    '请使用具有 imports:write、messages:write、desk:read 和 desk:write 权限的 API 密钥。加上 --dry-run 可先检查目录。',
+  'imports.chatwoot': '从 Chatwoot 导入',
+  'imports.chatwoot_hint': '请使用同一密钥和 Chatwoot 管理员的访问令牌。标签和快捷回复也会导入。',
+  'imports.export': '导出本站点',
+  'imports.export_hint': '请使用具有 conversations:read、people:read 和 desk:read 权限的 API 密钥。',
+  'imports.running': '正在导入：{done} / {total} 条消息。',
+  'imports.silent': '进度停在 {done} / {total} 条消息。如果命令已停止，再次运行即可继续。',
+  'imports.finished': '已完成：已处理 {done} / {total} 条消息。',
+  'imports.rejected': '被拒绝的行：{total}。此处列出前几行，命令会输出全部。',
+  'imports.line': '第 {line} 行：{cause}',
   'webhook.description': '将消息、标签、评价等事件实时推送到你的系统',
   'webhook.new': '新建 Webhook',
   'webhook.url': '回调地址',

@@ -82,6 +82,7 @@ pub const TARGETS: &[Target] = &[
         extra_bytes: 32 << 20,
         ..target("labeled_questions", node::testing::fuzzing::fuzz_questions, node::testing::fuzzing::question_seeds)
     },
+    target("history_file", history::fuzzing::run, history::fuzzing::seeds),
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),
     target("admin_text", nodes::admin_text, seeds::admin_texts),
     target("admin_json", nodes::admin_json, seeds::admin_jsons),

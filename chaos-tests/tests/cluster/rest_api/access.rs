@@ -368,7 +368,7 @@ impl Callers {
                 // The body is not an email.
                 (true, false) if route.words == "mail receive" => response.status == 400,
                 // The file is empty.
-                (true, false) if route.words == "knowledge import" => response.status == 422,
+                (true, false) if matches!(route.words, "knowledge import" | "imports add") => response.status == 422,
                 (true, false) => response.status < 300,
             };
             if !is_expected || response.text().contains("demo-") || response.text().contains(&self.resources.session) {

@@ -33,6 +33,8 @@ mod expiry;
 mod filters;
 /// The examples in the guides.
 mod guides;
+/// The commands that export and import a site's history.
+mod history;
 /// A mock IMAP server.
 mod imap;
 /// The set-up of tests that receive email.

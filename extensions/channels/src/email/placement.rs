@@ -194,6 +194,11 @@ pub(super) fn pin_of(account: &Account, purpose: &str, text: &str) -> u128 {
     u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes"))
 }
 
+/// The pin by which replies to the email with this Message-ID find its thread.
+pub fn message_pin(account: &Account, message_id: &str) -> u128 {
+    pin_of(account, "id", message_id)
+}
+
 /// The visitor of the thread that begins with this pin. No address has a space.
 pub(super) fn thread_visitor(account: &Account, pin: u128) -> Visitor {
     visitor_of(account, &format!("thread {pin:x}"))

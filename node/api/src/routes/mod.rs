@@ -68,6 +68,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(node_helpdesk::conversations::end_to_end::routes());
     table.extend(node_helpdesk::conversations::tickets::routes());
     table.extend(node_helpdesk::content::automations::routes());
+    table.extend(crate::settings::imports::routes());
     table
 }
 

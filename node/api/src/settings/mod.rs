@@ -3,6 +3,7 @@
 pub(crate) mod appearance;
 pub mod audit;
 pub mod embedding_pages;
+pub(crate) mod imports;
 pub(crate) mod logo;
 pub mod site;
 pub mod storage_quota;

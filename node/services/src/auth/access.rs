@@ -46,12 +46,14 @@ pub enum Scope {
     ReadActions,
     /// An action sends visitors' identities to an address that its creator chooses.
     WriteActions,
+    /// An import writes messages in the name of customers and agents, at any time in the past.
+    WriteImports,
     /// For routes that no key may use.
     Nothing,
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 27] = [
+pub const SCOPES: [(Scope, &str); 28] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -79,6 +81,7 @@ pub const SCOPES: [(Scope, &str); 27] = [
     (Scope::WriteSources, "sources:write"),
     (Scope::ReadActions, "actions:read"),
     (Scope::WriteActions, "actions:write"),
+    (Scope::WriteImports, "imports:write"),
 ];
 
 impl Scope {

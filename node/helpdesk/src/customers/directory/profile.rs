@@ -16,6 +16,7 @@ use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SessionId;
 use proto::model::directory::{DirectoryQuery, LinkKind, Member, Source};
+use proto::model::import::UNVERIFIED_FACT;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use utoipa::{IntoParams, ToSchema};
@@ -97,6 +98,7 @@ fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerRea
                 && link.reply_until_ms.is_none_or(|until_ms| until_ms > now_ms())
                 && link.messages_left != Some(0)
         }
+        None if view.facts.iter().any(|fact| (fact.name.as_str(), fact.value.as_str()) == UNVERIFIED_FACT) => false,
         None => view.merged_into.is_none() && (view.identified || source == Source::Anonymous),
     };
     let address = view.link.as_ref().map(|link| link.address.clone());

@@ -1,0 +1,323 @@
+//! Stores customers and conversations from another system, with their original times.
+//! Invariant: an import sends nothing, assigns nothing and counts in no report, unless it is asked to reopen a thread.
+//! It writes only to sessions that have no other events.
+
+use crate::apply::{Shard, Work};
+use crate::limits::{
+    ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CID_BYTES_MAX, COMMENT_BYTES_MAX,
+    EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
+};
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::message::check_text;
+use crate::session::visitor_facts::is_well_formed;
+use crate::session::{self, Session};
+use crate::state::rows::{RatingRow, Rows, SentRow};
+use crate::state::state_hash::Note;
+use proto::codec::encode_bare;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{EventBody, Party};
+use proto::model::action::{Act, PrivateAct, Whose};
+use proto::model::attachment::Attachment;
+use proto::model::desk::Channel;
+use proto::model::import::{
+    IMPORT_MESSAGES_MAX, IMPORTED, ImportChange, ImportEnd, ImportMailbox, ImportMessage, ImportPart, UNVERIFIED_FACT,
+};
+use proto::model::thread::{EmailThread, HeadersEvent};
+use std::collections::BTreeSet;
+
+/// The device under which a session remembers the cids of imported messages, and how far imports have written it.
+const DEVICE: &str = "import";
+
+/// The cid which says that imports wrote all events up to `head`.
+fn written_cid(head: u64) -> String {
+    format!("#{head}")
+}
+
+/// The cid which says that an import ended the conversation at `head`.
+fn ended_cid(head: u64) -> String {
+    format!("#{head} ended")
+}
+
+impl Shard {
+    /// Refuses with `UnknownSession` after an erasure, with `Changed` if the conversation has continued here, and with
+    /// `TooLate` if a time decreases or is in the future.
+    pub(crate) fn import(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        change: ImportChange,
+    ) -> Result<Reply, ApplyError> {
+        let refusal = match change {
+            ImportChange::Customer { visitor, details, is_verified } => {
+                self.import_customer(rows, id, (site, visitor), details, is_verified)?
+            }
+            ImportChange::Part(part) => self.import_part(rows, id, site, *part)?,
+        };
+        Ok(refusal.map_or(Reply::Done, Reply::Rejected))
+    }
+
+    /// Whether an import created the session, and nothing else has written to it.
+    pub(crate) fn is_importing(&self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
+        match self.with_session(rows, id, |session| session.open.is_none().then_some(session.log.head()))? {
+            Some(Some(head)) => self.has_import_cid(rows, id, &written_cid(head)),
+            _ => Ok(false),
+        }
+    }
+
+    fn has_import_cid(&self, rows: &dyn Rows, id: SessionId, cid: &str) -> Result<bool, ApplyError> {
+        Ok(self.find_sent(rows, id, Party::System, DEVICE, 0, cid)?.is_some())
+    }
+
+    fn import_customer(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        owner: (SiteId, VisitorId),
+        details: Vec<(String, String)>,
+        is_verified: bool,
+    ) -> Result<Option<Rejection>, ApplyError> {
+        if let Some(is_erased) =
+            self.with_session(rows, id, |one| (one.site, one.visitor) != owner || one.is_forgotten())?
+        {
+            return Ok(is_erased.then_some(Rejection::UnknownSession));
+        }
+        if details.is_empty() || !are_attributes(&details) {
+            return Ok(Some(Rejection::ActInvalid));
+        }
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, work.tick, Some(owner))? else {
+            return Ok(Some(Rejection::UnknownSession));
+        };
+        let session = guard.change();
+        if !is_verified {
+            // The directory trusts the attributes of a session only if it has no facts.
+            session.about.facts = vec![(UNVERIFIED_FACT.0.to_owned(), UNVERIFIED_FACT.1.to_owned())];
+        }
+        // The events date the customer for expiry, and make an erasure leave a trace.
+        let now_ms = work.clock_ms;
+        for (name, value) in details {
+            session.set_attribute(Whose::Visitor, name.clone(), Some(value.clone()));
+            let act = Act::Attribute { whose: Whose::Visitor, name, value: Some(value) };
+            session.append_quietly(id, work, now_ms, act_of(Party::System, act));
+        }
+        Ok(None)
+    }
+
+    fn import_part(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        mut part: ImportPart,
+    ) -> Result<Option<Rejection>, ApplyError> {
+        let owner = (site, part.visitor);
+        let read =
+            |one: &Session| ((one.site, one.visitor) != owner || one.erased > 0, one.log.head(), one.log.last_ms());
+        let stored = self.with_session(rows, id, read)?;
+        let (is_erased, head, last_ms) = stored.unwrap_or_default();
+        if is_erased {
+            return Ok(Some(Rejection::UnknownSession));
+        }
+        if !is_valid(&part) {
+            return Ok(Some(Rejection::ActInvalid));
+        }
+        let mut new = Vec::new();
+        for message in std::mem::take(&mut part.messages) {
+            if stored.is_none() || !self.has_import_cid(rows, id, &message.cid)? {
+                new.push(message);
+            }
+        }
+        let may_write = stored.is_none() || self.is_importing(rows, id)?;
+        if stored.is_some() && new.is_empty() {
+            let is_ended = !may_write || head == 0 || self.has_import_cid(rows, id, &ended_cid(head))?;
+            if is_ended || part.end.is_none() {
+                return Ok(None);
+            }
+        }
+        let times = [last_ms].into_iter().chain(new.iter().map(|message| message.at_ms)).chain([self.work.clock_ms]);
+        if !may_write || !times.is_sorted() {
+            return Ok(Some(if may_write { Rejection::TooLate } else { Rejection::Changed }));
+        }
+        let mut checked = Vec::new();
+        for message in new {
+            let Some(files) = self.attachments.resolve(rows, id, part.uploader, &message.attachments)? else {
+                return Ok(Some(Rejection::AttachmentInvalid));
+            };
+            if let Some(refusal) = check_text(&message.text).filter(|_| !message.text.is_empty() || files.is_empty()) {
+                return Ok(Some(refusal));
+            }
+            checked.push((message, files));
+        }
+        self.write_part(rows, id, site, part, checked).map(|()| None)
+    }
+
+    fn write_part(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        part: ImportPart,
+        messages: Vec<(ImportMessage, Vec<Attachment>)>,
+    ) -> Result<(), ApplyError> {
+        let (work, owner) = (&mut self.work, Some((site, part.visitor)));
+        let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, work.tick, owner)? else {
+            return Ok(());
+        };
+        work.journal.note_bytes(Note::About, u64::from(site.0), &encode_bare(&(id, &part)));
+        let session = guard.change();
+        let slot = session.devices.load(rows, id, Party::System, DEVICE)?;
+        let device = slot.unwrap_or_else(|at| {
+            session.devices.add(at, Party::System, DEVICE);
+            at
+        });
+        let (before, tick) = (session.log.head(), work.tick);
+        // A seq of 0 would mean a refusal.
+        let remember = |session: &mut Session, cid: &str| {
+            let sent = SentRow { seq: session.log.head().max(1), ts_ms: session.log.last_ms() };
+            session.devices.record(device, tick, (0, cid), sent);
+        };
+        if before == 0 {
+            session.about = part.about;
+        }
+        if let Some(mailbox) = part.mailbox.filter(|_| session.about.channel == Channel::EMAIL) {
+            session.link_imported(id, mailbox);
+        }
+        for (message, attachments) in messages {
+            let ImportMessage { cid, at_ms, from, is_note, text, headers, .. } = message;
+            let seq = session.log.head() + 1;
+            self.attachments.mark_sent(rows, work, &mut self.timers, (id, seq), &attachments)?;
+            session.append_quietly(id, work, at_ms, message_of((from, &cid), is_note, text, attachments));
+            remember(session, &cid);
+            if let Some(headers) = headers {
+                let event =
+                    HeadersEvent { from, of: seq, last: seq, headers, files: Vec::new(), preview: String::new() };
+                session.append_quietly(id, work, at_ms, EventBody::Headers(Box::new(event)));
+            }
+        }
+        if let Some(end) = part.end.filter(|_| session.log.head() > 0) {
+            session.end_imported(id, work, end);
+            let cid = ended_cid(session.log.head());
+            remember(session, &cid);
+        }
+        let head = session.log.head();
+        if head > before || slot.is_err() {
+            remember(session, &written_cid(head));
+        }
+        work.feed.push_imported(site, id, before + 1..head + 1);
+        Ok(())
+    }
+}
+
+impl Session {
+    pub(crate) fn is_imported(&self) -> bool {
+        self.attributes.iter().any(|row| row.whose == Whose::Conversation && row.name == IMPORTED)
+    }
+
+    /// Appends an event that no socket, webhook, channel or email learns of.
+    fn append_quietly(&mut self, id: SessionId, work: &mut Work, at_ms: u64, body: EventBody) {
+        let event = self.log.append(at_ms, body);
+        work.journal.note_event(id, &event);
+    }
+
+    fn link_imported(&mut self, id: SessionId, mailbox: ImportMailbox) {
+        let ImportMailbox { account, address, contact, parent, thread, pins } = mailbox;
+        let link = self.link.change_or_create();
+        if link.to.address.is_empty() {
+            (link.account, link.to.address) = (account, contact.clone());
+        }
+        if link.to.thread.is_empty() || !pins.is_empty() {
+            link.to.thread = thread;
+        }
+        let new = || EmailThread {
+            mailbox: address,
+            parent,
+            participants: vec![contact],
+            pins: vec![id.0],
+            ..EmailThread::default()
+        };
+        let known = &mut self.link.change_email().thread.get_or_insert_with(new).pins;
+        known.retain(|pin| !pins.contains(pin));
+        known.extend(pins);
+        known.drain(..known.len().saturating_sub(THREAD_PINS_MAX));
+    }
+
+    /// Makes the messages a conversation, which lists show from now on.
+    fn end_imported(&mut self, id: SessionId, work: &mut Work, end: ImportEnd) {
+        let ImportEnd { source, labels, attributes, agent, rating, reopen } = end;
+        let at_ms = self.log.last_ms();
+        self.conversations = 1;
+        self.labels = labels.into_iter().collect::<BTreeSet<String>>().into_iter().collect();
+        self.attributes.clear();
+        for (name, value) in attributes.into_iter().chain([(IMPORTED.to_owned(), source)]) {
+            self.set_attribute(Whose::Conversation, name, Some(value));
+        }
+        (self.last_agent, self.closed_ms) = (agent, at_ms);
+        if reopen && self.link.thread().is_some() {
+            return self.resume(id, work, 1);
+        }
+        self.append_quietly(
+            id,
+            work,
+            at_ms,
+            EventBody::Closed { by: Party::System, conversation: 1, reason: String::new() },
+        );
+        if let Some((score, comment)) = rating {
+            self.rating = Some(RatingRow { conversation: 1, score });
+            self.append_quietly(id, work, at_ms, act_of(Party::Visitor, Act::Rate { conversation: 1, score, comment }));
+        }
+    }
+}
+
+fn act_of(from: Party, act: Act) -> EventBody {
+    EventBody::Act { from, device: DEVICE.into(), n: 0, cid: "".into(), act }
+}
+
+fn message_of((from, cid): (Party, &str), is_note: bool, text: String, attachments: Vec<Attachment>) -> EventBody {
+    if !is_note {
+        let (device, cid, text) = (DEVICE.into(), cid.into(), text.into());
+        return EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments };
+    }
+    let act = Act::Note { text, mentions: Vec::new() };
+    if attachments.is_empty() {
+        return act_of(from, act);
+    }
+    EventBody::Private(Box::new(PrivateAct { from, device: DEVICE.into(), n: 0, cid: cid.into(), act, attachments }))
+}
+
+fn is_line(text: &str, bytes_max: usize) -> bool {
+    !text.trim().is_empty() && text.len() <= bytes_max && !text.chars().any(char::is_control)
+}
+
+fn are_attributes(all: &[(String, String)]) -> bool {
+    all.len() <= ATTRIBUTES_MAX
+        && all
+            .iter()
+            .all(|(name, value)| is_line(name, ATTRIBUTE_NAME_BYTES_MAX) && is_line(value, ATTRIBUTE_BYTES_MAX))
+}
+
+fn is_valid(ImportPart { about, messages, mailbox, end, .. }: &ImportPart) -> bool {
+    let (mut cids, mut files) = (BTreeSet::new(), BTreeSet::new());
+    let are_messages = messages.iter().all(|message| {
+        is_line(&message.cid, CID_BYTES_MAX)
+            && !message.cid.starts_with('#')
+            && cids.insert(&message.cid)
+            && message.attachments.iter().all(|file| files.insert(*file))
+            && !matches!((message.from, message.is_note), (Party::Bot(_), _) | (Party::Visitor, true))
+            && encode_bare(&message.headers).len() <= EMAIL_HEADERS_BYTES_MAX
+    });
+    let is_end = |end: &ImportEnd| {
+        is_line(&end.source, ATTRIBUTE_BYTES_MAX)
+            && end.labels.len() <= LABELS_MAX
+            && end.labels.iter().all(|label| is_line(label, LABEL_BYTES_MAX))
+            && are_attributes(&end.attributes)
+            && end
+                .rating
+                .as_ref()
+                .is_none_or(|(score, text)| (1..=SCORE_MAX).contains(score) && text.len() <= COMMENT_BYTES_MAX)
+    };
+    messages.len() <= IMPORT_MESSAGES_MAX
+        && are_messages
+        && is_well_formed(about)
+        && encode_bare(mailbox).len() <= EMAIL_HEADERS_BYTES_MAX
+        && end.as_ref().is_none_or(is_end)
+}

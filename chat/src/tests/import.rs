@@ -1,0 +1,165 @@
+//! Tests that an import stores history once, and that nobody learns of it.
+
+use super::world::*;
+use crate::{NumberKey, Rejection, Reply};
+use proto::ids::{AgentId, AttachmentId, VisitorId};
+use proto::log::command::{Command, Party, SecretBytes};
+use proto::model::action::Act;
+use proto::model::attachment::Variant;
+use proto::model::desk::{About, Channel};
+use proto::model::directory::DirectoryChange;
+use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
+
+fn world() -> World {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 5 });
+    world.apply(Command::Tick);
+    world
+}
+
+/// A part with a message at each of these times.
+fn part(times: &[u64], is_last: bool) -> ImportPart {
+    let message = |at_ms: &u64| ImportMessage {
+        cid: format!("m{at_ms}"),
+        at_ms: *at_ms,
+        from: Party::Visitor,
+        is_note: false,
+        text: "hi".into(),
+        attachments: Vec::new(),
+        headers: None,
+    };
+    let end = is_last.then(|| ImportEnd { source: "crm".into(), labels: vec!["vip".into()], ..ImportEnd::default() });
+    ImportPart {
+        visitor: VisitorId(1),
+        about: About::default(),
+        uploader: Party::System,
+        messages: times.iter().map(message).collect(),
+        mailbox: None,
+        end,
+    }
+}
+
+fn import(part: ImportPart) -> Command {
+    Command::Import { session: session(1), site: SITE, change: Box::new(ImportChange::Part(Box::new(part))) }
+}
+
+/// The times of the events that search finds.
+fn indexed(world: &World) -> Vec<u64> {
+    let page = world.shard.feed_with_imports(&world.rows, 0, 100).unwrap();
+    page.events.into_iter().map(|found| found.event.unwrap().ts_ms).collect()
+}
+
+fn reopen() -> Command {
+    let (from, act) = (Party::Agent(AgentId(4)), Act::Reopen { conversation: 1 });
+    Command::Act { session: session(1), site: Some(SITE), from, device: "d".into(), n: 1, cid: "c".into(), act }
+}
+
+#[test]
+fn repeated_parts_are_stored_once_and_only_search_reads_them() {
+    let mut world = world();
+    for one in
+        [part(&[], false), part(&[10, 20], false), part(&[10, 20, 30], true), part(&[10], false), part(&[30], true)]
+    {
+        let outcome = world.apply(import(one));
+        assert_eq!((outcome.reply, outcome.effects), (Reply::Done, Vec::new()));
+        world.checkpoint_and_evict();
+    }
+    assert_eq!(indexed(&world), [10, 20, 30, 30]);
+    let page = world.shard.feed(&world.rows, SITE, 0, 100, usize::MAX).unwrap();
+    assert_eq!((page.items.len(), page.next), (0, page.head));
+    assert_eq!(world.shard.feed_for_all_sites(&world.rows, 0, 100).unwrap().events, []);
+    let line = world.shard.inbox_summary(&world.rows, session(1)).unwrap().unwrap();
+    assert_eq!((line.at_ms, line.labels), (30, vec!["vip".to_owned()]));
+    assert_eq!(world.reply(reopen()), Reply::Rejected(Rejection::ConversationClosed), "a reply would reach nobody");
+}
+
+#[test]
+fn decreasing_and_future_times_are_refused() {
+    let mut world = world();
+    assert_eq!(world.reply(import(part(&[20], false))), Reply::Done);
+    for times in [&[10][..], &[40, 30], &[30, u64::MAX]] {
+        assert_eq!(world.reply(import(part(times, true))), Reply::Rejected(Rejection::TooLate));
+    }
+    assert_eq!(indexed(&world), [20]);
+}
+
+#[test]
+fn continued_and_erased_conversations_take_no_more() {
+    let mut world = world();
+    world.apply(import(part(&[10], true)));
+    world.apply(say(1, Party::System, 1, "live"));
+    assert_eq!(world.reply(import(part(&[10], true))), Reply::Done);
+    assert_eq!(world.reply(import(part(&[10, 20], true))), Reply::Rejected(Rejection::Changed));
+    world.apply(Command::Erase { session: session(1), upto: 3, forget: true });
+    assert_eq!(world.reply(import(part(&[10], true))), Reply::Rejected(Rejection::UnknownSession));
+}
+
+#[test]
+fn erased_customer_is_not_imported_again() {
+    let mut world = world();
+    let details = vec![("email".to_owned(), "mia@home.example".to_owned())];
+    let change = Box::new(ImportChange::Customer { visitor: VisitorId(2), details, is_verified: true });
+    let customer = Command::Import { session: session(2), site: SITE, change };
+    assert_eq!([world.reply(customer.clone()), world.reply(customer.clone())], [Reply::Done, Reply::Done]);
+    assert_eq!(world.shard.feed_head(), 0);
+    world.apply(Command::Erase { session: session(2), upto: 1, forget: true });
+    world.checkpoint_and_evict();
+    assert_eq!(world.reply(customer), Reply::Rejected(Rejection::UnknownSession));
+}
+
+#[test]
+fn reopened_thread_reaches_an_agent_and_sends_nothing() {
+    let mut world = world();
+    world.apply(login(4));
+    world.apply(presence(4, true));
+    let mut thread = part(&[10, 20], true);
+    thread.messages[1].from = Party::System;
+    thread.about.channel = Channel::EMAIL;
+    thread.end.as_mut().unwrap().reopen = true;
+    thread.mailbox = Some(ImportMailbox {
+        account: "help".into(),
+        address: "help@shop.example".into(),
+        contact: "mia@home.example".into(),
+        parent: None,
+        thread: "Parcel".into(),
+        pins: vec![5],
+    });
+    for _ in 0..2 {
+        assert_eq!(world.reply(import(thread.clone())), Reply::Done);
+        world.deliver_all();
+        world.checkpoint_and_evict();
+    }
+    let state =
+        world.shard.with_session(&world.rows, session(1), |one| (one.assignee(), one.link.get().unwrap().queue.len()));
+    assert_eq!(state.unwrap(), Some((Some(AgentId(4)), 0)));
+}
+
+#[test]
+fn free_numbers_are_kept_and_others_follow_the_highest() {
+    let mut world = world();
+    for (id, number, expected) in [(1, Some(42), 42), (2, Some(42), 100), (3, None, 101), (1, Some(7), 42)] {
+        let link =
+            ImportLink { thread: session(id), parent: Some(session(9)), pins: Vec::new(), number, number_max: 99 };
+        world.apply(Command::Directory { site: SITE, change: Box::new(DirectoryChange::Import(link)) });
+        let found = world.shard.find_number(&world.rows, SITE, NumberKey::Session(session(id))).unwrap();
+        assert_eq!(found.unwrap().number, expected);
+    }
+}
+
+#[test]
+fn imported_files_have_no_daily_limit() {
+    let mut world = world();
+    world.apply(import(part(&[], false)));
+    for id in 0..=u128::from(crate::limits::ATTACHMENT_DAY_FILES_MAX) {
+        let (attachment, bytes) = (AttachmentId(id), SecretBytes(vec![1]));
+        let chunk = Command::AttachmentChunk {
+            session: session(1),
+            attachment,
+            by: Party::System,
+            variant: Variant::Whole,
+            number: 0,
+            bytes,
+        };
+        assert_eq!(world.reply(chunk), Reply::Done);
+    }
+}

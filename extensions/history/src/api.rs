@@ -1,0 +1,131 @@
+//! Calls an HTTP API from the command line, and retries while it is overloaded or restarts.
+//! Invariant: the credential is sent only to the base URL.
+
+use anyhow::{Context, bail};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use std::cell::Cell;
+use std::io::Read;
+use std::time::{Duration, Instant};
+use ureq::http::{Request, Response};
+use ureq::{Agent, AsSendBody, Body};
+
+/// How long a request is retried. Rate limits usually last a minute.
+const RETRY_TIME: Duration = Duration::from_secs(180);
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+const RESPONSE_BYTES_MAX: u64 = 128 << 20;
+
+pub struct Api {
+    agent: Agent,
+    pub base: String,
+    credential: Vec<(&'static str, String)>,
+    /// A wrong URL fails at once, but a server that has answered may restart.
+    has_answered: Cell<bool>,
+}
+
+/// A final refusal of one request.
+#[derive(Debug)]
+pub struct Refusal {
+    pub status: u16,
+    pub detail: String,
+}
+
+pub type Answer = anyhow::Result<Result<Value, Refusal>>;
+
+impl Api {
+    /// `agent` must treat error statuses as responses.
+    pub fn new(agent: Agent, base: &str, credential: Vec<(&'static str, String)>) -> Api {
+        Api { agent, base: base.trim_end_matches('/').to_owned(), credential, has_answered: Cell::new(false) }
+    }
+
+    pub fn get(&self, path: &str) -> anyhow::Result<Value> {
+        required(path, self.try_get(path))
+    }
+
+    pub fn try_get(&self, path: &str) -> Answer {
+        json_of(self.retry(|| self.run("GET", path, &[], ()))?)
+    }
+
+    pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
+        json_of(self.retry(|| self.run(method, path, headers, body))?)
+    }
+
+    /// Opens a file whose path is signed. It follows redirects, and sends no credential.
+    pub fn download(&self, path: &str) -> anyhow::Result<Result<impl Read + use<>, Refusal>> {
+        let response = self.retry(|| Ok(self.agent.get(format!("{}{path}", self.base)).call()?))?;
+        Ok(match response.status().as_u16() {
+            200 => Ok(response.into_body().into_reader()),
+            status => Err(Refusal { status, detail: format!("status {status}") }),
+        })
+    }
+
+    fn run(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: impl AsSendBody,
+    ) -> anyhow::Result<Response<Body>> {
+        let mut request = Request::builder().method(method).uri(format!("{}{path}", self.base));
+        for (name, value) in &self.credential {
+            request = request.header(*name, value.as_str());
+        }
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        Ok(self.agent.run(self.agent.configure_request(request.body(body)?).max_redirects(0).build())?)
+    }
+
+    fn retry(&self, attempt: impl Fn() -> anyhow::Result<Response<Body>>) -> anyhow::Result<Response<Body>> {
+        let (started, mut pause) = (Instant::now(), PAUSE_MIN);
+        loop {
+            let result = attempt();
+            self.has_answered.set(self.has_answered.get() || result.is_ok());
+            let is_temporary =
+                |response: &Response<Body>| matches!(response.status().as_u16(), 408 | 429 | 500 | 502..=504);
+            if started.elapsed() > RETRY_TIME || !result.as_ref().map_or(self.has_answered.get(), is_temporary) {
+                return result.with_context(|| format!("cannot reach {}", self.base));
+            }
+            #[expect(clippy::disallowed_methods, reason = "the command has one thread and nothing else to do")]
+            std::thread::sleep(pause);
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+}
+
+/// Turns a refusal into an error.
+pub fn required(path: &str, answer: Answer) -> anyhow::Result<Value> {
+    answer?.map_err(|refusal| anyhow::anyhow!("{path}: {}", refusal.detail))
+}
+
+fn json_of(mut response: Response<Body>) -> Answer {
+    let status = response.status().as_u16();
+    let bytes = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec()?;
+    let body = serde_json::from_slice::<Value>(&bytes);
+    if (200..300).contains(&status) {
+        return Ok(Ok(body.context("the response is not JSON: check the URL")?));
+    }
+    let body = body.unwrap_or_default();
+    let detail =
+        body["detail"].as_str().or(body["error"].as_str()).map_or_else(|| format!("status {status}"), str::to_owned);
+    // These would fail for every other line too.
+    if matches!(status, 300..400 | 401 | 408 | 429 | 500..) {
+        bail!("the server answered {status}: {detail}");
+    }
+    Ok(Err(Refusal { status, detail }))
+}
+
+pub fn escaped(text: &str) -> String {
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
+}
+
+/// The text of a JSON string, or nothing.
+pub fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+/// The items of a JSON array, or nothing.
+pub fn items(value: &Value) -> &[Value] {
+    value.as_array().map(Vec::as_slice).unwrap_or_default()
+}

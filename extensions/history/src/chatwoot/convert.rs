@@ -1,0 +1,207 @@
+//! Converts the objects of Chatwoot's API to lines. Their shapes are in Chatwoot's `app/views/api/v1` and in the
+//! `push_event_data` of its models.
+
+use crate::api::{items, text};
+use crate::check::{CONVERSATION_ATTRIBUTES_MAX, DETAILS, HEADER_BYTES_MAX, is_address, one_line};
+use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, Message, Priority, Rating, State};
+use chat::limits::{
+    ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, COMMENT_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX,
+};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Values of `message_type`. The others are outgoing messages and automatic ones.
+const INCOMING: u64 = 0;
+const ACTIVITY: u64 = 2;
+/// How many entries of an email's lists of addresses and references are kept.
+const HEADER_LIST_MAX: usize = 16;
+const VARIABLES: [(&str, &str); 5] = [
+    ("contact.name", "visitor.name"),
+    ("contact.first_name", "visitor.name"),
+    ("contact.email", "visitor.email"),
+    ("contact.phone", "visitor.phone"),
+    ("agent.first_name", "agent.name"),
+];
+
+fn short(value: &Value) -> String {
+    one_line(&text(value), ATTRIBUTE_BYTES_MAX)
+}
+
+pub fn agent(user: &Value) -> Option<Agent> {
+    let id = user["id"].as_u64()?.to_string();
+    let name = Some(short(&user["name"])).filter(|name| !name.is_empty()).unwrap_or_else(|| id.clone());
+    Some(Agent { id, name, email: short(&user["email"]), username: String::new() })
+}
+
+pub fn label(label: &Value) -> Line {
+    let color = match text(&label["color"]).strip_prefix('#') {
+        Some(digits) if digits.len() == 3 => digits.chars().fold("#".to_owned(), |all, one| format!("{all}{one}{one}")),
+        Some(digits) if digits.len() == 6 => format!("#{digits}"),
+        _ => String::new(),
+    };
+    Line::Label(Label {
+        name: one_line(&text(&label["title"]), LABEL_BYTES_MAX),
+        color,
+        description: short(&label["description"]),
+    })
+}
+
+pub fn canned(reply: &Value) -> Line {
+    let is_separator = |one: char| one.is_whitespace() || (one.is_ascii_punctuation() && !"-_.".contains(one));
+    let shortcut = one_line(&text(&reply["short_code"]), LABEL_BYTES_MAX).replace(is_separator, "-");
+    let text = VARIABLES.iter().fold(text(&reply["content"]), |text, (theirs, ours)| {
+        let ours = format!("{{{{{ours}}}}}");
+        text.replace(&format!("{{{{{theirs}}}}}"), &ours).replace(&format!("{{{{ {theirs} }}}}"), &ours)
+    });
+    Line::Canned(Canned { shortcut, text })
+}
+
+/// Also returns whether attributes were shortened. `None`: Chatwoot knows nothing about the contact.
+pub fn customer(contact: &Value) -> Option<(Customer, bool)> {
+    let (mut all, extra) =
+        (contact["custom_attributes"].as_object().cloned().unwrap_or_default(), &contact["additional_attributes"]);
+    for name in ["company_name", "city", "country", "description"] {
+        all.entry(name).or_insert_with(|| extra[name].clone());
+    }
+    let (attributes, is_shortened) = attributes(&Value::Object(all), &DETAILS, ATTRIBUTES_MAX - DETAILS.len());
+    let customer = Customer {
+        id: contact["id"].as_u64()?.to_string(),
+        user: short(&contact["identifier"]),
+        name: short(&contact["name"]),
+        emails: Some(short(&contact["email"])).filter(|email| is_address(email)).into_iter().collect(),
+        phones: Some(short(&contact["phone_number"])).filter(|phone| !phone.is_empty()).into_iter().collect(),
+        attributes,
+        unverified: false,
+    };
+    (!customer.details().is_empty()).then_some((customer, is_shortened))
+}
+
+/// Also returns whether attributes or labels were shortened. The customer and the agent are left to the caller.
+pub fn conversation(one: &Value, number: u64, messages: &[Value]) -> (Conversation, bool) {
+    let (attributes, is_shortened) = attributes(&one["custom_attributes"], &["subject"], CONVERSATION_ATTRIBUTES_MAX);
+    let channel = match one["meta"]["channel"].as_str() {
+        Some("Channel::WebWidget") => "web",
+        Some("Channel::Email") => "email",
+        Some("Channel::Whatsapp") => "whatsapp",
+        Some("Channel::Telegram") => "telegram",
+        _ => "api",
+    };
+    let conversation = Conversation {
+        id: number.to_string(),
+        number: Some(number),
+        channel: channel.to_owned(),
+        state: if one["status"] == "resolved" { State::Closed } else { State::Open },
+        subject: one_line(&text(&one["additional_attributes"]["mail_subject"]), HEADER_BYTES_MAX),
+        priority: serde_json::from_value::<Priority>(one["priority"].clone()).unwrap_or_default(),
+        labels: items(&one["labels"])
+            .iter()
+            .take(LABELS_MAX)
+            .map(|label| one_line(&text(label), LABEL_BYTES_MAX))
+            .collect(),
+        attributes,
+        rating: messages.iter().rev().find_map(rating),
+        ..Conversation::default()
+    };
+    (conversation, is_shortened || items(&one["labels"]).len() > LABELS_MAX)
+}
+
+fn rating(message: &Value) -> Option<Rating> {
+    let response = &message["content_attributes"]["submitted_values"]["csat_survey_response"];
+    let score = u8::try_from(response["rating"].as_u64()?).ok().filter(|score| (1..=5).contains(score))?;
+    Some(Rating { score, comment: one_line(&text(&response["feedback_message"]), COMMENT_BYTES_MAX) })
+}
+
+/// Returns the message without its files, or `None` for activity and deleted messages.
+pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message> {
+    let (kind, email) = (one["message_type"].as_u64(), &one["content_attributes"]["email"]);
+    if kind == Some(ACTIVITY) || one["content_attributes"]["deleted"] == true {
+        return None;
+    }
+    let private = one["private"] == true;
+    let from = match one["sender"]["id"].as_u64() {
+        _ if kind == Some(INCOMING) && !private => "customer".to_owned(),
+        Some(id) if one["sender"]["type"] == "user" => format!("agent:{id}"),
+        _ => "system".to_owned(),
+    };
+    let texts = [&one["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
+    Some(Message {
+        id: one["id"].to_string(),
+        conversation: conversation.to_string(),
+        // A message without a time is rejected by the import, with its line.
+        at_ms: one["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000),
+        from,
+        private,
+        text: texts.into_iter().map(text).find(|text| !text.is_empty()).unwrap_or_default(),
+        files: Vec::new(),
+        headers: (is_email && !private)
+            .then(|| Box::new(headers(one)))
+            .filter(|headers| **headers != Headers::default()),
+    })
+}
+
+fn headers(one: &Value) -> Headers {
+    let (attributes, email) = (&one["content_attributes"], &one["content_attributes"]["email"]);
+    let list = |values: [&Value; 2]| -> Vec<String> {
+        let values = values.into_iter().find(|value| value.is_array());
+        values.map(items).unwrap_or_default().iter().take(HEADER_LIST_MAX).map(short).collect()
+    };
+    Headers {
+        from: short(&email["from"][0]),
+        from_name: String::new(),
+        to: list([&email["to"], &attributes["to_emails"]]),
+        cc: list([&email["cc"], &attributes["cc_emails"]]),
+        bcc: list([&email["bcc"], &attributes["bcc_emails"]]),
+        subject: one_line(&text(&email["subject"]), HEADER_BYTES_MAX),
+        // For an email that Chatwoot sent, `source_id` is the Message-ID.
+        message_id: one_line(
+            email["message_id"].as_str().or(one["source_id"].as_str()).unwrap_or_default(),
+            HEADER_BYTES_MAX,
+        ),
+        references: list([&email["references"], &Value::Null]),
+    }
+}
+
+/// The text for an attachment that is not a stored file.
+pub fn describe(file: &Value) -> String {
+    let place =
+        (file["file_type"] == "location").then(|| format!("{}, {}", file["coordinates_lat"], file["coordinates_long"]));
+    let parts = [text(&file["fallback_title"]), place.unwrap_or_default(), text(&file["data_url"])];
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    format!("[{}] {}", file["file_type"].as_str().unwrap_or("file"), parts.join(" "))
+}
+
+/// Also returns whether a value was shortened or left out.
+fn attributes(object: &Value, reserved: &[&str], count_max: usize) -> (BTreeMap<String, String>, bool) {
+    let (mut all, mut is_shortened) = (BTreeMap::new(), false);
+    for (name, value) in object.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
+        let is_reserved = name.starts_with('$') || reserved.contains(&name.as_str());
+        let name = one_line(&format!("{}{name}", if is_reserved { "chatwoot_" } else { "" }), ATTRIBUTE_NAME_BYTES_MAX);
+        let whole = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let value = one_line(&whole, ATTRIBUTE_BYTES_MAX);
+        if !name.is_empty() && !value.is_empty() {
+            is_shortened |= whole.len() > ATTRIBUTE_BYTES_MAX || all.len() >= count_max;
+            if all.len() < count_max {
+                all.insert(name, value);
+            }
+        }
+    }
+    (all, is_shortened)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn odd_attributes_become_valid_lines() {
+        let custom =
+            json!({ "name": "x", "seats": 3, "notes": format!("a\n{}", "好".repeat(200)), "none": null, "blank": " " });
+        let contact =
+            json!({ "id": 7, "name": "Mia\n", "email": "", "phone_number": null, "custom_attributes": custom });
+        let (customer, is_shortened) = customer(&contact).unwrap();
+        assert_eq!(customer.attributes.keys().collect::<Vec<_>>(), ["chatwoot_name", "notes", "seats"]);
+        assert!(is_shortened);
+        assert_eq!(crate::check::customer(&customer), Ok(()));
+    }
+}

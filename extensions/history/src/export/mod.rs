@@ -1,0 +1,225 @@
+//! Writes a site's history, using the public routes.
+//! Invariant: sessions are read in the order of their IDs, so activity during the export hides none of them.
+
+mod events;
+
+use crate::api::{Api, items, text};
+use crate::check::DETAILS;
+use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, State};
+use crate::writer::Writer;
+use anyhow::ensure;
+use events::Segment;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// Session IDs are unique across sites, so all exports can share one source.
+const SOURCE: &str = "everdesk";
+
+struct Exporter<'a> {
+    api: &'a Api,
+    out: Writer,
+}
+
+pub fn run(api: &Api, dir: &Path) -> anyhow::Result<()> {
+    let mut exporter = Exporter { api, out: Writer::create(dir, SOURCE)? };
+    exporter.agents()?;
+    exporter.settings()?;
+    each_page(api, "/v1/conversations", |page| {
+        let sessions = items(&page["conversations"]).iter().filter(|line| line["head"] != 0);
+        sessions.map(|line| text(&line["session"])).try_for_each(|session| exporter.session(&session))
+    })?;
+    let warnings = exporter.out.finish()?;
+    ensure!(warnings == 0, "the export is incomplete: see the {warnings} warnings above");
+    Ok(())
+}
+
+fn each_page(api: &Api, path: &str, mut visit: impl FnMut(&Value) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    let mut after = String::new();
+    loop {
+        let page = complete(api.get(&format!("{path}?limit=1000{after}"))?)?;
+        visit(&page)?;
+        let Some(next) = page["next"].as_str() else { return Ok(()) };
+        after = format!("&after={next}");
+    }
+}
+
+fn complete(page: Value) -> anyhow::Result<Value> {
+    ensure!(page["partial"] != true, "a shard has no leader: run the export again when the cluster is healthy");
+    Ok(page)
+}
+
+impl Exporter<'_> {
+    fn agents(&mut self) -> anyhow::Result<()> {
+        // Only an admin's login token can read the addresses.
+        let emails = self.api.try_get("/v1/agent-emails")?.unwrap_or_default();
+        each_page(self.api, "/v1/agents", |page| {
+            for one in items(&page["agents"]) {
+                let (id, username) = (text(&one["agent"]), text(&one["name"]));
+                let name = one["display_name"].as_str().unwrap_or(&username).to_owned();
+                let email = items(&emails["emails"]).iter().find(|email| email["agent"] == one["agent"]);
+                let email = email.map(|email| text(&email["email"])).unwrap_or_default();
+                self.out.is_new("agent", &id);
+                self.out.write(&Line::Agent(Agent { id, name, email, username }))?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Writes an agent who is not in the list, because they were removed.
+    fn former_agent(&mut self, id: &str) -> anyhow::Result<()> {
+        if id.is_empty() || !self.out.is_new("agent", id) {
+            return Ok(());
+        }
+        let profile = self.api.try_get(&format!("/v1/agents/{id}/profile"))?.unwrap_or_default();
+        let name = profile["name"].as_str().unwrap_or(id).to_owned();
+        self.out.write(&Line::Agent(Agent { id: id.to_owned(), name, ..Agent::default() }))
+    }
+
+    fn settings(&mut self) -> anyhow::Result<()> {
+        for one in items(&self.api.get("/v1/labels")?["labels"]) {
+            let label =
+                Label { name: text(&one["label"]), color: text(&one["color"]), description: text(&one["about"]) };
+            self.out.write(&Line::Label(label))?;
+        }
+        for one in items(&self.api.get("/v1/canned")?["canned"]) {
+            if one["team"].is_null() && one["mine"] != true {
+                self.out.write(&Line::Canned(Canned { shortcut: text(&one["shortcut"]), text: text(&one["text"]) }))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn session(&mut self, session: &str) -> anyhow::Result<()> {
+        let view = self.api.get(&format!("/v1/conversations/{session}"))?;
+        let count = view["conversations"].as_u64().unwrap_or(0);
+        if count == 0 && attributes(&view["attributes"]["visitor"]).is_empty() {
+            return Ok(());
+        }
+        let customer = self.customer(session)?;
+        if count == 0 {
+            return Ok(());
+        }
+        let events = self.events(session)?;
+        let mut headers =
+            if events.iter().any(|event| event["kind"] == "hidden") { self.headers(session)? } else { BTreeMap::new() };
+        let mut segments = events::split(&events, count);
+        if let Some(last) = segments.last_mut() {
+            let tickets = complete(self.api.get(&format!("/v1/tickets?sessions={session}"))?)?;
+            add_current_state(&mut last.conversation, &view, &tickets["tickets"][0]);
+        }
+        for Segment { conversation, messages } in segments {
+            let Some((first, ..)) = messages.first() else { continue };
+            let (id, channel) = (format!("{session}-{first}"), text(&view["channel"]));
+            self.former_agent(&conversation.agent)?;
+            self.out.write(&Line::Conversation(Conversation {
+                id: id.clone(),
+                customer: customer.clone(),
+                channel,
+                ..conversation
+            }))?;
+            for (seq, mut message, files) in messages {
+                self.former_agent(message.agent().unwrap_or_default())?;
+                for file in files {
+                    let (file_id, name) = (format!("{session}/{}", text(&file["id"])), text(&file["name"]));
+                    message.files.extend(self.out.download(self.api, &text(&file["url"]), &file_id, &name)?);
+                }
+                message.conversation.clone_from(&id);
+                message.headers = headers.remove(&seq).map(Box::new);
+                self.out.write(&Line::Message(message))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the session's customer once. Returns their ID, or nothing if the site knows nothing about them.
+    fn customer(&mut self, session: &str) -> anyhow::Result<String> {
+        let profile = match self.api.try_get(&format!("/v1/customers/{session}/profile"))? {
+            Err(refusal) if refusal.status == 404 => return Ok(String::new()),
+            answer => crate::api::required("/v1/customers", Ok(answer))?,
+        };
+        let one = &profile["customer"];
+        let list = |name: &str| -> Vec<String> { one[name].as_str().map(str::to_owned).into_iter().collect() };
+        let mut customer = Customer {
+            id: text(&one["session"]),
+            user: text(&one["user"]),
+            name: text(&one["name"]),
+            emails: list("email"),
+            phones: list("phone"),
+            attributes: attributes(&one["attributes"]),
+            unverified: items(&profile["identities"]).iter().all(|identity| identity["source"] == "anonymous"),
+        };
+        customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
+        // A visitor can type anything into a form.
+        if let Some(typed) = customer.emails.pop_if(|email| !crate::check::is_address(email)) {
+            customer.attributes.insert("typed_email".to_owned(), typed);
+        }
+        customer.unverified &= !customer.emails.is_empty() || !customer.phones.is_empty();
+        if customer.details().is_empty() {
+            return Ok(String::new());
+        }
+        let id = customer.id.clone();
+        if self.out.is_new("customer", &id) {
+            self.out.write(&Line::Customer(customer))?;
+        }
+        Ok(id)
+    }
+
+    fn events(&self, session: &str) -> anyhow::Result<Vec<Value>> {
+        let (mut all, mut after) = (Vec::new(), 0);
+        loop {
+            let page = self.api.get(&format!("/v1/conversations/{session}/events?after={after}&limit=200"))?;
+            all.extend_from_slice(items(&page["events"]));
+            match items(&page["events"]).last().and_then(|last| last["seq"].as_u64()) {
+                Some(seq) if Some(seq) < page["head"].as_u64() => after = seq,
+                _ => return Ok(all),
+            }
+        }
+    }
+
+    /// The headers of the session's emails, by the seq of their first message.
+    fn headers(&self, session: &str) -> anyhow::Result<BTreeMap<u64, Headers>> {
+        let (mut all, mut query) = (BTreeMap::new(), String::new());
+        loop {
+            let page = self.api.get(&format!("/v1/conversations/{session}/emails{query}"))?;
+            for email in items(&page["emails"]) {
+                let list = |name: &str| -> Vec<String> {
+                    items(&email[name]).iter().map(|one| text(&one["address"])).collect()
+                };
+                let headers = Headers {
+                    from: text(&email["from"]["address"]),
+                    from_name: text(&email["from"]["name"]),
+                    to: list("to"),
+                    cc: list("cc"),
+                    bcc: list("bcc"),
+                    subject: text(&email["subject"]),
+                    message_id: text(&email["message_id"]),
+                    references: items(&email["references"]).iter().map(text).collect(),
+                };
+                all.insert(email["of"].as_u64().unwrap_or(0), headers);
+            }
+            let Some(next) = page["next"].as_u64() else { return Ok(all) };
+            query = format!("?before={next}");
+        }
+    }
+}
+
+/// Adds what a session keeps only for its last conversation.
+fn add_current_state(conversation: &mut Conversation, view: &Value, ticket: &Value) {
+    conversation.number = ticket["number"].as_u64();
+    conversation.subject = text(&ticket["subject"]);
+    conversation.priority = serde_json::from_value(ticket["priority"].clone()).unwrap_or_default();
+    conversation.state = if view["state"] == "closed" { State::Closed } else { State::Open };
+    conversation.labels = items(&view["labels"]).iter().map(text).collect();
+    conversation.attributes = attributes(&view["attributes"]["conversation"]);
+    conversation.attributes.remove("subject");
+    // The last agent may be that of an earlier conversation.
+    if view["conversations"] == 1 {
+        conversation.agent = text(&view["last_agent"]);
+    }
+}
+
+fn attributes(object: &Value) -> BTreeMap<String, String> {
+    let all = object.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('$'));
+    all.map(|(name, value)| (name.clone(), text(value))).collect()
+}

@@ -1,0 +1,29 @@
+//! The fuzz target for history files.
+
+use crate::lines::Lines;
+use serde_json::Value;
+use std::io::Cursor;
+
+pub(crate) const SCHEMA: &str = include_str!("../../../docs/reference/history.schema.json");
+
+/// # Panics
+/// A valid line cannot be found again, or changes when it is written and read.
+pub fn run(bytes: &[u8]) {
+    let (mut lines, mut again) = (Lines::new(Cursor::new(bytes)), Lines::new(Cursor::new(bytes)));
+    while let Some((place, line)) = lines.read().expect("memory can be read") {
+        let Ok(line) = line else { continue };
+        assert_eq!(again.read_at(place).expect("the line is valid"), line);
+        let written = serde_json::to_vec(&line).expect("a line is plain data");
+        assert_eq!(serde_json::from_slice(&written).ok(), Some(line));
+    }
+    drop(crate::index::Index::read(&mut Lines::new(Cursor::new(bytes)), u64::MAX, |_, _| {}));
+}
+
+/// The examples of the schema, each alone and together as a file.
+pub fn seeds() -> Vec<Vec<u8>> {
+    let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
+    let kinds = schema["oneOf"].as_array().into_iter().flatten();
+    let mut lines: Vec<String> = kinds.map(|kind| kind["examples"][0].to_string()).collect();
+    lines.push(format!("\u{feff}{}\r\n", lines.join("\r\n")));
+    lines.into_iter().map(String::into_bytes).collect()
+}

@@ -1,0 +1,141 @@
+//! Reads a history file once, checks the references between its lines, and sorts its messages.
+//! Invariant: it keeps only the places of customers, conversations and messages, so that memory stays small.
+
+use crate::check::{Checked, require};
+use crate::format::{Agent, Line};
+use crate::hash;
+use crate::lines::{Lines, Place};
+use anyhow::bail;
+use std::collections::HashMap;
+use std::io::{Read, Seek};
+
+#[derive(Default)]
+pub struct Index {
+    pub source: String,
+    pub agents: HashMap<String, Agent>,
+    /// Labels and canned replies.
+    pub settings: Vec<Place>,
+    /// Each with whether a conversation refers to them.
+    pub customers: Vec<(Place, bool)>,
+    /// Each with the line of its customer.
+    pub conversations: Vec<(Place, Option<Place>)>,
+    /// Sorted by conversation, then by time, then by line.
+    pub messages: Vec<IndexedMessage>,
+    pub number_max: u64,
+    /// Positions in the lists above, by the hash of the ID.
+    customer_ids: HashMap<u128, usize>,
+    conversation_ids: HashMap<u128, usize>,
+}
+
+pub struct IndexedMessage {
+    /// The position in `conversations`.
+    pub conversation: usize,
+    pub at_ms: u64,
+    pub place: Place,
+}
+
+impl Index {
+    /// Calls `reject` with the number and the cause of each invalid line.
+    pub fn read<R: Read + Seek>(
+        lines: &mut Lines<R>,
+        now_ms: u64,
+        mut reject: impl FnMut(u64, &str),
+    ) -> anyhow::Result<Index> {
+        let mut index = match lines.read()? {
+            Some((_, Ok(Line::Header(header)))) => Index { source: header.source, ..Index::default() },
+            Some((place, Err(cause))) => bail!("line {}: {cause}; the first line must be the header", place.number),
+            _ => bail!("the first line must be the header"),
+        };
+        while let Some((place, line)) = lines.read()? {
+            if let Err(cause) = line.and_then(|line| index.add(place, line, now_ms)) {
+                reject(place.number, &cause);
+            }
+        }
+        (index.customer_ids, index.conversation_ids) = Default::default();
+        index.messages.sort_unstable_by_key(|message| (message.conversation, message.at_ms, message.place.number));
+        Ok(index)
+    }
+
+    /// The messages of each conversation that has any. The conversation that was active last comes last.
+    pub fn threads(&self) -> Vec<&[IndexedMessage]> {
+        let mut all: Vec<_> = self.messages.chunk_by(|one, next| one.conversation == next.conversation).collect();
+        all.sort_by_key(|messages| messages.last().map(|message| message.at_ms));
+        all
+    }
+
+    fn add(&mut self, place: Place, line: Line, now_ms: u64) -> Checked {
+        let missing = |field: &str| format!("{field}: no valid earlier line has this ID");
+        let repeated = "id: an earlier line has the same ID";
+        match line {
+            Line::Header(_) => return Err("only the first line can be a header".to_owned()),
+            Line::Agent(agent) => {
+                require(!self.agents.contains_key(&agent.id), repeated)?;
+                self.agents.insert(agent.id.clone(), agent);
+            }
+            Line::Label(_) | Line::Canned(_) => self.settings.push(place),
+            Line::Customer(customer) => {
+                let id = hash(&customer.id);
+                require(!self.customer_ids.contains_key(&id), repeated)?;
+                self.customer_ids.insert(id, self.customers.len());
+                self.customers.push((place, false));
+            }
+            Line::Conversation(one) => {
+                let id = hash(&one.id);
+                require(!self.conversation_ids.contains_key(&id), repeated)?;
+                if !one.agent.is_empty() && !self.agents.contains_key(&one.agent) {
+                    return Err(missing("agent"));
+                }
+                let mut customer = None;
+                if !one.customer.is_empty() {
+                    let at = *self.customer_ids.get(&hash(&one.customer)).ok_or_else(|| missing("customer"))?;
+                    self.customers[at].1 = true;
+                    customer = Some(self.customers[at].0);
+                }
+                self.number_max = self.number_max.max(one.number.unwrap_or(0));
+                self.conversation_ids.insert(id, self.conversations.len());
+                self.conversations.push((place, customer));
+            }
+            Line::Message(message) => {
+                let found = self.conversation_ids.get(&hash(&message.conversation));
+                let conversation = *found.ok_or_else(|| missing("conversation"))?;
+                if message.agent().is_some_and(|id| !self.agents.contains_key(id)) {
+                    return Err(missing("from"));
+                }
+                require(message.at_ms <= now_ms, "at_ms: is in the future")?;
+                self.messages.push(IndexedMessage { conversation, at_ms: message.at_ms, place });
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use std::io::Cursor;
+
+    #[test]
+    fn bad_references_are_reported_and_other_messages_are_sorted() {
+        let message = |conversation: &str, at_ms: u64, from: &str| json!({ "type": "message", "id": "1", "conversation": conversation, "at_ms": at_ms, "from": from, "text": "a" });
+        let file = [
+            json!({ "type": "header", "format": 1, "source": "crm" }),
+            message("a", 1, "customer"),
+            json!({ "type": "conversation", "id": "a" }),
+            json!({ "type": "conversation", "id": "a" }),
+            json!({ "type": "conversation", "id": "b", "customer": "nobody" }),
+            json!({ "type": "conversation", "id": "c" }),
+            message("a", 9, "customer"),
+            message("c", 5, "system"),
+            message("a", 3, "agent:nobody"),
+            message("a", 101, "customer"),
+            message("a", 2, "customer"),
+        ];
+        let (text, mut rejected) = (file.map(|line| line.to_string()).join("\n"), Vec::new());
+        let reject = |line: u64, cause: &str| rejected.push(format!("{line} {}", cause.split(':').next().unwrap()));
+        let index = Index::read(&mut Lines::new(Cursor::new(text)), 100, reject).unwrap();
+        assert_eq!(rejected, ["2 conversation", "4 id", "5 customer", "9 from", "10 at_ms"]);
+        let order: Vec<u64> = index.threads().into_iter().flatten().map(|message| message.place.number).collect();
+        assert_eq!(order, [8, 11, 7]);
+    }
+}

@@ -1,0 +1,278 @@
+//! Stores a batch in a node's cluster: first the customer, then the link to them, then the messages.
+//! Invariant: a conversation is linked before it has content, so erasing its customer finds it. Every text passes the
+//! site's message filters.
+
+use crate::batch::{Batch, ITEMS_MAX, Item, Piece, Rejected, Stored};
+use crate::check::{self, one_line};
+use crate::format::{Agent, Conversation, Headers, Priority, State};
+use crate::hash;
+use chat::limits::ATTRIBUTE_BYTES_MAX;
+use futures_util::{StreamExt, stream};
+use host::{Error, Host, Visitor};
+use proto::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, Party};
+use proto::model::desk::{About, Channel};
+use proto::model::directory::DirectoryChange;
+use proto::model::import::{
+    IMPORT_MESSAGES_MAX, ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart,
+};
+use proto::model::thread::{EmailAddress, EmailHeaders};
+use proto::model::ticket::{self, PRIORITY};
+use proto::peer::{Refused, ShardCall};
+use std::collections::HashMap;
+
+const ITEMS_IN_FLIGHT: usize = 128;
+/// How many Message-IDs the next reply refers to.
+const REFERENCES_MAX: usize = 10;
+
+/// The site that receives a batch.
+pub struct Destination<'a, H> {
+    pub host: &'a H,
+    pub site: SiteId,
+    /// Who uploaded the files.
+    pub uploader: Party,
+    /// The site's agents by their addresses and by their usernames, both in lower case.
+    pub agent_emails: HashMap<String, AgentId>,
+    pub agent_names: HashMap<String, AgentId>,
+    pub mailbox: Option<Mailbox<'a>>,
+}
+
+pub struct Mailbox<'a> {
+    pub account: String,
+    pub address: String,
+    /// Returns the pin of a Message-ID.
+    pub pin: Box<dyn Fn(&str) -> u128 + 'a>,
+    /// Whether the mailbox can write to an address.
+    pub can_reach: fn(&str) -> bool,
+}
+
+impl<H: Host> Destination<'_, H> {
+    /// # Errors
+    /// The batch is malformed, or a temporary failure. It can be sent again.
+    pub async fn store(&self, batch: &Batch) -> Result<Stored, Error> {
+        check::source(&batch.source).map_err(invalid)?;
+        if batch.items.len() > ITEMS_MAX || batch.items.iter().any(|item| item.messages.len() > IMPORT_MESSAGES_MAX) {
+            return Err(Error::new(422, "a batch can have 500 items, each with 500 messages"));
+        }
+        let results = stream::iter(&batch.items).map(|item| Box::pin(self.store_item(batch, item)));
+        let results: Vec<_> = results.buffered(ITEMS_IN_FLIGHT).collect().await;
+        let mut stored = Stored::default();
+        for (item, result) in batch.items.iter().zip(results) {
+            match result {
+                Ok((session, rejected)) => {
+                    stored.sessions.push(Some(session.to_string()));
+                    stored.rejected.extend(rejected);
+                }
+                Err(error) => {
+                    let cause = cause_of(error)?;
+                    let lines = [item.line].into_iter().chain(item.messages.iter().map(|piece| piece.line));
+                    stored.sessions.push(None);
+                    stored.rejected.extend(lines.map(|line| Rejected { line, cause: cause.clone() }));
+                }
+            }
+        }
+        Ok(stored)
+    }
+
+    async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), Error> {
+        let mut parent = None;
+        if let Some(customer) = &item.customer {
+            check::customer(customer).map_err(invalid)?;
+            let (details, Visitor { session, id, .. }) =
+                (customer.details(), self.visitor(batch, "customer", &customer.id));
+            if !details.is_empty() {
+                let has_identifier =
+                    !(customer.user.is_empty() && customer.emails.is_empty() && customer.phones.is_empty());
+                let is_verified = has_identifier && !customer.unverified;
+                self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await?;
+                parent = Some(session);
+            }
+        }
+        let Some(conversation) = &item.conversation else {
+            return parent.map(|session| (session, Vec::new())).ok_or_else(|| invalid("the customer has no details"));
+        };
+        check::conversation(conversation).map_err(invalid)?;
+        let visitor = self.visitor(batch, "conversation", &conversation.id);
+        let (mut lines, mut messages, mut rejected) = (Vec::new(), Vec::new(), Vec::new());
+        for piece in &item.messages {
+            match self.message(visitor, piece).await {
+                Ok(message) => {
+                    lines.push(piece.line);
+                    messages.push(message);
+                }
+                Err(error) => rejected.push(Rejected { line: piece.line, cause: cause_of(error)? }),
+            }
+        }
+        let subject = self.filtered(visitor, &conversation.subject).await?;
+        let about = about_of(item, conversation);
+        let mailbox = self.thread(item, parent, &subject, &messages).filter(|_| about.channel == Channel::EMAIL);
+        let pins = mailbox.as_ref().map(|mailbox| mailbox.pins.clone()).unwrap_or_default();
+        let link = ImportLink {
+            thread: visitor.session,
+            parent,
+            pins,
+            number: conversation.number,
+            number_max: batch.number_max,
+        };
+        let linked =
+            self.propose(Command::Directory { site: self.site, change: Box::new(DirectoryChange::Import(link)) }).await;
+        linked.map_err(|error| if error.status == 409 { invalid("the customer is being erased") } else { error })?;
+        let end = item.is_last.then(|| self.end(batch, item, conversation, &subject));
+        let part = ImportPart { visitor: visitor.id, about, uploader: self.uploader, messages, mailbox, end };
+        rejected.extend(self.append(visitor.session, part, lines).await?);
+        Ok((visitor.session, rejected))
+    }
+
+    /// If the session refuses the part, stores the messages one by one, so that only those at fault are rejected.
+    async fn append(&self, session: SessionId, mut part: ImportPart, lines: Vec<u64>) -> Result<Vec<Rejected>, Error> {
+        match self.import(session, ImportChange::Part(Box::new(part.clone()))).await {
+            Err(error) if !error.is_temporary() && error.status != 404 => {}
+            result => return result.map(|()| Vec::new()),
+        }
+        let mut rejected = Vec::new();
+        for (line, message) in lines.into_iter().zip(std::mem::take(&mut part.messages)) {
+            let single = ImportPart { messages: vec![message], end: None, ..part.clone() };
+            if let Err(error) = self.import(session, ImportChange::Part(Box::new(single))).await {
+                rejected.push(Rejected { line, cause: cause_of(error)? });
+            }
+        }
+        self.import(session, ImportChange::Part(Box::new(part))).await.map(|()| rejected)
+    }
+
+    async fn message(&self, visitor: Visitor, piece: &Piece) -> Result<ImportMessage, Error> {
+        let mut headers = piece.headers.as_deref().cloned();
+        let known = piece.agent.as_ref().and_then(|agent| self.agent(agent));
+        if let Some(agent) = piece.agent.as_ref().filter(|_| known.is_none()) {
+            let headers = headers.get_or_insert_default();
+            headers.from_name.clone_from(&agent.name);
+            if headers.from.is_empty() {
+                headers.from.clone_from(&agent.email);
+            }
+        }
+        if let Some(headers) = &mut headers {
+            check::headers(headers).map_err(invalid)?;
+            headers.subject = self.filtered(visitor, &headers.subject).await?;
+        }
+        let attachments: Result<Vec<_>, _> = piece.attachments.iter().map(|id| id.parse::<AttachmentId>()).collect();
+        Ok(ImportMessage {
+            cid: piece.cid.clone(),
+            at_ms: piece.at_ms,
+            from: if piece.is_customer { Party::Visitor } else { known.map_or(Party::System, Party::Agent) },
+            is_note: piece.is_note,
+            text: self.filtered(visitor, &piece.text).await?,
+            attachments: attachments.map_err(|_| invalid("an attachment's ID is invalid"))?,
+            headers: headers.map(email_headers),
+        })
+    }
+
+    /// The email thread of a conversation, if the mailbox can write to its customer.
+    fn thread(
+        &self,
+        item: &Item,
+        parent: Option<SessionId>,
+        subject: &str,
+        messages: &[ImportMessage],
+    ) -> Option<ImportMailbox> {
+        let mailbox = self.mailbox.as_ref()?;
+        let contact = item.customer.as_ref()?.emails.first()?.to_ascii_lowercase();
+        let headers = messages.iter().filter_map(|message| message.headers.as_ref());
+        let ids: Vec<&str> = headers.map(|headers| headers.message_id.as_str()).filter(|id| !id.is_empty()).collect();
+        let newest = &ids[ids.len().saturating_sub(REFERENCES_MAX)..];
+        ((mailbox.can_reach)(&contact) && contact != mailbox.address).then(|| ImportMailbox {
+            account: mailbox.account.clone(),
+            address: mailbox.address.clone(),
+            contact,
+            parent,
+            thread: newest.iter().fold(one_line(subject, check::HEADER_BYTES_MAX), |all, id| format!("{all}\n{id}")),
+            pins: ids.iter().map(|id| (mailbox.pin)(id)).collect(),
+        })
+    }
+
+    fn end(&self, batch: &Batch, item: &Item, conversation: &Conversation, subject: &str) -> ImportEnd {
+        let priority = match conversation.priority {
+            Priority::Normal => ticket::Priority::Normal,
+            Priority::High => ticket::Priority::High,
+            Priority::Urgent => ticket::Priority::Urgent,
+        };
+        let mut attributes: Vec<(String, String)> = conversation.attributes.clone().into_iter().collect();
+        attributes.push(("subject".to_owned(), one_line(subject, ATTRIBUTE_BYTES_MAX)));
+        attributes.push((PRIORITY.to_owned(), priority.attribute().unwrap_or_default().to_owned()));
+        attributes.retain(|(_, value)| !value.is_empty());
+        ImportEnd {
+            source: batch.source.clone(),
+            labels: conversation.labels.clone(),
+            attributes,
+            agent: item.agent.as_ref().and_then(|agent| self.agent(agent)),
+            rating: conversation.rating.clone().map(|rating| (rating.score, rating.comment)),
+            reopen: batch.reopen && conversation.state == State::Open,
+        }
+    }
+
+    fn agent(&self, agent: &Agent) -> Option<AgentId> {
+        let by_email = self.agent_emails.get(&agent.email.to_lowercase());
+        by_email.or_else(|| self.agent_names.get(&agent.username.to_lowercase())).copied()
+    }
+
+    fn visitor(&self, batch: &Batch, kind: &str, id: &str) -> Visitor {
+        let id = VisitorId(hash(&format!("import\n{}\n{}\n{kind}\n{id}", self.site, batch.source)));
+        Visitor { site: self.site, session: chat::session_of(self.site, id), id, is_on_platform: true }
+    }
+
+    async fn filtered(&self, visitor: Visitor, text: &str) -> Result<String, Error> {
+        let changed = if text.is_empty() { None } else { self.host.filter(visitor, text, false).await? };
+        Ok(changed.unwrap_or_else(|| text.to_owned()))
+    }
+
+    async fn import(&self, session: SessionId, change: ImportChange) -> Result<(), Error> {
+        self.propose(Command::Import { session, site: self.site, change: Box::new(change) }).await
+    }
+
+    async fn propose(&self, command: Command) -> Result<(), Error> {
+        let target = command.target().expect("an import's commands name a session or a site");
+        Box::pin(self.host.call(target, ShardCall::Propose(command))).await.map(drop)
+    }
+}
+
+fn about_of(item: &Item, conversation: &Conversation) -> About {
+    let mut facts = item.customer.as_ref().map(|customer| customer.details()).unwrap_or_default();
+    facts.retain(|(name, _)| matches!(name.as_str(), "name" | "email" | "phone"));
+    facts.sort();
+    About { team: None, facts, channel: conversation.channel.parse::<Channel>().unwrap_or_default() }
+}
+
+fn email_headers(Headers { from, from_name, to, cc, bcc, subject, message_id, references }: Headers) -> EmailHeaders {
+    let list = |all: Vec<String>| -> Vec<EmailAddress> {
+        all.iter().map(|one| EmailAddress { address: one.to_lowercase(), name: String::new() }).collect()
+    };
+    let bare = |id: &str| id.trim_matches(['<', '>', ' ']).to_owned();
+    let author = from.to_lowercase();
+    EmailHeaders {
+        from: Some(EmailAddress { address: author.clone(), name: from_name })
+            .filter(|from| *from != EmailAddress::default()),
+        to: list(to),
+        cc: list(cc),
+        bcc: list(bcc),
+        author,
+        subject,
+        message_id: bare(&message_id),
+        references: references.iter().map(|id| bare(id)).collect(),
+        ..EmailHeaders::default()
+    }
+}
+
+fn invalid(cause: impl Into<String>) -> Error {
+    Error::new(422, cause)
+}
+
+/// Explains a final refusal, and passes a temporary one on.
+fn cause_of(error: Error) -> Result<String, Error> {
+    Ok(match error.status {
+        _ if error.is_temporary() => return Err(error),
+        404 => "the customer or the conversation was erased from this site".to_owned(),
+        409 => "the conversation has continued on this site".to_owned(),
+        _ if error.detail == Refused::TooLate.error_parts().2 => {
+            "at_ms: is in the future, or before a message that is already imported".to_owned()
+        }
+        _ => error.detail,
+    })
+}

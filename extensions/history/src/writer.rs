@@ -1,0 +1,112 @@
+//! Writes a history directory.
+//! Invariant: `history.jsonl` and each file appear only when they are complete. Only their owner can read them.
+
+use crate::api::Api;
+use crate::check::{HEADER_BYTES_MAX, one_line};
+use crate::format::{FILE_NAME, FILES_DIR, FORMAT, File, Header, Line};
+use crate::hash;
+use crate::report::Ticker;
+use anyhow::Context;
+use std::collections::HashSet;
+use std::fs::{DirBuilder, OpenOptions};
+use std::io::{BufWriter, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+const PARTIAL_LINES: &str = "history.partial";
+const PARTIAL_FILE: &str = "file.partial";
+
+pub struct Writer {
+    dir: PathBuf,
+    out: BufWriter<std::fs::File>,
+    /// The hashes of the agents and customers that are written.
+    written: HashSet<u128>,
+    /// The numbers of customers, conversations and messages.
+    counts: [u64; 3],
+    ticker: Ticker,
+    /// How many things are missing or shortened.
+    warnings: u64,
+}
+
+impl Writer {
+    pub fn create(dir: &Path, source: &str) -> anyhow::Result<Writer> {
+        crate::check::source(source).map_err(anyhow::Error::msg)?;
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(dir.join(FILES_DIR));
+        created.with_context(|| format!("cannot create {}", dir.display()))?;
+        let out = BufWriter::new(create(&dir.join(PARTIAL_LINES))?);
+        let mut writer = Writer {
+            dir: dir.to_owned(),
+            out,
+            written: HashSet::new(),
+            counts: [0; 3],
+            ticker: Ticker::start(),
+            warnings: 0,
+        };
+        writer.write(&Line::Header(Header { format: FORMAT, source: source.to_owned() }))?;
+        Ok(writer)
+    }
+
+    /// Whether this is the first call for the ID.
+    pub fn is_new(&mut self, kind: &str, id: &str) -> bool {
+        self.written.insert(hash(&format!("{kind} {id}")))
+    }
+
+    pub fn write(&mut self, line: &Line) -> anyhow::Result<()> {
+        serde_json::to_writer(&mut self.out, line)?;
+        self.out.write_all(b"\n")?;
+        match line {
+            Line::Customer(_) => self.counts[0] += 1,
+            Line::Conversation(_) => self.counts[1] += 1,
+            Line::Message(_) => self.counts[2] += 1,
+            _ => {}
+        }
+        if self.ticker.is_due() {
+            eprintln!("{} so far", self.summary());
+        }
+        Ok(())
+    }
+
+    /// Downloads a file, unless an earlier run did. Returns `None` with a warning if the server no longer has it.
+    pub fn download(&mut self, api: &Api, url_path: &str, id: &str, name: &str) -> anyhow::Result<Option<File>> {
+        let path = format!("{FILES_DIR}/{:032x}", hash(id));
+        if !self.dir.join(&path).exists() {
+            let mut body = match api.download(url_path)? {
+                Ok(body) => body,
+                Err(refusal) => {
+                    self.warn(&format!("the file {id} cannot be downloaded: {}", refusal.detail));
+                    return Ok(None);
+                }
+            };
+            let mut file = create(&self.dir.join(PARTIAL_FILE))?;
+            std::io::copy(&mut body, &mut file).with_context(|| format!("the download of the file {id} failed"))?;
+            file.sync_all()?;
+            std::fs::rename(self.dir.join(PARTIAL_FILE), self.dir.join(&path))?;
+        }
+        let name = Some(one_line(name, HEADER_BYTES_MAX)).filter(|name| !name.is_empty());
+        Ok(Some(File { path, name: name.unwrap_or_else(|| "file".to_owned()) }))
+    }
+
+    pub fn warn(&mut self, text: &str) {
+        self.warnings += 1;
+        eprintln!("warning: {text}");
+    }
+
+    /// Returns the number of warnings.
+    pub fn finish(mut self) -> anyhow::Result<u64> {
+        self.out.flush()?;
+        self.out.get_ref().sync_all()?;
+        std::fs::rename(self.dir.join(PARTIAL_LINES), self.dir.join(FILE_NAME))?;
+        println!("wrote {} to {}", self.summary(), self.dir.display());
+        Ok(self.warnings)
+    }
+
+    fn summary(&self) -> String {
+        let [customers, conversations, messages] = self.counts;
+        format!("{customers} customers, {conversations} conversations and {messages} messages")
+    }
+}
+
+fn create(path: &Path) -> anyhow::Result<std::fs::File> {
+    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
+    file.with_context(|| format!("cannot write {}", path.display()))
+}

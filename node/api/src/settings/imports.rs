@@ -1,0 +1,133 @@
+//! The routes that receive the batches of `everdesk import`, and show its progress.
+
+use crate::members::password_links::addresses::AddressBook;
+use actix_web::web::{self, Bytes, Data, Json, ReqData};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Rejected};
+use history::store::{Destination, Mailbox};
+use node_base::http::problem::Problem;
+use node_base::shedding::{self, Work};
+use node_channels::channels::accounts;
+use node_helpdesk::tenant::Tenant;
+use node_services::app::App;
+use node_services::auth::access::{Access, Caller, Scope};
+use node_services::extensions::NodeHost;
+use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use node_services::resources;
+use node_sockets::calls::meta::{catch_up, read_meta};
+use node_sockets::site::storage_quota;
+use proto::ids::SiteId;
+use proto::log::command::AgentRole::Admin;
+use proto::model::import::IMPORT_SINCE;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Admin, Scope::ReadDesk), Access::new(Admin, Scope::WriteImports));
+    vec![
+        Route::get("/v1/imports", read, "imports list", "List imports and their progress", || web::get().to(list))
+            .answers::<Imports>(200),
+        Route::post("/v1/imports", write, "imports add", "Store a batch of the import command", || web::post().to(add))
+            .audited()
+            .takes_file()
+            .also(&[507])
+            .answers::<ImportedBatch>(200),
+    ]
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Imports {
+    /// The last run for each source, newest first.
+    imports: Vec<ImportRun>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ImportRun {
+    source: String,
+    /// When the command last reported its progress, in milliseconds since 1970.
+    at_ms: u64,
+    messages: u64,
+    messages_done: u64,
+    finished: bool,
+    rejected_count: u64,
+    /// The first 30 rejected lines. The command prints all of them.
+    rejected: Vec<RejectedLine>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct RejectedLine {
+    line: u64,
+    cause: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ImportedBatch {
+    /// The session of each item, or null if it was rejected.
+    sessions: Vec<Option<String>>,
+    rejected: Vec<RejectedLine>,
+}
+
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
+    let mut imports: Vec<ImportRun> = Vec::new();
+    if app.cluster.version() >= IMPORT_SINCE {
+        imports.extend(
+            resources::all::<ImportRun>(&app, site, ItemKind::ImportRun).await?.into_iter().map(|(_, run)| run),
+        );
+    }
+    imports.sort_by_key(|run| std::cmp::Reverse(run.at_ms));
+    Ok(Json(Imports { imports }))
+}
+
+async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<ImportedBatch> {
+    let batch: Batch = serde_json::from_slice(&body)
+        .map_err(|_| Problem::refused("the body is not a batch: use `everdesk import` of the same release"))?;
+    if app.cluster.version() < IMPORT_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let (site, host) = (caller.site, NodeHost(app.clone()));
+    // Live conversations come first. The command waits and tries again.
+    shedding::admit(Work::Reports)?;
+    storage_quota::check_room(&app.hub, &app.cluster, site)?;
+    catch_up(&app).await;
+    let addresses = AddressBook::read(&app, site).await?.addresses;
+    let agent_names = read_meta(&app, |state| {
+        let own = state.agents.iter().filter(|(agent, row)| row.site == site && !state.is_removed(**agent));
+        own.map(|(agent, row)| (row.name.to_lowercase(), *agent)).collect()
+    })?;
+    let destination = Destination {
+        host: &host,
+        site,
+        uploader: caller.party(),
+        agent_emails: addresses.iter().map(|(agent, address)| (address.email.to_lowercase(), *agent)).collect(),
+        agent_names,
+        mailbox: batch.mailbox.as_deref().map(|name| mailbox(&app, site, name)).transpose()?,
+    };
+    let stored = Box::pin(destination.store(&batch)).await?;
+    if let Some(Progress { messages, messages_done, rejected_count, rejected, finished }) = batch.progress {
+        let (source, at_ms, rejected) = (batch.source, cluster::shard::now_ms(), lines(rejected, REJECTED_KEPT_MAX));
+        let run = ImportRun { source, at_ms, messages, messages_done, finished, rejected_count, rejected };
+        resources::put(&app, site, ItemKind::ImportRun, run.source.clone(), Some(&run)).await?;
+    }
+    Ok(Json(ImportedBatch { sessions: stored.sessions, rejected: lines(stored.rejected, usize::MAX) }))
+}
+
+fn mailbox(app: &App, site: SiteId, name: &str) -> Result<Mailbox<'static>, Problem> {
+    let found = accounts::mailboxes(app, site).into_iter().find(|account| chat::text::is_same(&account.name, name));
+    let account = found.ok_or_else(|| Problem::refused("--mailbox: the site has no such mailbox"))?;
+    Ok(Mailbox {
+        account: account.name.clone(),
+        address: account.get("address").to_ascii_lowercase(),
+        pin: Box::new(move |id: &str| channels::email::message_pin(&account, id)),
+        can_reach: |address| channels::email::address(address).is_some(),
+    })
+}
+
+fn lines(rejected: Vec<Rejected>, count_max: usize) -> Vec<RejectedLine> {
+    let line = |Rejected { line, mut cause }: Rejected| {
+        cause.truncate(cause.floor_char_boundary(CAUSE_BYTES_MAX));
+        RejectedLine { line, cause }
+    };
+    rejected.into_iter().take(count_max).map(line).collect()
+}
