@@ -1,1 +1,0 @@
-import{t as e}from"./code-B_yN-L0M.js";import{t}from"./sheet-DYB9GakQ.js";import{G as n,P as r}from"./admin-BtnVu8-_.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

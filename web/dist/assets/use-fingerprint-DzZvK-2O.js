@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-YqUC6h75.css"])))=>i.map(i=>d[i]);
-import{I as e,L as t,ct as n,q as r,st as i}from"./admin-BtnVu8-_.js";function a(){let a=t(),o=e(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=i();return n(()=>{s&&r(()=>import(`./keys-Ds4uwT4w.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

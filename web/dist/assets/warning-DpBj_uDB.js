@@ -1,1 +1,0 @@
-import{G as e,N as t,W as n}from"./admin-BtnVu8-_.js";function r({children:r}){return e(`p`,{class:`warning`,children:[e(n,{path:t,size:16}),e(`span`,{children:r})]})}export{r as t};
