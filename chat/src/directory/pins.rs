@@ -66,7 +66,7 @@ impl Editor<'_> {
                 return Ok(Some(refusal));
             }
         }
-        self.repin(link.thread, None, &link.pins).map(|()| None)
+        self.repin(link.thread, None, (&link.pins, false)).map(|()| None)
     }
 
     /// Restores the link and the pins of a thread.

@@ -60,6 +60,7 @@ fn an_answer_without_a_record_of_an_import_is_kept() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "runs only in tests")]
 fn only_an_explicit_false_unpublishes() {
     let old = Entry { public: true, category: "Shop".into(), ..entries(&[("A", "a")]).remove(0).1 };
     let base = Base::from([("A".to_owned(), old.clone())]);
