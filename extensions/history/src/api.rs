@@ -110,7 +110,7 @@ fn json_of(mut response: Response<Body>) -> Answer {
     let detail =
         body["detail"].as_str().or(body["error"].as_str()).map_or_else(|| format!("status {status}"), str::to_owned);
     // These would fail for every other line too.
-    if matches!(status, 300..400 | 401 | 408 | 429 | 500..) {
+    if matches!(status, 300..=399 | 401 | 408 | 429 | 500..) {
         bail!("the server answered {status}: {detail}");
     }
     Ok(Err(Refusal { status, detail }))

@@ -139,7 +139,7 @@ impl Incoming {
     /// Whether the email exceeds a limit, or has neither a sender nor another way to place it.
     pub fn is_malformed(&self) -> bool {
         let is_anonymous = self.from.is_none() && self.automatic.is_none() && !self.has_reply_address;
-        self.bounce.is_none() && (self.refusal.is_some() || is_anonymous)
+        self.report.is_none() && (self.refusal.is_some() || is_anonymous)
     }
 
     /// The cid of the email's first message.
