@@ -334,6 +334,7 @@ impl Shard {
     }
 
     /// The number of the last entry before this time, in milliseconds since 1970. It does not read the archive.
+    /// Imported entries have no time in this order, so the result can be lower if there are any.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed_position_at(&self, rows: &dyn Rows, at_ms: u64) -> Result<u64, ApplyError> {
@@ -341,12 +342,17 @@ impl Shard {
         let (mut low, mut high) = (feed.first() - 1, feed.head());
         while low < high {
             let middle = low + (high - low) / 2;
-            let Some((_, FeedEntryRow { session, seq, .. })) = feed.read(rows, middle, 1)?.pop() else { break };
+            let entries = feed.read(rows, middle, FEED_BLOCK.min(high - middle) as usize)?;
+            let live = entries.into_iter().find(|(_, entry)| entry.imported_seqs().is_none());
+            let Some((number, FeedEntryRow { session, seq, .. })) = live else {
+                high = middle;
+                continue;
+            };
             let is_stored = self.with_session(rows, session, |stored| seq > stored.log.archived.last())? == Some(true);
             if is_stored && self.event(rows, session, seq)?.is_some_and(|event| event.ts_ms >= at_ms) {
                 high = middle;
             } else {
-                low = middle + 1;
+                low = number;
             }
         }
         Ok(low)

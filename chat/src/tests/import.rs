@@ -163,3 +163,19 @@ fn imported_files_have_no_daily_limit() {
         assert_eq!(world.reply(chunk), Reply::Done);
     }
 }
+
+#[test]
+fn imported_events_hide_no_live_event_from_a_new_rule() {
+    let mut world = world();
+    world.apply(open(2));
+    world.apply(say(2, Party::Visitor, 1, "before the rule"));
+    world.now_ms += 5_000;
+    let (saved_ms, before) = (world.now_ms, world.shard.feed_head());
+    world.apply(say(2, Party::Visitor, 2, "after the rule"));
+    for at_ms in 1..=20 {
+        assert_eq!(world.reply(import(part(&[at_ms], false))), Reply::Done);
+    }
+    assert_eq!(world.shard.feed_position_at(&world.rows, saved_ms).unwrap(), before);
+    let page = world.shard.feed_of(&world.rows, before, 100, |_| true).unwrap();
+    assert_eq!(page.events.iter().map(|found| found.session).collect::<Vec<_>>(), [session(2)]);
+}
