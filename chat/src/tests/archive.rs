@@ -448,3 +448,14 @@ fn restore_repeats_deletions_from_while_the_backup_ran() {
         assert_eq!(referenced(&mut world), left, "after {name}");
     }
 }
+
+#[test]
+fn unfinished_import_continues_after_archiving() {
+    use super::import::{import, part};
+    let (mut world, mut objects) = (super::import::world(), Objects::new());
+    assert_eq!(world.reply(import(part(&[10, 20], false))), Reply::Done);
+    assert_eq!(archive(&mut world, &mut objects, 64), Reply::Done);
+    world.checkpoint_and_evict();
+    assert_eq!(world.reply(import(part(&[10, 20, 30], true))), Reply::Done);
+    assert_eq!(all(&world, &objects).iter().map(|event| event.ts_ms).collect::<Vec<_>>(), [10, 20, 30, 30]);
+}

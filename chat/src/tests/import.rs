@@ -10,7 +10,7 @@ use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
 
-fn world() -> World {
+pub(super) fn world() -> World {
     let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 5 });
     world.apply(Command::Tick);
@@ -18,7 +18,7 @@ fn world() -> World {
 }
 
 /// A part with a message at each of these times.
-fn part(times: &[u64], is_last: bool) -> ImportPart {
+pub(super) fn part(times: &[u64], is_last: bool) -> ImportPart {
     let message = |at_ms: &u64| ImportMessage {
         cid: format!("m{at_ms}"),
         at_ms: *at_ms,
@@ -39,7 +39,7 @@ fn part(times: &[u64], is_last: bool) -> ImportPart {
     }
 }
 
-fn import(part: ImportPart) -> Command {
+pub(super) fn import(part: ImportPart) -> Command {
     Command::Import { session: session(1), site: SITE, change: Box::new(ImportChange::Part(Box::new(part))) }
 }
 
