@@ -2,7 +2,9 @@
 
 use crate::members::password_links::addresses::AddressBook;
 use actix_web::web::{self, Bytes, Data, Json, ReqData};
+use chat::limits::FEED_ENTRIES_RETAINED;
 use cluster::node::UPGRADE_PENDING_TEXT;
+use futures_util::future::try_join_all;
 use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Rejected};
 use history::store::{Destination, Mailbox};
 use node_base::http::problem::Problem;
@@ -16,13 +18,19 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::meta::{catch_up, read_meta};
+use node_sockets::calls::shards::call_shard;
 use node_sockets::site::storage_quota;
-use proto::ids::SiteId;
+use proto::ids::{SiteId, WebhookId};
 use proto::log::command::AgentRole::Admin;
+use proto::model::automation::RULES_CURSOR;
 use proto::model::import::IMPORT_SINCE;
 use proto::model::resources::ItemKind;
+use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+/// An import pauses while a reader of the feed is further behind than this. The rest of the feed is for live events.
+const READER_LAG_MAX: u64 = FEED_ENTRIES_RETAINED / 4;
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Admin, Scope::ReadDesk), Access::new(Admin, Scope::WriteImports));
@@ -91,6 +99,9 @@ async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<Imp
     shedding::admit(Work::Reports)?;
     storage_quota::check_room(&app.hub, &app.cluster, site)?;
     catch_up(&app).await;
+    if !batch.items.is_empty() {
+        check_feed_readers(&app).await?;
+    }
     let addresses = AddressBook::read(&app, site).await?.addresses;
     let agent_names = read_meta(&app, |state| {
         let own = state.agents.iter().filter(|(agent, row)| row.site == site && !state.is_removed(**agent));
@@ -113,6 +124,37 @@ async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<Imp
     Ok(Json(ImportedBatch { sessions: stored.sessions, rejected: lines(stored.rejected, usize::MAX) }))
 }
 
+/// Keeps an import from pushing unread events out of a feed. Sites share the feeds, so every site's webhooks count.
+async fn check_feed_readers(app: &App) -> Result<(), Problem> {
+    let mut readers: Vec<WebhookId> = vec![RULES_CURSOR];
+    readers.extend(read_meta(app, |state| state.webhooks.keys().copied().collect::<Vec<_>>())?);
+    let readers = readers.as_slice();
+    let checks = app.cluster.router.shards().into_iter().map(|shard| async move {
+        for &webhook in readers {
+            let reply = call_shard(app, shard, ShardCall::Webhook { webhook }).await;
+            let ShardReply::Webhook { state, head } = reply else {
+                return Err(Problem::unavailable("a shard does not answer: try again in a moment"));
+            };
+            if head <= READER_LAG_MAX {
+                break;
+            }
+            check_reader(state.map(|state| state.after), head)?;
+        }
+        Ok::<(), Problem>(())
+    });
+    try_join_all(checks).await.map(drop)
+}
+
+/// `position` is `None` if the reader does not follow this feed.
+fn check_reader(position: Option<u64>, head: u64) -> Result<(), Problem> {
+    if position.is_some_and(|position| head.saturating_sub(position) > READER_LAG_MAX) {
+        return Err(Problem::unavailable(
+            "a webhook or the automation rules are far behind: import again when they have caught up",
+        ));
+    }
+    Ok(())
+}
+
 fn mailbox(app: &App, site: SiteId, name: &str) -> Result<Mailbox<'static>, Problem> {
     let found = accounts::mailboxes(app, site).into_iter().find(|account| chat::text::is_same(&account.name, name));
     let account = found.ok_or_else(|| Problem::refused("--mailbox: the site has no such mailbox"))?;
@@ -130,4 +172,17 @@ fn lines(rejected: Vec<Rejected>, count_max: usize) -> Vec<RejectedLine> {
         RejectedLine { line, cause }
     };
     rejected.into_iter().take(count_max).map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn import_pauses_only_for_a_reader_that_is_far_behind() {
+        let head = READER_LAG_MAX + 10;
+        let is_paused =
+            |position: Option<u64>| check_reader(position, head).is_err_and(|problem| problem.status == 503);
+        assert_eq!([None, Some(head), Some(10), Some(9)].map(is_paused), [false, false, false, true]);
+    }
 }
