@@ -7,6 +7,7 @@ use channels::{Sender, email, inbound, outbound};
 use chat::text::is_same;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
+use host::{Host, Visitor};
 use node_base::http::problem::Problem;
 use node_base::util::secrets::mint_plain_token;
 use node_channels::channels::accounts::{self, LiveAccount};
@@ -88,14 +89,17 @@ pub async fn new_email(
     let account = account.ok_or_else(|| Problem::not_found("no such mailbox"))?;
     let to =
         email::address(&body.to).ok_or_else(|| Problem::refused("to: enter an address such as ada@example.org"))?;
-    let (to, subject) = (to.to_string().to_ascii_lowercase(), email::subject_line(&body.subject));
+    let (to, typed) = (to.to_string().to_ascii_lowercase(), email::subject_line(&body.subject));
     if to.eq_ignore_ascii_case(account.get("address")) {
         return Err(Problem::refused("the recipient must not be the mailbox itself"));
     }
-    if subject.is_empty() {
+    if typed.is_empty() {
         return Err(Problem::refused("subject: enter a subject"));
     }
-    let session = chat::session_of(site, inbound::derive_visitor_id(&account, &to));
+    let (host, id) = (NodeHost(app.clone()), inbound::derive_visitor_id(&account, &to));
+    let session = chat::session_of(site, id);
+    let filtered = host.filter(Visitor { site, session, id, is_on_platform: true }, &typed, false).await?;
+    let subject = email::subject_line(filtered.as_deref().unwrap_or(&typed));
     let known = match sessions::of(&app, session).await {
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
@@ -104,7 +108,6 @@ pub async fn new_email(
         if app.cluster.version() < THREADS_SINCE {
             return Err(Problem::refused(UPGRADE_PENDING_TEXT));
         }
-        let host = NodeHost(app.clone());
         let mut parent = None;
         if let Some(source) = body.forward_of {
             let state = email_state(&app, site, source).await?;
@@ -117,7 +120,7 @@ pub async fn new_email(
         }
         let random = mint_plain_token("thread").map_err(|_| Problem::fault("failed to generate a random number"))?;
         let key = idempotency::key_of(request.headers())?.unwrap_or(random.expose());
-        let key = format!("{key}\n{subject}\n{}", parent.unwrap_or(session));
+        let key = format!("{key}\n{typed}\n{}", parent.unwrap_or(session));
         return Ok(Json(NewEmail {
             session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key, parent)).await?,
         }));
@@ -125,7 +128,7 @@ pub async fn new_email(
     if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {
         let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to) };
         (recipient.to.thread, recipient.to.is_verified) = (subject, known.is_some_and(|view| view.identified));
-        inbound::open(&NodeHost(app.clone()), &account, &recipient).await?;
+        inbound::open(&host, &account, &recipient).await?;
     }
     Ok(Json(NewEmail { session }))
 }
