@@ -13,7 +13,7 @@ use node_sockets::calls::sessions::{SessionPath, own};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::SessionId;
-use proto::log::command::{Event, EventBody};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, THREADS_SINCE};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -109,6 +109,15 @@ pub async fn list(
     let ShardReply::History { events, .. } = call_session(&app, session, call).await? else {
         return Err(node_sockets::calls::meta::unexpected());
     };
+    let mut recalled: Vec<u64> = events.iter().filter_map(recalled_seq).collect();
+    // The message of the first email can be on the previous page.
+    if let Some(first) = events.first().filter(|event| matches!(event.body, EventBody::Headers(_))) {
+        let call = ShardCall::History { session, page: Page::Before(first.seq), limit: 1, site: Some(site) };
+        let ShardReply::History { events: earlier, .. } = call_session(&app, session, call).await? else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        recalled.extend(earlier.iter().filter_map(recalled_seq));
+    }
     let state = email_state(&app, site, session).await?;
     let thread = state.as_ref().and_then(|state| state.thread.as_ref());
     let filtered = thread.and_then(|thread| thread.filtered.as_ref());
@@ -121,11 +130,18 @@ pub async fn list(
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
     let account = account.filter(|_| app.cluster.version() >= THREADS_SINCE);
     let signature = account.map(|account| signature(&app, &account, caller.party()));
+    let emails = events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original));
     Ok(Json(ConversationEmails {
-        emails: events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original)).collect(),
+        emails: emails.filter(|email| email.of.is_none_or(|of| !recalled.contains(&of))).collect(),
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
         thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
     }))
+}
+
+/// The seq of a reply that was recalled, which leaves its message empty. A visitor's email can be empty anyway.
+fn recalled_seq(event: &Event) -> Option<u64> {
+    let EventBody::Message { from, text, attachments, .. } = &event.body else { return None };
+    (*from != Party::Visitor && text.is_empty() && attachments.is_empty()).then_some(event.seq)
 }
 
 impl EmailThreadView {

@@ -44,6 +44,10 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     let (cc, bcc) = (["no-such-user@example.org", "noa@example.org"], ["boss@example.org"]);
     let (text, subject) = ("It has left. <script>evil()</script>", "Parcel\r\nBcc: eve@example.org");
     post(path(slow, "emails"), json!({ "text": text, "subject": subject, "cc": cc, "bcc": bcc })).await?;
+    let listed = mail.call_ok("GET", &path(slow, "emails"), None).await?;
+    let emails = listed["emails"].as_array().cloned().unwrap_or_default();
+    ensure!(emails.iter().any(|email| email["bcc"][0]["address"] == bcc[0]), "{listed}");
+    ensure!(emails.iter().all(|email| email["of"] != mistake["seq"]), "an undone email is listed: {listed}");
     let started = post(path(lost, "emails"), json!({ "text": "We are sorry." })).await?;
 
     // Only a delivery that takes longer than a second holds a lease.
