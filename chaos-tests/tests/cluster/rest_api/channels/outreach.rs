@@ -36,7 +36,7 @@ async fn check_writing_first(inbox: &Inbox) -> anyhow::Result<()> {
     let path = format!("/v1/conversations/{}/templates", opened["session"].as_str().context("no session")?);
     for (variables, status) in [(json!({}), 422), (json!({ "name": "Mia" }), 204)] {
         let body = json!({ "name": "hello", "language": "en", "variables": variables });
-        let response = call(&inbox.nodes[0], &inbox.key, "POST", &path, Some(body)).await?;
+        let response = call(&inbox.nodes[0], &inbox.key, "POST", &path, Some(&body)).await?;
         ensure!(response.status == status, "{}", response.text());
     }
     let is_sent = |request: &String| {
