@@ -21,6 +21,7 @@ CARGO_FLAGS := --release --locked --workspace
 
 # Clones share the build cache, so the cache's `release/everdesk` may be another clone's. Each keeps its own copy.
 BIN_DIR := $(CARGO_TARGET_DIR)/bin-$(firstword $(shell printf %s '$(CURDIR)' | cksum))
+GIVEN_BIN := $(abspath $(EVERDESK_BIN))
 export EVERDESK_BIN := $(BIN_DIR)/everdesk
 export EVERDESK_BENCH_BIN := $(BIN_DIR)/everdesk-bench
 
@@ -258,6 +259,26 @@ channel-samples: build-tests ## post other projects' message samples and a slow 
 .PHONY: imap-test
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
+
+# Not in CI. If EVERDESK_BIN is set, the stories run that server and build nothing.
+STORY_BUILD := $(if $(GIVEN_BIN),,build-tests)
+STORY = env -C web EVERDESK_BIN='$(or $(GIVEN_BIN),$(TEST_BIN_DIR)/everdesk)' npx vitest run --config e2e/stories/vitest.config.ts
+
+.PHONY: mail-story
+mail-story: $(STORY_BUILD) ## answer emails in a browser while the leader is killed (needs root and Debian's dovecot-imapd and postfix)
+	@scripts/dovecot.sh scripts/postfix.sh $(STORY) mail.story --bail 1 $(ARGS)
+
+.PHONY: bot-story
+bot-story: $(STORY_BUILD) ## build a bot from a local shop's website in a browser, and look up an order while the leader is killed
+	@$(STORY) bot.story --bail 1 $(ARGS)
+
+.PHONY: engines-test
+engines-test: $(STORY_BUILD) ## chat in Firefox and WebKit (needs `make engines-install`)
+	@scripts/engines.sh $(STORY) engines.story $(ARGS)
+
+.PHONY: engines-install
+engines-install: ## install Debian's Firefox and WebKitGTK, and puppeteer-core (needs root)
+	@scripts/engines.sh install
 
 .PHONY: proxy-test
 proxy-test: build-tests ## send the channels' requests through tinyproxy to mocks (needs Debian's tinyproxy-bin)

@@ -12,7 +12,11 @@ command -v dovecot >/dev/null || { echo "Dovecot is missing: apt-get install dov
 
 dir="$(mktemp -d)"
 servers=()
-trap 'for server in "${servers[@]}"; do kill "$server" || true; wait "$server" || true; done; rm -rf "$dir"' EXIT
+stop() {
+  for server in "${servers[@]}"; do kill "$server" || true; wait "$server" || true; done
+  rm -rf "$dir"
+}
+trap stop EXIT
 chmod 755 "$dir"
 mkdir -p "$dir"/{mail,oauth}/{cur,new,tmp} "$dir/tokens"
 ln -s mail "$dir/support"
@@ -58,6 +62,11 @@ passdb {
 userdb {
   driver = static
   args = uid=$(id -u "$user") gid=$(id -g "$user") home=$dir/%n allow_all_users=yes
+}
+service auth {
+  unix_listener smtp-auth {
+    mode = 0666
+  }
 }
 service anvil {
   chroot =

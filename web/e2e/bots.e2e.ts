@@ -242,10 +242,7 @@ test('a streamed answer arrives exactly once when its leader is killed', async (
   ;(await llm.nextCall()).write(`${ANSWER_START}The first leader was about to `)
   await widget.locator('.is-streaming').getByText('The first leader').waitFor()
   const session = await newestBotSession()
-  const { leader } = JSON.parse(site.cluster.admin('sessions', 'show', session, '--json'))
-  const node = site.cluster.nodes[Number(leader.slice(1)) - 1]
-  if (!node) throw new Error(`there is no node ${leader}`)
-  site.cluster.kill(node)
+  site.cluster.killLeaderOf(session)
 
   const second = await llm.nextCall()
   second.write(`${ANSWER_START}Reseal them `)

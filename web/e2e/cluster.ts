@@ -123,6 +123,14 @@ export class Cluster {
     node.process = null
   }
 
+  /** Kills the node that leads a session's shard. The first node must be running. */
+  killLeaderOf(session: string): void {
+    const { leader } = JSON.parse(this.admin('sessions', 'show', session, '--json'))
+    const node = this.nodes[Number(leader.slice(1)) - 1]
+    if (!node) throw new Error(`there is no node ${leader}`)
+    this.kill(node)
+  }
+
   /** Suspends a node, to simulate a hung host. `resume` continues it. */
   freeze(node: Node): void {
     node.process?.kill('SIGSTOP')
