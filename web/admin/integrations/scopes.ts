@@ -15,6 +15,7 @@ export const SCOPES = [
   ].flatMap(readAndWrite),
   'messages:write',
   'imports:write',
+  'automations:write',
   ...['events:read', 'visitors:erase', 'audit:read', 'reports:read', 'settings:write', 'mail:receive'],
 ]
 

@@ -1321,7 +1321,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write" | "actions:read" | "actions:write" | "imports:write")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write" | "webhook-endpoints:read" | "webhook-endpoints:write" | "channels:read" | "channels:write" | "llms:read" | "llms:write" | "messages:write" | "sources:read" | "sources:write" | "actions:read" | "actions:write" | "imports:write" | "automations:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;

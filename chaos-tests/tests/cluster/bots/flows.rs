@@ -28,6 +28,7 @@ async fn check_desk_key_has_no_access(shop: &Shop) -> anyhow::Result<()> {
     let mut named = entry.clone();
     named["name"] = "Other".into();
     for (path, body, status) in [
+        ("/v1/automations/close", json!({ "trigger": "visitor_message", "actions": [{ "close": "" }] }), 403),
         ("/v1/knowledge/Other", entry, 403),
         ("/v1/knowledge?file=entries.json", json!([named]), 403),
         ("/v1/knowledge/Order", json!({ "questions": [QUESTION], "answer": "{{result.status}}" }), 403),

@@ -29,7 +29,7 @@ use utoipa::ToSchema;
 const LISTED_MAX: usize = 20;
 
 pub fn routes() -> Vec<Route<Access>> {
-    let (read, write) = (Access::new(Supervisor, Scope::ReadDesk), Access::new(Supervisor, Scope::WriteDesk));
+    let (read, write) = (Access::new(Supervisor, Scope::ReadDesk), Access::new(Supervisor, Scope::WriteAutomations));
     let path = "/v1/automations/{name}";
     vec![
         Route::get("/v1/automations", read, "automations list", "List automation rules", || web::get().to(list))

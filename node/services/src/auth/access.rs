@@ -48,12 +48,14 @@ pub enum Scope {
     WriteActions,
     /// An import writes messages in the name of customers and agents, at any time in the past.
     WriteImports,
+    /// A rule writes in, transfers and closes conversations.
+    WriteAutomations,
     /// For routes that no key may use.
     Nothing,
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 28] = [
+pub const SCOPES: [(Scope, &str); 29] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -82,6 +84,7 @@ pub const SCOPES: [(Scope, &str); 28] = [
     (Scope::ReadActions, "actions:read"),
     (Scope::WriteActions, "actions:write"),
     (Scope::WriteImports, "imports:write"),
+    (Scope::WriteAutomations, "automations:write"),
 ];
 
 impl Scope {
