@@ -26,6 +26,12 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
         emails["emails"][0]["subject"] == "Order 9921" && emails["thread"]["cc"][0] == "noa@example.org",
         "{emails}"
     );
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;
+    for field in ["to", "cc", "bcc"] {
+        let body = json!({ "text": "Hello", field: ["other@example.org"] });
+        let sent = mail.call(&key, "POST", &format!("/v1/conversations/{session}/emails"), Some(body)).await?;
+        ensure!(sent.status == 403, "{field}: {}", sent.text());
+    }
     let url = text(&emails["emails"][0]["html_url"])?;
     let page = mail.call("", "GET", url, None).await?;
     ensure!(page.text().contains("<b>Hello</b>") && !page.text().contains("evil"), "{}", page.text());

@@ -3,6 +3,7 @@
 use crate::conversations::event_writer::{EventWriter, SentView};
 use crate::conversations::send_body::WriteKind;
 use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email::{address, subject_line};
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -61,6 +62,11 @@ pub async fn send(
     let session = own(&app, caller.site, &path.session).await?.session;
     if app.cluster.version() < THREADS_SINCE {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    // The recipients would see the customer's address and subject, and could receive later replies.
+    if !caller.can_read_conversations() && (body.to.is_some() || body.cc.is_some() || !body.bcc.is_empty()) {
+        let text = "to choose an email's recipients, a key needs conversations:read";
+        return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
     if body.subject.len() > SUBJECT_BYTES_MAX {
         return Err(Problem::refused(format!("subject must be at most {SUBJECT_BYTES_MAX} bytes")));
