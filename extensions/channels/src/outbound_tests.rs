@@ -178,6 +178,10 @@ fn a_rating_is_requested_only_if_it_is_wanted_and_allowed() {
     assert!(rating::must_skip(Some(&account), &closed(5, 0), 9) && rating::must_skip(None, &closed(5, 0), 9));
     assert!(!rating::must_skip(None, &work(0, 0, vec![reply("hi")]), 9));
     account.settings.rating_text = "How was it?".into();
+    let mut erased = closed(5, 0);
+    let body = EventBody::Closed { by: Party::System, conversation: 1, reason: rating::ERASURE_REASON.into() };
+    erased.messages[0].1 = Some(Arc::new(Event { seq: 1, ts_ms: 9, body }));
+    assert!(rating::must_skip(Some(&account), &erased, 9));
     for (inbound_ms, quota_used, now_ms) in [(0, 0, 9), (10, 0, 10), (5, 5, 9), (5, 0, 3 * DAY_MS)] {
         assert!(rating::must_skip(Some(&account), &closed(inbound_ms, quota_used), now_ms));
     }

@@ -4,9 +4,12 @@
 use crate::Account;
 use crate::outbound::send_limits;
 use chat::ChannelWork;
-use proto::log::command::{Event, EventBody};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::channel::{ChannelLink, RATING_CHOICES};
 use std::sync::LazyLock;
+
+/// The reason of the close that precedes an erasure.
+pub const ERASURE_REASON: &str = "erasure";
 
 pub(crate) static CHOICES: LazyLock<[String; 5]> = LazyLock::new(|| RATING_CHOICES.map(String::from));
 
@@ -14,10 +17,15 @@ pub(crate) fn is_request(event: &Event) -> bool {
     matches!(event.body, EventBody::Closed { .. })
 }
 
+/// The first queued message, if it is a rating request.
+pub fn next_request(work: &ChannelWork) -> Option<&Event> {
+    work.messages.first().and_then(|(_, event)| event.as_deref()).filter(|event| is_request(event))
+}
+
 /// Whether the first queued message is a rating request that must not be sent. `account` is `None` if it is off.
 pub fn must_skip(account: Option<&Account>, work: &ChannelWork, now_ms: u64) -> bool {
-    let request = work.messages.first().and_then(|(_, event)| event.as_deref()).filter(|event| is_request(event));
-    request.is_some_and(|request| !account.is_some_and(|account| is_due(account, &work.link, request, now_ms)))
+    next_request(work)
+        .is_some_and(|request| !account.is_some_and(|account| is_due(account, &work.link, request, now_ms)))
 }
 
 fn is_due(account: &Account, link: &ChannelLink, request: &Event, now_ms: u64) -> bool {
@@ -25,5 +33,7 @@ fn is_due(account: &Account, link: &ChannelLink, request: &Event, now_ms: u64) -
     // The visitor has written before the close and not since, and the conversation is not imported history.
     let is_current = (account.settings.created_ms.max(1)..=request.ts_ms).contains(&link.inbound_ms);
     let is_allowed = until_ms.is_none_or(|until_ms| now_ms < until_ms) && left != Some(0);
-    !account.settings.rating_text.is_empty() && is_current && is_allowed
+    let is_erasure =
+        matches!(&request.body, EventBody::Closed { by: Party::System, reason, .. } if reason == ERASURE_REASON);
+    !account.settings.rating_text.is_empty() && is_current && is_allowed && !is_erasure
 }

@@ -157,6 +157,11 @@ impl Worker {
         }
     }
 
+    fn is_spam(&self, work: &ChannelWork) -> bool {
+        let ticket = self.shard.peek(|state, rows| state.ticket(rows, work.site, self.session));
+        ticket.ok().flatten().is_some_and(|ticket| ticket.is_spam)
+    }
+
     /// Handles the next part of the first message.
     /// # Errors
     /// The message must be tried again.
@@ -164,6 +169,7 @@ impl Worker {
         let queued_send = work.messages[0].0;
         let result = match account {
             _ if channels::rating::must_skip(account.map(|live| &**live), work, now_ms()) => Ok(Some(skipped(work))),
+            _ if channels::rating::next_request(work).is_some() && self.is_spam(work) => Ok(Some(skipped(work))),
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
                 Box::pin(email::send(&self.app, account, (&self.shard, self.session), work)).await

@@ -6,6 +6,7 @@ use crate::conversations::emails::headers::EmailHeadersView;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
+use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
@@ -23,6 +24,7 @@ use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::model::channel::RATINGS_SINCE;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -286,8 +288,14 @@ async fn erase_session(app: &App, session: SessionId, head: u64) -> Result<(), P
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
                 tries += 1;
-                let by = Party::System;
-                call_session(app, session, ShardCall::Propose(Command::Close { session, by })).await?;
+                let (by, view) = (Party::System, of(app, session).await?);
+                // The reason keeps a channel from asking for a rating.
+                let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
+                    Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
+                } else {
+                    Command::Close { session, by }
+                };
+                call_session(app, session, ShardCall::Propose(close)).await?;
                 // This includes the event that closed the conversation.
                 upto = of(app, session).await?.head;
             }
