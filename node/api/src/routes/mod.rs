@@ -425,6 +425,7 @@ mod tests {
                 "/v1/me/email",
                 "/v1/me/sign-in/confirm",
                 "/v1/sign-in",
+                "/v1/bot-actions/{name}",
                 "/v1/connectors/{name}",
                 "/v1/channel-accounts/{name}",
                 "/v1/channel-accounts/{name}/test",

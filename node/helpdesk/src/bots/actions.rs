@@ -30,9 +30,18 @@ use utoipa::ToSchema;
 pub struct BotActionBody {
     #[serde(flatten)]
     pub settings: HttpAction,
-    /// Up to 8 secret headers, which replace the stored ones. If omitted, the stored ones stay.
-    #[schema(nullable = false)]
+    #[serde(default)]
+    #[schema(schema_with = headers_schema)]
     pub headers: Option<BTreeMap<String, String>>,
+}
+
+/// The values are passwords, so the audit log keeps no hash of the body.
+fn headers_schema() -> utoipa::openapi::Object {
+    use utoipa::openapi::{KnownFormat, ObjectBuilder, SchemaFormat, Type};
+    let value =
+        ObjectBuilder::new().schema_type(Type::String).format(Some(SchemaFormat::KnownFormat(KnownFormat::Password)));
+    let about = "Up to 8 secret headers, which replace the stored ones. If omitted, the stored ones stay.";
+    ObjectBuilder::new().description(Some(about)).additional_properties(Some(value)).build()
 }
 
 #[derive(Debug, Serialize, ToSchema)]
