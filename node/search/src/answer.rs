@@ -2,6 +2,7 @@
 //! Invariant: a result belongs to the requesting site, and its text is the current one in the serving shard. So a
 //! recalled text is never shown, even if the index has not processed the recall yet.
 
+use super::changes::is_undone;
 use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::ParsedQuery;
@@ -172,6 +173,11 @@ impl CandidateFilter<'_> {
         };
         let Some(view) = view else { return Ok(None) };
         let Some(event) = state.event(rows, session, found.text_seq)? else { return Ok(None) };
+        if let EventBody::Headers(email) = &event.body
+            && is_undone(state, rows, session, email)?
+        {
+            return Ok(None);
+        }
         let Some((from, by, text)) = author_and_text(&event, found) else { return Ok(None) };
         let hit = SearchHit {
             place: found.place,

@@ -3,12 +3,17 @@
 use super::index::{Change, IndexError};
 use super::schema::IndexedMessage;
 use chat::limits::ERASE_EVENTS_MAX;
+use chat::{ApplyError, Rows};
 use cluster::shard::Shard;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::thread::HeadersEvent;
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
+
+/// How many events after a reply can hold its headers.
+const HEADERS_SCAN_MAX: u64 = 4;
 
 /// Appends the changes for an event that is newer than all indexed texts of its session.
 pub fn push_changes(
@@ -34,17 +39,15 @@ pub fn push_changes(
         EventBody::Private(private) => {
             // An edit or a deletion has rewritten the note itself.
             let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
-            let note = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
-            match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
-                Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
-                    let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
-                    let message = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
-                    Change::Put { message, replaces_existing: true }
-                }
-                _ => Change::Remove { session, seq },
-            }
+            private_note(shard, site, session, seq)?
         }
-        EventBody::Act { act: Act::Recall { seq }, .. } => Change::Remove { session, seq: *seq },
+        EventBody::Act { from, act: Act::Recall { seq }, .. } => {
+            if *from != Party::Visitor {
+                let headers = shard.peek_blocking(|state, rows| headers_seq(state, rows, session, *seq));
+                changes.extend(headers.map_err(unreadable)?.map(|seq| Change::Remove { session, seq }));
+            }
+            Change::Remove { session, seq: *seq }
+        }
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
             let edited = shard.peek_blocking(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
             let is_kept =
@@ -59,6 +62,9 @@ pub fn push_changes(
         }
         // Filtered emails are not searched.
         EventBody::Headers(email) if email.of > 0 => {
+            if shard.peek_blocking(|state, rows| is_undone(state, rows, session, email)).map_err(unreadable)? {
+                return Ok(());
+            }
             put(place, author_of(email.from), &email.headers.search_text(), false)
         }
         EventBody::Gone => Change::Remove { session, seq: event.seq },
@@ -86,9 +92,48 @@ pub fn push_changes(
     Ok(())
 }
 
-pub fn unreadable(error: chat::ApplyError) -> IndexError {
+/// The change for the private note at `seq`, as it is now.
+fn private_note(shard: &Shard, site: SiteId, session: SessionId, seq: u64) -> Result<Change, IndexError> {
+    let note = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
+    Ok(match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
+        Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
+            let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
+            let message = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
+            Change::Put { message, replaces_existing: true }
+        }
+        _ => Change::Remove { session, seq },
+    })
+}
+
+/// Whether these are the headers of a reply that was recalled. A visitor's email can be empty anyway.
+pub(crate) fn is_undone(
+    state: &chat::Shard,
+    rows: &dyn Rows,
+    session: SessionId,
+    email: &HeadersEvent,
+) -> Result<bool, ApplyError> {
+    if email.from == Party::Visitor {
+        return Ok(false);
+    }
+    Ok(state.event(rows, session, email.of)?.is_some_and(|event| {
+        matches!(&event.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())
+    }))
+}
+
+/// The seq of the event with the headers of the reply at `of`.
+fn headers_seq(state: &chat::Shard, rows: &dyn Rows, session: SessionId, of: u64) -> Result<Option<u64>, ApplyError> {
+    for seq in of + 1..=of + HEADERS_SCAN_MAX {
+        let Some(event) = state.event(rows, session, seq)? else { break };
+        if matches!(&event.body, EventBody::Headers(email) if email.of == of) {
+            return Ok(Some(seq));
+        }
+    }
+    Ok(None)
+}
+
+pub fn unreadable(error: ApplyError) -> IndexError {
     match error {
-        chat::ApplyError::Archived(_) => IndexError::ArchiveUnavailable,
+        ApplyError::Archived(_) => IndexError::ArchiveUnavailable,
         error => IndexError::Failed(error.to_string()),
     }
 }

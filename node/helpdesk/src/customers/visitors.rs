@@ -2,7 +2,7 @@
 //! Invariant: a visitor of another site looks like one that does not exist.
 
 use super::directory::person::{erase_visitor, visitor_views};
-use crate::conversations::emails::headers::EmailHeadersView;
+use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -187,7 +187,7 @@ pub(super) async fn export_sessions(
             Some(last) if last.seq < *head => after = last.seq,
             _ => (number, after) = (number + 1, 0),
         }
-        emails.extend(found.iter().filter_map(|event| EmailHeadersView::of(session, event, false)));
+        emails.extend(Box::pin(emails_among(app, site, session, &found, false)).await?);
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
     let next = (number < views.len()).then(|| format!("{number}-{after}"));

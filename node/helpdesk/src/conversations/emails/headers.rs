@@ -2,6 +2,7 @@
 
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
 use node_channels::channels::accounts;
 use node_channels::channels::email::filtered::email_state;
 use node_channels::channels::email::signature;
@@ -12,7 +13,7 @@ use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, own};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, THREADS_SINCE};
 use proto::peer::{Page, ShardCall, ShardReply};
@@ -109,15 +110,6 @@ pub async fn list(
     let ShardReply::History { events, .. } = call_session(&app, session, call).await? else {
         return Err(node_sockets::calls::meta::unexpected());
     };
-    let mut recalled: Vec<u64> = events.iter().filter_map(recalled_seq).collect();
-    // The message of the first email can be on the previous page.
-    if let Some(first) = events.first().filter(|event| matches!(event.body, EventBody::Headers(_))) {
-        let call = ShardCall::History { session, page: Page::Before(first.seq), limit: 1, site: Some(site) };
-        let ShardReply::History { events: earlier, .. } = call_session(&app, session, call).await? else {
-            return Err(node_sockets::calls::meta::unexpected());
-        };
-        recalled.extend(earlier.iter().filter_map(recalled_seq));
-    }
     let state = email_state(&app, site, session).await?;
     let thread = state.as_ref().and_then(|state| state.thread.as_ref());
     let filtered = thread.and_then(|thread| thread.filtered.as_ref());
@@ -130,12 +122,32 @@ pub async fn list(
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
     let account = account.filter(|_| app.cluster.version() >= THREADS_SINCE);
     let signature = account.map(|account| signature(&app, &account, caller.party()));
-    let emails = events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original));
     Ok(Json(ConversationEmails {
-        emails: emails.filter(|email| email.of.is_none_or(|of| !recalled.contains(&of))).collect(),
+        emails: emails_among(&app, site, session, &events, has_original).await?,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
         thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
     }))
+}
+
+/// The emails among consecutive events, without those that were undone.
+pub(crate) async fn emails_among(
+    app: &App,
+    site: SiteId,
+    session: SessionId,
+    events: &[Event],
+    has_original: bool,
+) -> Result<Vec<EmailHeadersView>, Problem> {
+    let mut recalled: Vec<u64> = events.iter().filter_map(recalled_seq).collect();
+    // The message of the first email can be on the previous page.
+    if let Some(first) = events.first().filter(|event| matches!(event.body, EventBody::Headers(_))) {
+        let call = ShardCall::History { session, page: Page::Before(first.seq), limit: 1, site: Some(site) };
+        let ShardReply::History { events: earlier, .. } = call_session(app, session, call).await? else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        recalled.extend(earlier.iter().filter_map(recalled_seq));
+    }
+    let emails = events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original));
+    Ok(emails.filter(|email| email.of.is_none_or(|of| !recalled.contains(&of))).collect())
 }
 
 /// The seq of a reply that was recalled, which leaves its message empty. A visitor's email can be empty anyway.
@@ -157,7 +169,7 @@ impl EmailThreadView {
 
 impl EmailHeadersView {
     /// `None`: the event has no headers.
-    pub fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
+    fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
         let EventBody::Headers(email) = &event.body else { return None };
         let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };

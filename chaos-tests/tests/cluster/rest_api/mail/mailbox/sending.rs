@@ -39,7 +39,7 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     });
     let path = |session: SessionId, end: &str| format!("/v1/conversations/{session}/{end}");
     let post = async |path: String, body: Value| call_ok(&mail.cluster, &key, "POST", &path, Some(body)).await;
-    let mistake = post(path(slow, "emails"), json!({ "text": "A mistake" })).await?;
+    let mistake = post(path(slow, "emails"), json!({ "text": "A mistake", "subject": "Parcel blunder" })).await?;
     post(path(slow, "events"), json!({ "recall": { "of": mistake["seq"] } })).await?;
     let (cc, bcc) = (["no-such-user@example.org", "noa@example.org"], ["boss@example.org"]);
     let (text, subject) = ("It has left. <script>evil()</script>", "Parcel\r\nBcc: eve@example.org");
@@ -48,6 +48,14 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     let emails = listed["emails"].as_array().cloned().unwrap_or_default();
     ensure!(emails.iter().any(|email| email["bcc"][0]["address"] == bcc[0]), "{listed}");
     ensure!(emails.iter().all(|email| email["of"] != mistake["seq"]), "an undone email is listed: {listed}");
+    let export = mail.call_ok("GET", &format!("/v1/customers/{slow}/export"), None).await?.to_string();
+    ensure!(export.contains(bcc[0]) && !export.contains("blunder"), "an undone email is exported: {export}");
+    let search = async || {
+        let found = mail.call_ok("GET", "/v1/search?q=parcel", None).await.ok()?.to_string();
+        found.contains("boss").then_some(found)
+    };
+    let found = wait::until("the search finds the email", DEFAULT_TIMEOUT, search).await?;
+    ensure!(!found.contains("blunder"), "an undone email is found: {found}");
     let started = post(path(lost, "emails"), json!({ "text": "We are sorry." })).await?;
 
     // Only a delivery that takes longer than a second holds a lease.
