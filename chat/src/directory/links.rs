@@ -106,7 +106,7 @@ impl Editor<'_> {
     }
 
     fn detach(&mut self, session: SessionId) -> Result<(), ApplyError> {
-        self.change_node(session, |node| node.parent = None)
+        self.change_node(session, |node| (node.parent, node.is_counted) = (None, false))
     }
 
     pub(super) fn block(&mut self, session: SessionId, until_ms: Option<u64>) -> Result<(), ApplyError> {
