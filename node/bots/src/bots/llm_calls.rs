@@ -17,8 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// The first byte is due after three fifths of a call's time, but no sooner than this.
-const FIRST_BYTE_TIMEOUT_MIN: Duration = Duration::from_secs(10);
+const ANSWER_TIMEOUT_MIN: Duration = Duration::from_secs(25);
 /// Agent assist gets this long, or as long as the most patient bot of the LLM.
 const ASSIST_TIMEOUT_MIN: Duration = Duration::from_secs(60);
 /// The most bytes of an error response that are read.
@@ -35,13 +34,14 @@ pub enum Purpose {
     Test,
 }
 
-/// How long the LLM of a bot may take. The rest of `answer_s` is left for the handoff.
+/// How long the LLM of a bot may take. The rest of `answer_s` is left for the handoff. With a short `answer_s`, the
+/// question's own deadline comes first, and the handoff has the reason `timeout`.
 pub(super) fn answer_timeout(answer_s: u32) -> Duration {
-    Duration::from_secs(answer_s.into()) * 5 / 6
+    (Duration::from_secs(answer_s.into()) * 5 / 6).max(ANSWER_TIMEOUT_MIN)
 }
 
 fn first_byte_timeout(timeout: Duration) -> Duration {
-    (timeout * 3 / 5).max(FIRST_BYTE_TIMEOUT_MIN).min(timeout)
+    timeout * 3 / 5
 }
 
 /// The most recent failure of a connector's calls, on any node.
@@ -227,7 +227,8 @@ impl Bots {
     fn llm_timeout(&self, site: &Site, llm: &Llm, purpose: Purpose) -> Duration {
         let of_bots = || {
             let bots = self.bots_of(site).into_iter().filter(|bot| bot.settings().llm.as_ref() == Some(&llm.name));
-            bots.map(|bot| answer_timeout(bot.settings().answer_s))
+            let seconds = bots.map(|bot| bot.settings().answer_s);
+            seconds.map(|answer_s| answer_timeout(answer_s).min(Duration::from_secs(answer_s.into())))
         };
         match purpose {
             Purpose::Answer(timeout) => timeout,
@@ -309,6 +310,6 @@ mod tests {
             let timeout = answer_timeout(answer_s);
             (first_byte_timeout(timeout).as_secs(), timeout.as_secs())
         };
-        assert_eq!([6, 18, 30, 120].map(seconds), [(5, 5), (10, 15), (15, 25), (60, 100)]);
+        assert_eq!([6, 18, 30, 120].map(seconds), [(15, 25), (15, 25), (15, 25), (60, 100)]);
     }
 }
