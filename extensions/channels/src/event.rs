@@ -59,6 +59,12 @@ pub struct Context {
     pub details: String,
 }
 
+impl Context {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Context::default()
+    }
+}
+
 impl InboundEvent {
     /// Stands for any message in a group chat.
     pub fn in_group() -> InboundEvent {

@@ -23,7 +23,7 @@ struct Held {
     user: String,
     at_ms: u64,
     content: HeldContent,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Context::is_empty")]
     context: Context,
 }
 
