@@ -25,7 +25,8 @@ pub fn routes() -> Vec<Route<Access>> {
         })
         .unaudited()
         .takes::<send::SendEmailBody>()
-        .answers::<SentView>(200),
+        .answers::<SentView>(200)
+        .once(),
         Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", || {
             web::get().to(filtered::list)
         })
