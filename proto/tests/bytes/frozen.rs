@@ -53,6 +53,7 @@ fn every_variant_has_its_golden_bytes() {
         + variants_of::<proto::model::expiry::ExpiryKind>()
         + (variants_of::<proto::model::thread::ThreadChange>() - 1)
         + (variants_of::<proto::model::directory::DirectoryChange>() - 1)
+        + (variants_of::<proto::model::import::ImportChange>() - 1)
         - 9;
     assert_eq!(samples::commands().len() - more, variants_of::<Command>());
     assert_eq!(audit::command_samples().len(), variants_of::<AuditPhase>());

@@ -89,8 +89,10 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
         agent.client.send(*session, "here you are").await?;
     }
     let next = json!({ "met": 4, "breached": 0, "met_percent": 100.0 });
-    for query in ["", "?group_by=team", &format!("?agent={ann}")] {
-        let expected = json!({ "first_response": first(0, 4), "next_response": next });
+    // Nobody had the conversations when the first response was due.
+    let none = json!({ "met": 0, "breached": 0, "met_percent": null });
+    for (query, first) in [("", first(0, 4)), ("?group_by=team", first(0, 4)), (&format!("?agent={ann}"), none)] {
+        let expected = json!({ "first_response": first, "next_response": next });
         site.expect(DEFAULT_TIMEOUT, &format!("/v1/reports/summary{query}"), "/rows/0/sla", expected).await?;
     }
     site.expect(DEFAULT_TIMEOUT, "/v1/inbox?sla=at_risk", "/lines", json!([])).await

@@ -52,7 +52,6 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
     all.extend([
         ("a site", get(format!("/v1/sites/{part}"), "")),
         ("a widget's site", get(format!("/v1/sites/{part}/widget"), "")),
-        ("a widget's page", get(format!("/v1/sites/{SITE}/widget?page={part}&language={part}"), "")),
         ("a help center's site", get(format!("/help/{part}"), "")),
         ("an article search's site", get(format!("/v1/sites/{part}/articles?q={part}"), "")),
         ("a picture's agent", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
@@ -91,9 +90,10 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
     let new = http::create_visitor(&cluster.node(1).client, SITE).await?;
     let (session, mut client) = (new.session.to_string(), CheckedClient::new(&cluster.node(1).client));
     let (mut failures, mut cases, mut fields, mut usual_page) = (Vec::new(), 0, 0, None);
+    let mut usual_widget = None;
     for text in corpus::texts() {
         let all = requests(&text, &session, &new.token);
-        fields = fields.max(all.len() + 2);
+        fields = fields.max(all.len() + 3);
         for (what, request) in all {
             cases += 1;
             match client.call(&request).await {
@@ -105,13 +105,20 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
         if text.len() > LINE_BYTES_MAX {
             continue;
         }
-        cases += 2;
+        cases += 3;
         // The page only has a button. The link is validated when the button is clicked.
         let (method, path) = ("GET".to_owned(), format!("/v1/unsubscribe/{0}?key={0}", encoded(&text)));
         let page = client.call(&Request { method, path, ..Request::default() }).await?;
         let usual = usual_page.get_or_insert_with(|| page.body.clone());
         if page.status != 200 || page.body != *usual {
             failures.push(format!("the unsubscribe page {text:.60?}: {}", page.text()));
+        }
+        // Any page may show the widget, and the answer does not repeat it.
+        let path = format!("/v1/sites/{SITE}/widget?page={0}&language={0}", encoded(&text));
+        let widget = client.call(&Request { method: "GET".into(), path, ..Request::default() }).await?;
+        let is_usual = widget.status == 200 && widget.body == *usual_widget.get_or_insert_with(|| widget.body.clone());
+        if !is_usual && widget.status != 400 {
+            failures.push(format!("a widget's page {text:.60?}: {}", widget.text()));
         }
         // The number of uploads stays within a session's daily limit.
         let (method, path) = ("POST".to_owned(), format!("/v1/attachments?name={}", encoded(&text)));
