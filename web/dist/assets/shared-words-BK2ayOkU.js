@@ -1,1 +1,0 @@
-import{tt as e}from"./admin--nTZtt4j.js";var t=()=>e();export{t};
