@@ -2,7 +2,7 @@ import type { Word } from '../words.ts'
 
 /** Texts of the admin pages for integrations, email, data and reports. */
 export const adminSystemsEn = {
-  'tab.imports': 'Import',
+  'tab.imports': 'Import history',
   'imports.description':
     'Bring your customers and conversations from another system. Nothing is sent to anyone. Run these commands on any computer with the everdesk program.',
   'imports.directory': 'Import a directory',

@@ -2,7 +2,7 @@ import type { Word } from '../words.ts'
 import type { adminSystemsEn } from './admin-systems-en.ts'
 
 export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word>> = {
-  'tab.imports': '导入',
+  'tab.imports': '导入历史记录',
   'imports.description':
     '从其他系统导入客户和会话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
   'imports.directory': '导入目录',
