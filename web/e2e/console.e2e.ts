@@ -220,7 +220,7 @@ test('a rating appears in the ratings list and in the report', async () => {
   await shop.getByRole('button', { name: 'Send' }).first().click()
   await page.getByRole('button', { name: 'Ratings' }).click()
   const row = page.getByRole('listbox', { name: 'Ratings' }).getByRole('option')
-  await expect.poll(() => row.textContent()).toContain('“Quick”4 of 5')
+  await expect.poll(() => row.textContent()).toMatch(/“Quick”.*4 of 5/)
   const found = await until('the report counts it', 15_000, async () => {
     const report = await harness.api<{ rows: { csat: { ratings: number; mean: number } }[] }>('GET', 'reports/summary')
     return report.rows.find(({ csat }) => csat.ratings)

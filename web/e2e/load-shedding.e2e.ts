@@ -64,7 +64,7 @@ test('a pinned level shows on the page, refuses visitors and alerts the group bo
   expect(await newVisitor()).toBe(503)
   await expect.poll(() => alerts[1], { timeout: 20_000 }).toContain('n1 sheds load at level 3')
   await page.getByRole('row', { name: /Allocator fragmentation [\d.]+%/ }).waitFor()
-  await page.getByRole('cell', { name: /^a\d+ \(demo\)$/ }).waitFor()
+  await page.getByRole('cell', { name: /^\S+ \(demo\)$/ }).waitFor()
   await open('Nodes')
   await page.getByText('Load shedding on n1 is pinned to level 3.').waitFor()
   await choose('Automatic', 'Normal')

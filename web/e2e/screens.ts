@@ -100,7 +100,9 @@ export class Screens {
     for (let tries = 1; ; tries++) {
       await page.goto(`${this.address}?${new URLSearchParams({ ...shown })}`)
       const loaded = page.waitForFunction(isReady, undefined, { timeout: READY_TIMEOUT_MS })
-      if (tries === TRIES_MAX) return void (await loaded)
+      if (tries === TRIES_MAX) {
+        return void (await loaded.catch(cause => Promise.reject(new Error(`${page.url()} is not ready`, { cause }))))
+      }
       if (
         await loaded.then(
           () => true,
@@ -181,8 +183,8 @@ export async function findOverflowInBothDirections(page: Page): Promise<string[]
 /** Returns signs of injection: executed scripts, unsafe links, and markup from user text. */
 export function findInjections(page: Page): Promise<string[]> {
   return page.evaluate(() => {
-    // Skip buttons that link to another view of the page, because they never come from user text.
-    const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]:not(.btn[href^="#"])')]
+    // Skip the navigation and buttons that link to another view, because they never come from user text.
+    const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]:not(.btn[href^="#"], .nav-item)')]
     const wrong = links.filter(link => !/^https?:$/.test(link.protocol) || !link.relList.contains('noopener'))
     const markup = [...document.querySelectorAll('[onerror], [onload], [onfocus], body script')]
     return [...wrong, ...markup].map(element => element.outerHTML).concat('harmed' in window ? ['a script ran'] : [])

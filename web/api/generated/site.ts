@@ -99,6 +99,13 @@ export interface components {
             readonly signature: components["schemas"]["Binary"];
             readonly wrapped: components["schemas"]["Binary"];
         };
+        readonly ArticleList: {
+            readonly articles: readonly components["schemas"]["ArticleView"][];
+        };
+        readonly ArticleView: {
+            readonly answer: string;
+            readonly title: string;
+        };
         readonly AssistBody: {
             readonly language?: string | null;
             readonly style?: components["schemas"]["RewriteStyle"] | null;
@@ -183,7 +190,15 @@ export interface components {
             readonly team?: string | null;
         };
         readonly AutomationTrigger: "visitor_opened" | "agent_opened" | "visitor_message" | "agent_message" | "labeled" | "rated" | "resolved" | "visitor_silent" | "agent_silent" | "sla_breached";
-        readonly AutomationView: components["schemas"]["AutomationSettings"] & {
+        readonly AutomationView: {
+            readonly actions: readonly components["schemas"]["AutomationAction"][];
+            readonly after_s?: number | null;
+            readonly include_existing?: boolean;
+            readonly on?: boolean;
+            readonly order?: number;
+            readonly trigger: components["schemas"]["AutomationTrigger"];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        } & {
             readonly name: string;
         };
         readonly Binary: string;
@@ -200,6 +215,42 @@ export interface components {
         };
         readonly BlocklistView: {
             readonly blocked: readonly components["schemas"]["BlockedView"][];
+        };
+        readonly BotActionBody: {
+            readonly body?: string;
+            readonly method?: components["schemas"]["BotActionMethod"];
+            readonly not_found?: string;
+            readonly results?: readonly components["schemas"]["BotActionResult"][];
+            readonly url?: string;
+        } & {
+            readonly headers?: {
+                readonly [key: string]: string;
+            };
+        };
+        readonly BotActionList: {
+            readonly actions: readonly components["schemas"]["BotActionView"][];
+        };
+        readonly BotActionMethod: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+        readonly BotActionResult: {
+            readonly name: string;
+            readonly pointer: string;
+        };
+        readonly BotActionSettings: {
+            readonly body?: string;
+            readonly method?: components["schemas"]["BotActionMethod"];
+            readonly not_found?: string;
+            readonly results?: readonly components["schemas"]["BotActionResult"][];
+            readonly url?: string;
+        };
+        readonly BotActionView: {
+            readonly body?: string;
+            readonly method?: components["schemas"]["BotActionMethod"];
+            readonly not_found?: string;
+            readonly results?: readonly components["schemas"]["BotActionResult"][];
+            readonly url?: string;
+        } & {
+            readonly header_names: readonly string[];
+            readonly name: string;
         };
         readonly BotAnswerBody: {
             readonly choices?: readonly string[];
@@ -233,33 +284,6 @@ export interface components {
             readonly resolved: number;
         };
         readonly BotHours: "always" | "open" | "closed";
-        readonly BotActionList: {
-            readonly actions: readonly components["schemas"]["BotActionView"][];
-        };
-        readonly BotActionMethod: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-        readonly BotActionResult: {
-            readonly name: string;
-            readonly pointer: string;
-        };
-        readonly BotActionView: {
-            readonly body?: string;
-            readonly method?: components["schemas"]["BotActionMethod"];
-            readonly not_found?: string;
-            readonly results?: readonly components["schemas"]["BotActionResult"][];
-            readonly url?: string;
-            readonly header_names: readonly string[];
-            readonly name: string;
-        };
-        readonly EntryButton: {
-            readonly entry: string;
-            readonly text: string;
-        };
-        readonly EntryPrompt: {
-            readonly attribute: string;
-            readonly choices?: readonly string[];
-            readonly pattern?: string;
-            readonly prompt: string;
-        };
         readonly BotList: {
             readonly bots: readonly components["schemas"]["BotView"][];
         };
@@ -366,6 +390,10 @@ export interface components {
             readonly team?: string | null;
             readonly text: string;
         };
+        readonly ChangedEntries: {
+            readonly changed: readonly string[];
+            readonly missing: readonly string[];
+        };
         readonly ChannelAccount: {
             readonly authorize_url?: string | null;
             readonly away_text: string;
@@ -430,6 +458,11 @@ export interface components {
             readonly seq: number;
             readonly session: string;
         };
+        readonly ChannelFinding: {
+            readonly code: string;
+            readonly detail: string;
+            readonly is_required: boolean;
+        };
         readonly ChannelLeftOut: {
             readonly at_ms: number;
             readonly code: string;
@@ -451,6 +484,12 @@ export interface components {
             readonly text_max?: number | null;
             readonly text_unit: string;
         };
+        readonly ChannelMenuItem: {
+            readonly content: string;
+            readonly group?: string;
+            readonly is_link?: boolean;
+            readonly name: string;
+        };
         readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
         readonly ChannelRefusals: {
             readonly at_ms: number;
@@ -461,17 +500,6 @@ export interface components {
             readonly channel: components["schemas"]["ChannelName"];
             readonly first_response_seconds?: number | null;
             readonly next_response_seconds?: number | null;
-        };
-        readonly ChannelFinding: {
-            readonly code: string;
-            readonly detail: string;
-            readonly is_required: boolean;
-        };
-        readonly ChannelMenuItem: {
-            readonly content: string;
-            readonly group?: string;
-            readonly is_link?: boolean;
-            readonly name: string;
         };
         readonly ChannelTest: {
             readonly accounts?: {
@@ -524,7 +552,7 @@ export interface components {
         readonly ConnectorBody: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, never>;
+            readonly extra?: Record<string, unknown>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -543,7 +571,7 @@ export interface components {
         readonly ConnectorView: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, never>;
+            readonly extra?: Record<string, unknown>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -551,7 +579,7 @@ export interface components {
         } & {
             readonly has_key: boolean;
             readonly kind: string;
-            readonly last_error?: null | components["schemas"]["LlmLastError"];
+            readonly last_error?: components["schemas"]["LlmLastError"] | null;
             readonly name: string;
             readonly tokens_today: number;
         };
@@ -592,7 +620,7 @@ export interface components {
         readonly ConversationEmails: {
             readonly emails: readonly components["schemas"]["EmailHeadersView"][];
             readonly next?: number | null;
-            readonly thread?: null | components["schemas"]["EmailThreadView"];
+            readonly thread?: components["schemas"]["EmailThreadView"] | null;
         };
         readonly ConversationLine: {
             readonly agent?: string | null;
@@ -678,14 +706,14 @@ export interface components {
             readonly mailbox?: string | null;
             readonly session?: string | null;
         };
-        readonly CustomerTimeline: {
-            readonly next?: string | null;
-            readonly sessions: readonly components["schemas"]["TimelineEntry"][];
-        };
         readonly Customers: {
             readonly customers: readonly components["schemas"]["Customer"][];
             readonly next?: string | null;
             readonly partial: boolean;
+        };
+        readonly CustomerTimeline: {
+            readonly next?: string | null;
+            readonly sessions: readonly components["schemas"]["TimelineEntry"][];
         };
         readonly DayView: {
             readonly date: string;
@@ -751,7 +779,7 @@ export interface components {
             readonly author: string;
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
             readonly cc: readonly components["schemas"]["EmailAddressView"][];
-            readonly from?: null | components["schemas"]["EmailAddressView"];
+            readonly from?: components["schemas"]["EmailAddressView"] | null;
             readonly html_url?: string | null;
             readonly last?: number | null;
             readonly message_id: string;
@@ -771,6 +799,7 @@ export interface components {
             readonly mailbox: string;
             readonly parent?: string | null;
             readonly participants: readonly string[];
+            readonly signature?: string | null;
             readonly subject: string;
             readonly to: string;
         };
@@ -803,6 +832,17 @@ export interface components {
         } | {
             readonly close: string;
         };
+        readonly EntryButton: {
+            readonly entry: string;
+            readonly text: string;
+        };
+        readonly EntryChanges: {
+            readonly category?: string | null;
+            readonly delete?: boolean;
+            readonly names: readonly string[];
+            readonly on?: boolean | null;
+            readonly public?: boolean | null;
+        };
         readonly EntryMatch: {
             readonly entry: string;
             readonly score: number;
@@ -812,6 +852,12 @@ export interface components {
             readonly entries: readonly components["schemas"]["CountedEntry"][];
             readonly next?: string | null;
             readonly total: number;
+        };
+        readonly EntryPrompt: {
+            readonly attribute: string;
+            readonly choices?: readonly string[];
+            readonly pattern?: string;
+            readonly prompt: string;
         };
         readonly EntrySource: {
             readonly gone?: boolean;
@@ -909,6 +955,7 @@ export interface components {
         };
         readonly Export: {
             readonly earlier: readonly components["schemas"]["Conversation"][];
+            readonly emails?: readonly components["schemas"]["EmailHeadersView"][];
             readonly events: readonly Record<string, unknown>[];
             readonly next?: string | null;
             readonly session: components["schemas"]["Conversation"];
@@ -927,6 +974,11 @@ export interface components {
         readonly Filled: {
             readonly text: string;
         };
+        readonly FilteredEmails: {
+            readonly emails: readonly components["schemas"]["FilteredEmailView"][];
+            readonly next?: string | null;
+            readonly partial: boolean;
+        };
         readonly FilteredEmailView: {
             readonly at_ms: number;
             readonly author: string;
@@ -938,11 +990,6 @@ export interface components {
             readonly reason: string;
             readonly session: string;
             readonly subject: string;
-        };
-        readonly FilteredEmails: {
-            readonly emails: readonly components["schemas"]["FilteredEmailView"][];
-            readonly next?: string | null;
-            readonly partial: boolean;
         };
         readonly Filters: {
             readonly agent?: string;
@@ -994,6 +1041,17 @@ export interface components {
             readonly rejected: readonly components["schemas"]["RejectedLine"][];
             readonly sessions: readonly (string | null)[];
         };
+        readonly ImportedCustomers: {
+            readonly imported: number;
+            readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
+        };
+        readonly ImportResult: {
+            readonly added: number;
+            readonly changed: number;
+            readonly entries: number;
+            readonly preview: readonly components["schemas"]["NamedEntry"][];
+            readonly warnings: readonly string[];
+        };
         readonly ImportRun: {
             readonly at_ms: number;
             readonly finished: boolean;
@@ -1005,21 +1063,6 @@ export interface components {
         };
         readonly Imports: {
             readonly imports: readonly components["schemas"]["ImportRun"][];
-        };
-        readonly RejectedLine: {
-            readonly cause: string;
-            readonly line: number;
-        };
-        readonly ImportedCustomers: {
-            readonly imported: number;
-            readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
-        };
-        readonly ImportResult: {
-            readonly added: number;
-            readonly changed: number;
-            readonly entries: number;
-            readonly preview: readonly components["schemas"]["NamedEntry"][];
-            readonly warnings: readonly string[];
         };
         readonly InboxCounts: {
             readonly agents: readonly components["schemas"]["AgentCount"][];
@@ -1099,14 +1142,14 @@ export interface components {
         readonly KnowledgeEntry: {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
             readonly answer: string;
+            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
             readonly bots?: readonly string[];
+            readonly buttons?: readonly components["schemas"]["EntryButton"][];
+            readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
-            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
-            readonly buttons?: readonly components["schemas"]["EntryButton"][];
-            readonly call?: string;
             readonly source?: components["schemas"]["EntrySource"] | null;
         };
         readonly LabelBody: {
@@ -1148,7 +1191,7 @@ export interface components {
         readonly LlmSettings: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, never>;
+            readonly extra?: Record<string, unknown>;
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -1254,7 +1297,7 @@ export interface components {
             readonly sender: string;
         };
         readonly MarkBody: {
-            readonly priority?: null | components["schemas"]["TicketPriority"];
+            readonly priority?: components["schemas"]["TicketPriority"] | null;
             readonly seen?: number | null;
             readonly spam?: boolean | null;
             readonly unread?: boolean | null;
@@ -1289,12 +1332,14 @@ export interface components {
         readonly NamedEntry: {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
             readonly answer: string;
-            readonly bots?: readonly string[];
-            readonly on?: boolean;
-            readonly questions?: readonly string[];
             readonly ask?: readonly components["schemas"]["EntryPrompt"][];
+            readonly bots?: readonly string[];
             readonly buttons?: readonly components["schemas"]["EntryButton"][];
             readonly call?: string;
+            readonly category?: string;
+            readonly on?: boolean;
+            readonly public?: boolean;
+            readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
         } & {
             readonly name: string;
@@ -1315,6 +1360,8 @@ export interface components {
             readonly session: string;
         };
         readonly NewEmailBody: {
+            readonly forward_of?: string | null;
+            readonly new_thread?: boolean;
             readonly subject: string;
             readonly to: string;
         };
@@ -1405,6 +1452,9 @@ export interface components {
             readonly conversation?: number | null;
             readonly to?: string | null;
             readonly whole?: boolean;
+        };
+        readonly ParentBody: {
+            readonly parent: string;
         };
         readonly PartView: {
             readonly found: boolean;
@@ -1603,8 +1653,15 @@ export interface components {
             readonly detail: string;
             readonly index: number;
         };
+        readonly RejectedLine: {
+            readonly cause: string;
+            readonly line: number;
+        };
         readonly ReleasedEmail: {
             readonly session: string;
+        };
+        readonly ReleaseEmailBody: {
+            readonly always_allow?: boolean;
         };
         readonly RemoveMethodBody: {
             readonly confirmation: string;
@@ -1778,6 +1835,16 @@ export interface components {
             readonly reply_to?: number | null;
             readonly snooze?: components["schemas"]["SnoozeBody"] | null;
             readonly text?: string | null;
+        };
+        readonly SendEmailBody: {
+            readonly attachments?: readonly string[];
+            readonly bcc?: readonly string[];
+            readonly cc?: readonly string[] | null;
+            readonly reply_to?: number | null;
+            readonly signature?: boolean | null;
+            readonly subject?: string;
+            readonly text?: string;
+            readonly to?: readonly string[] | null;
         };
         readonly SentView: {
             readonly dup: boolean;

@@ -30,7 +30,13 @@ async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Re
     let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}",
         "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
-    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
+    let key = create_key(
+        &mail.cluster.node(1).client,
+        &mail.owner,
+        "replies",
+        &["conversations:read", "conversations:write"],
+    )
+    .await?;
     let (slow, lost) = (open_thread(&mail, &bearer, SLOW).await?, open_thread(&mail, &bearer, LOST).await?);
     mail.server.decide(|email, _| match email.to[0] == SLOW {
         true => Verdict::AcceptLate(Duration::from_secs(7)),
