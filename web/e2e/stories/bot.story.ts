@@ -126,7 +126,7 @@ test('the team lead adds an order lookup and a bot', async () => {
 
   await openAdminPage(admin, 'Knowledge base')
   await click('New entry')
-  await fill({ Title: 'Order status', Phrasings: 'Where is my order?\nTrack my order' })
+  await fill({ Title: 'Order status', 'Phrasings (one per line)': 'Where is my order?\nTrack my order' })
   await field('Answer').fill('Order {{conversation.order_number}} is {{result.status}}.')
   await dialog().getByText('Guided flow', { exact: true }).click()
   await click('Ask for a value')

@@ -27,6 +27,8 @@ beforeAll(async () => {
   process.env.SSL_CERT_FILE = `${dovecot}/ca.pem`
   // With one shard, the same leader reads the mailbox and sends the replies.
   await site.start(3, ['--shards', '1', '--webhook-allow', '127.0.0.1/32'])
+  // A signature has the display name, and never the username.
+  await site.api('PUT', 'me/profile', { name: 'Fern' })
   agent = await site.logIn()
 })
 afterAll(() => site.stop())
@@ -90,7 +92,7 @@ test('two people who use the contact form get a conversation each, and an undone
   const email = await firstReplyTo('mia')
   expect(email).toMatchObject({ to: [MIA], cc: [], subject: 'Re: Contact form: sizes', defects: [] })
   expect(email.html).toMatch(/<(strong|b)>three</)
-  expect(email.plain).toContain('fern from the tent shop')
+  expect(email.plain).toContain('Fern from the tent shop')
   expect(email.plain + email.html).not.toContain('sleeps two')
   expect(repliesTo('kim')).toEqual([])
 })
