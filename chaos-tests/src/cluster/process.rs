@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::OpenOptions;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ const ESTABLISHED: &str = "01";
 /// A started process.
 pub struct NodeProcess {
     child: Child,
+    log: PathBuf,
 }
 
 impl NodeProcess {
@@ -62,7 +63,7 @@ impl NodeProcess {
             .stderr(open()?)
             .spawn()
             .with_context(|| format!("start {}", binary.display()))?;
-        Ok(NodeProcess { child })
+        Ok(NodeProcess { child, log: log.to_owned() })
     }
 
     pub fn pid(&self) -> u32 {
@@ -151,6 +152,11 @@ impl NodeProcess {
 impl Drop for NodeProcess {
     fn drop(&mut self) {
         self.kill();
+        // A task that reads rows on a single-threaded runtime dies, while its node looks healthy.
+        let log = std::fs::read(&self.log).unwrap_or_default();
+        let log = String::from_utf8_lossy(&log);
+        let fault = log.lines().find(|line| line.contains("panicked at cluster/src/blocking.rs"));
+        assert!(fault.is_none() || std::thread::panicking(), "{fault:?}");
     }
 }
 
