@@ -46,7 +46,7 @@ export function Layout() {
         <span class="truncate">{t(section.name)}</span>
       </header>
       <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} />
-      <main class="pane" ref={main}>
+      <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
         <section.View key={section.id} />
       </main>

@@ -1,1 +1,0 @@
-import{t as e}from"./code-JcEY1WCf.js";import{t}from"./sheet-DHeg8IvD.js";import{X as n,z as r}from"./admin-CfYeUhA3.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

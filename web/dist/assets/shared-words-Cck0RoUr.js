@@ -1,1 +1,0 @@
-import{tt as e}from"./admin-CfYeUhA3.js";var t=()=>e();export{t};
