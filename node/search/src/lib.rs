@@ -191,8 +191,6 @@ async fn back_off(
     is_behind: bool,
 ) {
     let began = Instant::now();
-    // A round over all shards can take seconds, which is too long to notice a flood.
-    load.update(pace, || heads_of(shards), began);
     while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
         tokio::time::sleep(left.min(CHECK_INTERVAL)).await;
         load.update(pace, || heads_of(shards), Instant::now());
