@@ -6,7 +6,7 @@ use std::ops::Range;
 
 const HIDDEN: &str =
     "audio canvas dialog iframe nav noscript object script select style svg template textarea title video xml";
-/// Classes and IDs of elements that stand in for `footer` and `nav`.
+/// Classes and IDs that mark an element as a header, footer or navigation.
 const FRAME_CLASSES: &str = "breadcrumb breadcrumbs footer navbar page-footer site-footer site-header";
 /// Classes of elements whose text is the name of an icon.
 const ICON_CLASSES: &str = "material-icons material-symbols-outlined material-symbols-rounded";
