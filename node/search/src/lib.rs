@@ -85,6 +85,10 @@ impl Indexes {
         self.dir.is_some() && !searchable.is_built.load(Ordering::Acquire) && lag() > REBUILT_LAG_MAX
     }
 
+    fn are_built(&self) -> bool {
+        self.open.read().values().all(|(_, index)| index.is_built.load(Ordering::Acquire))
+    }
+
     fn of(&self, shard: &Shard) -> Option<Arc<SearchableIndex>> {
         let open = self.open.read();
         open.get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).map(|(_, index)| index.clone())
@@ -191,6 +195,11 @@ async fn back_off(
     is_behind: bool,
 ) {
     let began = Instant::now();
+    // A round over all shards can take seconds, which is too long to notice a flood. The indexes of a restarted node
+    // finish their round, because it is not chosen as a leader until they have caught up.
+    if indexes.are_built() {
+        load.update(pace, || heads_of(shards), began);
+    }
     while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
         tokio::time::sleep(left.min(CHECK_INTERVAL)).await;
         load.update(pace, || heads_of(shards), Instant::now());
