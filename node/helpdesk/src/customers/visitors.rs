@@ -1,6 +1,7 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
+use super::directory::if_exists;
 use super::directory::person::{erase_visitor, visitor_views};
 use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
@@ -110,8 +111,10 @@ async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, 
 pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
     let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
     while let Some(session) = pending.pop() {
-        if seen.insert(session) {
-            let earlier = of(app, session).await?;
+        // After a restore, a merged session can be missing, because its shard was backed up first.
+        if seen.insert(session)
+            && let Some(earlier) = if_exists(of(app, session).await)?
+        {
             pending.extend(&earlier.merged);
             found.push(earlier);
         }
@@ -274,9 +277,14 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
     for earlier in &earlier {
         erase_session(app, earlier.session, earlier.head).await?;
     }
-    erase_session(app, view.session, view.head).await?;
     let account = view.link.as_ref().map(|link| link.account.as_str());
-    Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account)).await
+    let forget_status = || Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account));
+    // The account's last error may quote the address, and a retry cannot find the account of an erased session.
+    if account.is_some() {
+        forget_status().await?;
+    }
+    erase_session(app, view.session, view.head).await?;
+    forget_status().await
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.

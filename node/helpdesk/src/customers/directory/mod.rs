@@ -93,7 +93,7 @@ async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), 
 }
 
 /// Turns "not found" into `None`.
-fn if_exists<T>(read: Result<T, Problem>) -> Result<Option<T>, Problem> {
+pub(super) fn if_exists<T>(read: Result<T, Problem>) -> Result<Option<T>, Problem> {
     match read {
         Err(problem) if problem.status == 404 => Ok(None),
         read => read.map(Some),
