@@ -298,6 +298,29 @@ async fn third_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn third_release_customers_are_found_by_address_after_the_upgrade() -> anyhow::Result<()> {
+    let cluster = run(unpack_cluster(&released(4))?).await?;
+    let answers: Vec<Recorded> = read(&released(4), "answers.json")?;
+    let list = answers.iter().find(|recorded| recorded.request.path == "/v1/customers").context("no customers")?;
+    let customers = list.answer["customers"].as_array().context("no customers")?;
+    ensure!(finalize(&cluster).await?, "the version was already active");
+    // An added customer by address and by number, and the sender of an email.
+    for (text, email) in [
+        ("mia@home.example", "mia@home.example"),
+        ("12025550147", "mia@home.example"),
+        ("ada@example.org", "ada@example.org"),
+    ] {
+        let session = &customers.iter().find(|one| one["email"] == email).context(email)?["session"];
+        let search = Request::new(&list.request.token, format!("/v1/customers?q={text}"));
+        // Only a match in the directory has a next page.
+        let is_exact = async || search.send(&cluster).await.ok().filter(|found| found["next"].is_string());
+        let found = wait::until(&search.path, WAIT_TIMEOUT, is_exact).await?;
+        ensure!(found["customers"][0]["session"] == *session && found["customers"][1].is_null(), "{found}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_encrypted_data_opens() -> anyhow::Result<()> {
     check_opens(&released(4).join("encrypted")).await
 }

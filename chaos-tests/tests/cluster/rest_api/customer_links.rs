@@ -125,3 +125,45 @@ async fn a_customer_is_blocked_and_erased_before_the_upgrade_ends() -> anyhow::R
     ensure!(!shop.get(&path).await?.to_string().contains("dee@"));
     Ok(())
 }
+
+/// Adds a customer with a visitor and many other members. Returns the paths of their data, the root's first.
+async fn linked_person(shop: &Shop, name: &str) -> anyhow::Result<Vec<String>> {
+    let mut sessions = Vec::new();
+    for number in 0..20 {
+        let added = shop.post("/v1/customers", json!({ "email": format!("{name}.{number}@secret.example") })).await?;
+        sessions.push(text(&added, "session")?.to_owned());
+    }
+    let visitor = shop.visitor().await?;
+    visitor.send("my secret question").await?;
+    sessions.push(visitor.session.to_string());
+    for session in &sessions[1..] {
+        shop.put(&format!("/v1/customers/{session}/parent"), json!({ "parent": sessions[0] })).await?;
+    }
+    let paths = sessions.iter().map(|session| format!("/v1/customers/{session}"));
+    Ok(paths.chain([visitor.path("/events")]).collect())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_that_a_kill_interrupts_completes_by_itself() -> anyhow::Result<()> {
+    let mut shop = Shop::on(Cluster::start(1).await?, SITE).await?;
+    // On a busy machine, the request can finish before the kill.
+    for name in ["ada", "bea", "cyd", "dee", "eli"] {
+        let paths = linked_person(&shop, name).await?;
+        let profile = format!("{}/profile", paths[0]);
+        tokio::select! {
+            erased = shop.delete(&paths[0]) => erased?,
+            sealed = shop.wait_for(&profile, |shown| shown["erasing"] == true) => sealed.map(drop)?,
+        }
+        shop.cluster.kill(1);
+        shop.cluster.restart(&[1]).await?;
+        shop.wait_for(&profile, |shown| shown["erasing"] == false && count(shown, "identities") == 1).await?;
+        for path in &paths {
+            let shown = shop.get(path).await?;
+            ensure!(!shown.to_string().contains("secret"), "{path}: {shown}");
+        }
+        if shop.cluster.log_lines_with(1, "resuming the erasure of a customer") > 0 {
+            return Ok(());
+        }
+    }
+    anyhow::bail!("no kill interrupted an erasure")
+}

@@ -152,13 +152,22 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>
 
 /// Erases the threads and members of a sealed customer, then their links. Returns the members' visitors.
 pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Result<Vec<VisitorId>, Problem> {
-    let mut erased = Vec::new();
-    for member in members_of(&tree(app, site, root).await?).into_iter().rev() {
-        // If another node has completed the erasure, what the sessions hold now is new.
-        while tree(app, site, root).await?.is_sealed {
+    let members: Vec<SessionId> = members_of(&tree(app, site, root).await?).into_iter().rev().collect();
+    erase_members(app, site, root, &members).await?;
+    let found = view::read_all(app, site, members).await?;
+    Ok(found.into_iter().map(|(customer, _)| customer.visitor).collect())
+}
+
+async fn erase_members(app: &App, site: SiteId, root: SessionId, members: &[SessionId]) -> Result<(), Problem> {
+    for &member in members {
+        loop {
+            // If another node has completed the erasure, what the sessions hold now is new, and so is a later seal.
+            if !tree(app, site, root).await?.is_sealed {
+                return Ok(());
+            }
             let threads = threads(app, site, member, None).await?;
             if threads.is_empty() {
-                erased.extend(erase_member(app, member).await?);
+                erase_member(app, member).await?;
                 break;
             }
             for &thread in &threads {
@@ -167,8 +176,7 @@ pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Re
             change(app, site, DirectoryChange::Erased { root, threads }).await?;
         }
     }
-    change(app, site, DirectoryChange::Erased { root, threads: Vec::new() }).await?;
-    Ok(erased)
+    change(app, site, DirectoryChange::Erased { root, threads: Vec::new() }).await
 }
 
 async fn erase_thread(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {

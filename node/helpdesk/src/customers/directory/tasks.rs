@@ -6,14 +6,18 @@ use actix_web::web::Data;
 use chat::{ApplyError, Rows};
 use cluster::shard::Shard;
 use node_services::app::App;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{Epoch, SessionId, ShardId, SiteId};
+use proto::model::directory::DIRECTORY_SINCE;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// The pause between two commands of a scan, which leaves room for the mails that assign conversations.
 const SCAN_PAUSE: Duration = Duration::from_millis(100);
-const SCAN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// An erasure is resumed when two checks in a row find its seal.
+/// The pause between two checks for a new epoch or version, which read no row.
+const IDLE_PAUSE: Duration = Duration::from_secs(1);
+/// A new leader resumes an erasure at once. Later, two checks in a row must find its seal.
 const SEAL_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs until the process ends.
@@ -32,16 +36,23 @@ async fn read<T: Send + 'static>(
 }
 
 async fn scan_sessions(app: &App) {
+    // Only a restore or a recovery restarts a scan, so it stays complete for the rest of an epoch.
+    let mut complete: BTreeMap<ShardId, Epoch> = BTreeMap::new();
     loop {
-        let mut pause = SCAN_CHECK_INTERVAL;
-        for shard in app.cluster.router.led() {
+        let mut pause = IDLE_PAUSE;
+        for (shard, epoch) in led(app) {
+            if complete.get(&shard.id) == Some(&epoch) || shard.version() < DIRECTORY_SINCE {
+                continue;
+            }
             match read(&shard, |state, rows| state.next_identifier_report(rows)).await {
                 Ok(Some(command)) => {
                     // After a failure, the stored cursor leads to the same command.
                     shard.propose_and_wait(&command).await;
                     pause = SCAN_PAUSE;
                 }
-                Ok(None) => {}
+                Ok(None) => {
+                    complete.insert(shard.id, epoch);
+                }
                 Err(error) => tracing::error!(shard = %shard.id, %error, "failed to list sessions for the directory"),
             }
         }
@@ -49,22 +60,37 @@ async fn scan_sessions(app: &App) {
     }
 }
 
+/// The last check of a shard for erasures in progress.
+struct SealCheck {
+    epoch: Epoch,
+    at: Instant,
+    sealed: Vec<(SiteId, SessionId)>,
+}
+
 async fn resume_erasures(app: &App) {
-    let mut before: Vec<(SiteId, SessionId)> = Vec::new();
+    let mut checks: BTreeMap<ShardId, SealCheck> = BTreeMap::new();
     loop {
-        tokio::time::sleep(SEAL_CHECK_INTERVAL).await;
-        let mut sealed: Vec<(SiteId, SessionId)> = Vec::new();
-        for shard in app.cluster.router.led() {
-            match read(&shard, |state, rows| state.sealed_customers(rows)).await {
-                Ok(found) => sealed.extend(found),
-                Err(error) => tracing::error!(shard = %shard.id, %error, "failed to list the erasures in progress"),
+        tokio::time::sleep(IDLE_PAUSE).await;
+        for (shard, epoch) in led(app) {
+            let last = checks.get(&shard.id).filter(|last| last.epoch == epoch);
+            if last.is_some_and(|last| last.at.elapsed() < SEAL_CHECK_INTERVAL) {
+                continue;
             }
-        }
-        for &(site, root) in sealed.iter().filter(|one| before.contains(*one)) {
-            if let Err(problem) = erase_sealed(app, site, root).await {
-                tracing::warn!(%site, detail = %problem.detail, "failed to complete the erasure of a customer; retrying");
+            let sealed = read(&shard, |state, rows| state.sealed_customers(rows)).await.unwrap_or_else(|error| {
+                tracing::error!(shard = %shard.id, %error, "failed to list the erasures in progress");
+                Vec::new()
+            });
+            for &(site, root) in sealed.iter().filter(|one| last.is_none_or(|last| last.sealed.contains(*one))) {
+                tracing::info!(%site, "resuming the erasure of a customer");
+                if let Err(problem) = erase_sealed(app, site, root).await {
+                    tracing::warn!(%site, detail = %problem.detail, "failed to complete the erasure of a customer; retrying");
+                }
             }
+            checks.insert(shard.id, SealCheck { epoch, at: Instant::now(), sealed });
         }
-        before = sealed;
     }
+}
+
+fn led(app: &App) -> Vec<(Arc<Shard>, Epoch)> {
+    app.cluster.router.led().filter_map(|shard| shard.serving().map(|epoch| (shard, epoch))).collect()
 }
