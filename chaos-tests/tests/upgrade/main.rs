@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, ShardStatus, binary};
+use chaos_tests::cluster::{Cluster, SITE, ShardStatus, binary};
 use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{oracle, restored, wait};
+use chaos_tests::{http, oracle, restored, wait};
 use everdesk_client::Via;
+use proto::model::ticket::TICKETS_SINCE;
 use proto::version::{VERSION_MAX, VERSION_MIN};
 
 /// The version of the build that simulates the next release.
@@ -162,6 +163,18 @@ impl Upgrade {
         self.wait_version(version).await
     }
 
+    /// Waits until node 1's list of tickets has this value of `partial`.
+    async fn wait_partial_tickets(&self, token: &str, is_partial: bool) -> anyhow::Result<()> {
+        let bearer = format!("Bearer {token}");
+        let headers = [("Authorization", bearer.as_str())];
+        let matches = async || {
+            let answer = http::get(&self.cluster.node(1).client, "/v1/tickets?number=1", &headers).await.ok()?;
+            let list: serde_json::Value = serde_json::from_slice(&answer.body).ok()?;
+            (list["partial"] == is_partial).then_some(())
+        };
+        wait::until(&format!("the tickets have partial: {is_partial}"), TIMEOUT, matches).await
+    }
+
     /// Returns the active version of the cluster, and of each shard on node 1.
     async fn versions(&self) -> anyhow::Result<(u16, Vec<u16>)> {
         let text = self.cluster.command(&["admin", "upgrade", "status", "--json"], "").await?;
@@ -196,6 +209,10 @@ async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<
     // Both builds lead shards now.
     up.cluster.wait_settled().await?;
     up.send_load().await?;
+    let password = "correct horse battery staple";
+    up.cluster.add_agent("tess", password).await?;
+    let login = everdesk_client::http::login(&up.cluster.node(1).client, SITE, "tess", password).await?;
+    up.wait_partial_tickets(&login.token, released < TICKETS_SINCE).await?;
 
     // The release must be able to read what this build has written.
     up.switch_binary(2, &old).await?;
@@ -206,6 +223,7 @@ async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<
     if released < VERSION_MAX {
         up.finalize(VERSION_MAX).await?;
     }
+    up.wait_partial_tickets(&login.token, false).await?;
     up.send_load().await?;
     up.switch_binary(1, &new).await?;
 

@@ -58,7 +58,8 @@ pub struct TicketsQuery {
 pub struct Tickets {
     /// In the order requested. Unknown sessions and those without a conversation are omitted.
     pub tickets: Vec<TicketView>,
-    /// Whether some tickets or numbers are missing because a shard currently has no leader.
+    /// Whether some tickets or numbers may be missing, because a shard has no leader or its leader runs an older
+    /// release.
     pub partial: bool,
 }
 
