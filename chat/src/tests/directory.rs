@@ -63,12 +63,12 @@ fn customer(id: u128, change: CustomerChange) -> Command {
     Command::Customer { session: session(id), site: SITE, change: Box::new(change) }
 }
 
-fn add(id: u128, details: &[(&str, &str)]) -> Command {
+pub(super) fn add(id: u128, details: &[(&str, &str)]) -> Command {
     let values = details.iter().map(|(name, value)| (name.to_string(), Some(value.to_string()))).collect();
     customer(id, CustomerChange::Set { by: Party::System, create: Some(VisitorId(id)), values })
 }
 
-fn on_channel(id: u128, channel: &str, (name, value): (&str, &str)) -> Command {
+pub(super) fn on_channel(id: u128, channel: &str, (name, value): (&str, &str)) -> Command {
     let (channel, facts) = (channel.parse().unwrap(), vec![(name.to_owned(), value.to_owned())]);
     let open = ChannelChange::Open {
         visitor: VisitorId(id),
@@ -84,11 +84,11 @@ fn typed(id: u128, (name, value): (&str, &str)) -> Command {
     Command::SetVisitorInfo { session: session(id), about }
 }
 
-fn change(change: DirectoryChange) -> Command {
+pub(super) fn change(change: DirectoryChange) -> Command {
     Command::Directory { site: SITE, change: Box::new(change) }
 }
 
-fn link(id: u128, parent: u128) -> Command {
+pub(super) fn link(id: u128, parent: u128) -> Command {
     change(DirectoryChange::Link { session: session(id), parent: session(parent) })
 }
 
@@ -103,7 +103,7 @@ fn pin(email: u128, thread: u128, parent: u128) -> Command {
     change(DirectoryChange::Pin(Pin { email, message_id: Some(email + 1000), thread, parent, quota: Some(quota) }))
 }
 
-fn erase(id: u128) -> Command {
+pub(super) fn erase(id: u128) -> Command {
     Command::Erase { session: session(id), upto: u64::MAX, forget: true }
 }
 

@@ -48,7 +48,7 @@ impl Cluster {
         self.worlds.get_mut(&ShardId(id)).unwrap()
     }
 
-    fn apply(&mut self, command: Command) -> Outcome {
+    pub(super) fn apply(&mut self, command: Command) -> Outcome {
         let shard = command.target().unwrap().shard(SHARDS);
         self.world(shard.0).apply(command)
     }

@@ -137,3 +137,30 @@ async fn known_question_does_not_hide_earlier_one() -> anyhow::Result<()> {
     ensure!(answers.count() == 1, "{events:?}");
     mock.wait_for_cancellation(UNKNOWN[0]).await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_typed_address_or_a_link_shows_no_history_to_the_visitor_or_the_llm() -> anyhow::Result<()> {
+    let (shop, mock) = Shop::with_llm().await?;
+    mock.answer(&[HANDBOOK], LLM_ANSWER);
+    let email = "dee@home.example";
+    let dee = shop.post("/v1/customers", json!({ "name": "zqname", "email": email })).await?;
+    let link = async |visitor: &Visitor| {
+        shop.put(&format!("/v1/customers/{}/parent", visitor.session), json!({ "parent": dee["session"] })).await
+    };
+    let earlier = shop.visitor().await?;
+    shop.ask(&earlier, &format!("{} zqhistory", UNKNOWN[0])).await?;
+    link(&earlier).await?;
+    let requests_before = mock.requests().len();
+
+    let visitor = shop.visitor_with(&[("email", email)]).await?;
+    shop.ask(&visitor, UNKNOWN[0]).await?;
+    ensure!(link(&visitor).await?["name"] == "zqname");
+    shop.ask(&visitor, UNKNOWN[1]).await?;
+    let prompts = mock.requests().split_off(requests_before);
+    ensure!(prompts.iter().any(|prompt| prompt.contains(UNKNOWN[1])), "the LLM was not asked");
+    let events = Value::from(visitor.catch_up(&shop).await?).to_string();
+    for marker in ["zqname", "zqhistory"] {
+        ensure!(!events.contains(marker) && !prompts.iter().any(|prompt| prompt.contains(marker)), "{marker}");
+    }
+    Ok(())
+}
