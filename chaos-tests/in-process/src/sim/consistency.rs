@@ -58,7 +58,10 @@ impl World {
                 return Err(format!("{agent} lists {listed:?}, but the assigned sessions are {expected:?}"));
             }
         }
-        self.compare_desk(&assigned, queued)
+        self.compare_desk(&assigned, queued)?;
+        let site = self.site().ok_or("no node knows the site")?;
+        let desk = self.leader_for(Target::Desk(site))?;
+        super::directory::check(&desk, site, sessions)
     }
 
     fn compare_desk(&self, assigned: &BTreeMap<AgentId, BTreeSet<SessionId>>, queued: u64) -> Result<(), String> {

@@ -8,6 +8,7 @@ mod access;
 mod bot;
 mod consistency;
 mod crash_at;
+mod directory;
 mod faults;
 mod health;
 mod kinds;

@@ -194,6 +194,7 @@ impl Machine {
         let node = SimNode::start(config, storage, peers).await?;
         *self.node.lock() = Arc::downgrade(&node);
         let mut workers = JoinSet::new();
+        workers.spawn(super::directory::run(node.cluster.clone()));
         if self.has_bot {
             workers.spawn(super::bot::run(node.cluster.clone()));
         }
