@@ -10,6 +10,8 @@ use utoipa::ToSchema;
 
 /// Longer lines are always questions. Unit: bytes.
 const LINE_BYTES_MAX: usize = 200;
+/// A shorter phrase overlaps another by chance.
+const OVERLAPPING_WORDS_MIN: usize = 3;
 /// Words that begin a question.
 const AUXILIARIES: [&str; 12] =
     ["is", "are", "do", "does", "did", "can", "could", "will", "would", "should", "may", "any"];
@@ -99,8 +101,9 @@ impl Phrases {
         }
         let (mut class, mut rest, mut at) = (None::<LineClass>, Vec::<&str>::new(), 0);
         let (mut is_unhelpful, mut has_filler, mut has_long_phrase) = (false, false, false);
+        let phrases: Vec<_> = (0..words.len()).map(|at| self.longest(&words[at..])).collect();
         while at < words.len() {
-            let (length, kind) = self.longest(&words[at..]);
+            let (length, kind) = phrase_at(&phrases, at);
             let word = words[at].as_str();
             match kind {
                 // This particle asks about the noun before it. Without one, it only softens the tone.
@@ -151,6 +154,19 @@ impl Phrases {
         letters.dedup();
         (1, find(&String::from_iter(letters)).filter(|kind| matches!(kind, Kind::Class(_))))
     }
+}
+
+/// The phrase that begins at a word, or the rest of a closing phrase that overlaps the previous one.
+/// In "that's all I need", "that's all" must not hide "all I need".
+fn phrase_at(phrases: &[(usize, Option<Kind>)], at: usize) -> (usize, Option<Kind>) {
+    if !matches!(phrases[at].1, None | Some(Kind::Question)) {
+        return phrases[at];
+    }
+    let overlapping = phrases[..at].iter().enumerate().find_map(|(start, &(length, kind))| {
+        let is_closing = matches!(kind, Some(Kind::Class(LineClass::Thanks | LineClass::Goodbye)));
+        (is_closing && length >= OVERLAPPING_WORDS_MIN && start + length > at).then(|| (start + length - at, kind))
+    });
+    overlapping.unwrap_or(phrases[at])
 }
 
 pub fn has_question_mark(text: &str) -> bool {

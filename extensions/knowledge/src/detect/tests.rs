@@ -63,6 +63,8 @@ fn lines_get_the_class_of_their_phrases() {
         (Some(Yes), "ok, take your time|没关系"),
         (Some(Thanks), "不过还是谢谢你|谢谢你这么耐心的解答"),
         (Some(Goodbye), "谢谢，有问题我再联系你"),
+        (Some(Goodbye), "that's all I need|No, that is all I needed|I don't need anything else|好的，不打扰了"),
+        (None, "all I need is a refund|that's all, but I need an invoice|现在吗"),
         (None, "thanks, it arrived broken|谢谢，东西坏了|谢谢，不过还是打不开"),
         (Some(Goodbye), "bye|thanks, that's all|再见"),
         (None, "hi, where is my order|high|there||thanks, but it's still broken|is it ok|ok 48213|no delivery date"),
