@@ -3,6 +3,7 @@
 //! Answers are indexed instead of trained on, because long answers make the classifier worse.
 //! Invariant: an entry that is not selected for a search has no effect on its result.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 
 use xxhash_rust::xxh3::xxh3_64;
@@ -120,7 +121,7 @@ fn terms(normalized: &str) -> Vec<Term> {
         previous = han;
         if is_content {
             let is_number = unit.text.bytes().filter(u8::is_ascii_digit).count() > WORD_DIGITS_MAX;
-            terms.push(term(if is_number { unit.text } else { stem(unit.text) }, !is_number));
+            terms.push(if is_number { term(unit.text, false) } else { term(&stem(unit.text), true) });
         }
     }
     terms.sort_unstable();
@@ -128,7 +129,7 @@ fn terms(normalized: &str) -> Vec<Term> {
 }
 
 /// Removes English endings, so that "ships", "shipped" and "shipping" are one term.
-fn stem(word: &str) -> &str {
+fn stem(word: &str) -> Cow<'_, str> {
     let long = |rest: &&str| rest.len() >= 3;
     let word = word.strip_suffix('s').filter(|rest| long(rest) && !rest.ends_with('s')).unwrap_or(word);
     let word = ["ing", "ed", "e"].into_iter().find_map(|ending| word.strip_suffix(ending).filter(long)).unwrap_or(word);
@@ -136,7 +137,9 @@ fn stem(word: &str) -> &str {
         [_, _, .., before, last] if before == last && last.is_ascii_alphabetic() => &word[..word.len() - 1],
         _ => word,
     };
-    word.char_indices().nth(STEM_CHARS).map_or(word, |(end, _)| &word[..end])
+    let word = word.char_indices().nth(STEM_CHARS).map_or(word, |(end, _)| &word[..end]);
+    // "Policy" must match what remains of "policies".
+    word.strip_suffix('y').map_or(Cow::Borrowed(word), |rest| Cow::Owned(format!("{rest}i")))
 }
 
 #[cfg(test)]
@@ -147,6 +150,7 @@ mod tests {
     fn inflected_words_share_a_stem() {
         assert_eq!(["ship", "ships", "shipped", "shipping"].map(stem), ["ship"; 4]);
         assert_eq!(["price", "prices", "pricing"].map(stem), ["pric"; 3]);
+        assert_eq!(["policy", "policies", "apply", "applied"].map(stem), ["polici", "polici", "appli", "appli"]);
         assert_eq!(["bed", "gas", "退", "доставка"].map(stem), ["bed", "gas", "退", "достав"]);
     }
 
