@@ -17,6 +17,7 @@ fn sources(fillers: usize, question: &str, last: &LastTurn) -> Vec<String> {
 fn base_that_fits_the_budget_is_sent_whole() {
     let names = sources(100, "Klarna?", &LastTurn::default());
     assert_eq!((names.len(), names[0].as_str()), (103, "Payment"));
+    assert!(sources(100, "帐篷防雨吗", &LastTurn::default()).contains(&"Tents".to_owned()));
 }
 
 #[test]
@@ -24,4 +25,6 @@ fn large_base_sends_the_closest_entries_and_those_of_the_last_turn() {
     assert_eq!(sources(400, "Klarna?", &LastTurn::default()), ["Payment"]);
     let last = LastTurn { question: "Is the tent good?".into(), entries: vec!["Returns".into(), "Deleted".into()] };
     assert_eq!(sources(400, "how many days?", &last), ["Returns", "Tents"]);
+    let last = LastTurn { question: "可以退货吗".into(), entries: vec!["Returns".into()] };
+    assert_eq!(sources(400, "几天内？", &last), ["Returns"]);
 }

@@ -196,6 +196,27 @@ fn feedback_confirms_once_and_reviews_the_question() {
 }
 
 #[test]
+fn chinese_dialogs_follow_the_same_rules() {
+    let (bike, dog) = (("自行车停哪里", "停在院子里。"), ("可以带狗吗", "请牵好。"));
+    let entries = [
+        ("停车", json!({ "questions": [bike.0, "我的车\n需要车位"], "answer": bike.1 })),
+        ("宠物", json!({ "questions": [dog.0, "宠物 它可以进店吗"], "answer": dog.1 })),
+    ];
+    let text = |name| CustomText { language: "zh".into(), name, text: "未找到".into() };
+    let texts = vec![text(TextName::Suggestions), text(TextName::Rephrase)];
+    let shop = Shop { threshold: 1.0, feedback: true, texts, ..Shop::with(&entries) };
+    play(&shop, &[("你好|我骑车来的|自行车停哪里", bike.1)]);
+    play(&shop, &[("我的车", "未找到"), ("需要车位", bike.1)]);
+    play(&shop, &[bike, (bike.0, "抱歉没能帮到您"), (bike.0, "抱歉，这个问题")]);
+    play(&shop, &[("自行车停哪里，可以带狗吗", "停在院子里。\n\n请牵好。")]);
+    play(&shop, &[dog, ("它可以进店吗", dog.1)]);
+    assert_eq!(play(&shop, &[bike, ("有帮助", "不客气")]).dialog.step, DialogStep::Helped { is_first: true });
+    for (line, reply) in [("没有帮助", "抱歉没能帮到您"), ("联系客服", "正在为您转接")] {
+        assert_eq!(play(&shop, &[bike, (line, reply)]).dialog.missed_seq, Some(1));
+    }
+}
+
+#[test]
 fn sites_own_entry_replaces_the_built_in_reply() {
     let shop = Shop::with(&[("Welcome", json!({ "questions": ["hello"], "answer": "Welcome!" }))]);
     play(&shop, &[("hello", "Welcome!"), ("hello", "Welcome!")]);
