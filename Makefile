@@ -383,9 +383,14 @@ bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--e
 	@'$(EVERDESK_BENCH_BIN)' bots $(ARGS)
 
 .PHONY: bench-dialog
-bench-dialog: build ## measure how a bot treats openers, acknowledgments and questions: make bench-dialog CORPORA=DIR
+bench-dialog: build ## measure how a bot treats openers, acknowledgments and an FAQ's questions: make bench-dialog CORPORA=DIR
 	@$(SYNC_BINARIES)
-	@'$(EVERDESK_BENCH_BIN)' dialog-lines '$(CORPORA)/dialog-lines/test.jsonl' $(ARGS)
+	@'$(EVERDESK_BENCH_BIN)' dialog-lines '$(CORPORA)/dialog-lines/test.jsonl' --faq '$(CORPORA)/covid-faq' $(ARGS)
+
+.PHONY: bench-source
+bench-source: build ## measure the memory for importing a website of 500 pages, in 9 minutes (ARGS="--pages N")
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' knowledge-source $(ARGS)
 
 .PHONY: bench-channels
 bench-channels: build ## measure 500 signed callbacks a second on three nodes, alone and beside a stalled platform

@@ -115,6 +115,8 @@ enum BenchCommand {
     Bots(bots::BotsArgs),
     /// Measure how a bot treats labelled openers, acknowledgments and questions.
     DialogLines(bots::dialog_lines::DialogLinesArgs),
+    /// Measure the memory that the import of a website needs, and fail if the goal is missed.
+    KnowledgeSource(bots::source::SourceArgs),
     /// Measure the callbacks of a messaging platform, alone and while another platform stalls.
     Channels(channels::ChannelsArgs),
     /// Measure the search for an exact address, and the assignment rate, as the number of customers grows.
@@ -259,6 +261,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::Flood { only }) => flood::run(&only).await,
         Some(BenchCommand::Bots(args)) => bots::run(&args).await,
         Some(BenchCommand::DialogLines(args)) => bots::dialog_lines::run(&args).await,
+        Some(BenchCommand::KnowledgeSource(args)) => Box::pin(bots::source::run(&args)).await,
         Some(BenchCommand::Directory(args)) => directory::run(args).await,
         Some(BenchCommand::Channels(args)) => channels::run(args).await,
         Some(BenchCommand::Import(args)) => import::run(&args).await,

@@ -5,6 +5,7 @@
 mod answers;
 pub mod dialog_lines;
 pub mod questions;
+pub mod source;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};

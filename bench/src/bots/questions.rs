@@ -15,7 +15,7 @@ const PRODUCTS: &str = "laptop phone camera printer router watch tablet speaker 
 const UNIQUE_PERCENT: u8 = 15;
 
 /// The three phrasings of an entry.
-fn phrasings(entry: usize) -> [String; 3] {
+pub(super) fn phrasings(entry: usize) -> [String; 3] {
     let mut rest = entry;
     let [action, thing, product] = [ACTIONS, THINGS, PRODUCTS].map(|words| {
         let words: Vec<&str> = words.split_whitespace().collect();
