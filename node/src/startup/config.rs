@@ -132,6 +132,15 @@ pub struct Config {
         value_delimiter = ','
     )]
     pub outbound_no_proxy: Vec<String>,
+    /// Domains whose names --outbound-proxy resolves, or * for all. The node does not check their addresses, so the proxy must deny private networks.
+    #[arg(
+        long,
+        env = "EVERDESK_OUTBOUND_PROXY_RESOLVES",
+        help_heading = "Network",
+        value_name = "DOMAIN",
+        value_delimiter = ','
+    )]
+    pub outbound_proxy_resolves: Vec<String>,
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,
@@ -179,9 +188,15 @@ pub struct ConfigError(String);
 impl Config {
     /// The proxy for all outbound HTTP, if one is set.
     /// # Errors
-    /// Its URL or the list of hosts that bypass it is invalid.
+    /// Its URL or one of its lists of hosts is invalid.
     pub fn parse_outbound_proxy(&self) -> anyhow::Result<Option<node_base::util::egress::OutboundProxy>> {
-        let parse = |url: &Secret| node_base::util::egress::OutboundProxy::new(url.expose(), &self.outbound_no_proxy);
+        let parse = |url: &Secret| {
+            node_base::util::egress::OutboundProxy::new(
+                url.expose(),
+                &self.outbound_no_proxy,
+                &self.outbound_proxy_resolves,
+            )
+        };
         self.outbound_proxy.as_ref().map(parse).transpose().map_err(anyhow::Error::msg)
     }
 

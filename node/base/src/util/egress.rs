@@ -4,6 +4,7 @@
 
 mod proxy;
 mod redirects;
+mod tunnel;
 
 pub use proxy::{OutboundProxy, with_outbound_proxy};
 pub use redirects::Redirects;
@@ -12,6 +13,7 @@ use crate::isolation;
 use actix_web::http::header::HttpDate;
 use host::FetchError;
 use ipnet::IpNet;
+use proxy::ProxyClients;
 use redirects::{REDIRECTS_MAX, keeps_origin};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
@@ -127,7 +129,7 @@ impl Allowed {
     pub async fn resolve(&self, host: &str, port: u16) -> Result<CheckedAddresses, &'static str> {
         isolation::check()?;
         let found = tokio::time::timeout(EGRESS_TIMEOUT, tokio::net::lookup_host((host, port))).await;
-        let found = found.ok().and_then(Result::ok).ok_or("the server's name could not be resolved")?;
+        let found = found.ok().and_then(Result::ok).ok_or(NOT_RESOLVED)?;
         let addresses: Vec<SocketAddr> = found.filter(|address| self.has(address.ip())).collect();
         let allows_plain_text = addresses.iter().all(|address| !is_public(plain(address.ip())));
         if addresses.is_empty() { Err(NOT_ALLOWED) } else { Ok(CheckedAddresses { addresses, allows_plain_text }) }
@@ -184,6 +186,9 @@ fn plain(address: IpAddr) -> IpAddr {
 const ERROR_BODY_BYTES_MAX: usize = 512;
 
 const NOT_ALLOWED: &str = "the address is not public and is not allowed by --webhook-allow";
+const NOT_RESOLVED: &str = "the server's name could not be resolved";
+const TIMED_OUT: &str = "it did not answer in time";
+const USER_AGENT: &str = concat!("Everdesk/", env!("CARGO_PKG_VERSION"));
 
 fn is_public(address: IpAddr) -> bool {
     let is_routed = match address {
@@ -215,8 +220,8 @@ pub struct Egress {
     client: Client,
     allowed: Arc<Allowed>,
     redirects: Redirects,
-    /// The operator's proxy, with the client for the hosts that do not bypass it.
-    proxied: Option<(Arc<OutboundProxy>, Client)>,
+    /// The clients for the hosts that do not bypass the operator's proxy.
+    proxied: Option<ProxyClients>,
 }
 
 /// Why a request failed, and whether and when to retry it.
@@ -280,17 +285,11 @@ impl Egress {
         redirects: Redirects,
         proxy: Option<Arc<OutboundProxy>>,
     ) -> Result<Egress, String> {
-        let build = |builder: reqwest::ClientBuilder| builder.build().map_err(|error| reason(&error));
-        // A policy cannot wait for DNS, so with a proxy `execute` follows the redirects.
+        // With a proxy, a redirect may need another client, so `execute` follows it.
         let policy = if proxy.is_some() { Policy::none() } else { redirects.policy(allowed.clone()) };
-        let client = build(client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(policy))?;
-        let proxied = match proxy {
-            Some(proxy) => {
-                let builder = client_builder().connect_timeout(PROXY_CONNECT_TIMEOUT).redirect(Policy::none());
-                Some((proxy.clone(), build(proxy.apply(builder))?))
-            }
-            None => None,
-        };
+        let builder = client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(policy);
+        let client = builder.build().map_err(|error| reason(&error))?;
+        let proxied = proxy.map(|proxy| ProxyClients::new(proxy, allowed.clone())).transpose()?;
         Ok(Egress { client, allowed, redirects, proxied })
     }
 
@@ -323,25 +322,20 @@ impl Egress {
     /// The request's URL must have passed `Allowed::check`.
     async fn execute(&self, mut request: reqwest::Request) -> Result<reqwest::Response, FetchError> {
         let failed = |error: reqwest::Error| FetchError::Failed(reason(&error));
-        let Some((operator_proxy, proxied)) = &self.proxied else {
+        let Some(proxied) = &self.proxied else {
             return self.client.execute(request).await.map_err(failed);
         };
         // The timeout covers all redirects.
         let (deadline, mut previous) = (Instant::now() + *request.timeout().unwrap_or(&EGRESS_TIMEOUT), Vec::new());
         loop {
-            let is_direct = operator_proxy.is_direct(request.url());
-            if !is_direct {
-                Box::pin(proxy::check_name(&self.allowed, request.url())).await?;
-            }
             previous.push(request.url().clone());
             *request.timeout_mut() = Some(deadline.saturating_duration_since(Instant::now()));
-            let (client, copy) = (if is_direct { &self.client } else { proxied }, request.try_clone());
-            let is_unverified = !is_direct && proxy::may_change_address(request.url());
-            let response =
-                client.execute(request).await.map_err(|error| match is_unverified && error.is_connect() {
-                    true => FetchError::Failed(proxy::NO_TUNNEL.into()),
-                    false => failed(error),
-                })?;
+            let copy = request.try_clone();
+            let response = if proxied.proxy.is_direct(request.url()) {
+                self.client.execute(request).await.map_err(failed)?
+            } else {
+                Box::pin(proxied.execute(request)).await?
+            };
             let Some(copy) = copy else { return Ok(response) };
             match self.redirects.next_request(&self.allowed, &previous, copy, &response) {
                 Ok(Some(next)) => request = next,
@@ -405,7 +399,7 @@ fn client_builder() -> reqwest::ClientBuilder {
     // An error means that the crypto provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     Client::builder()
-        .user_agent(concat!("Everdesk/", env!("CARGO_PKG_VERSION")))
+        .user_agent(USER_AGENT)
         .no_proxy()
         // A webhook's address may hold a secret, which must not reach the target of a redirect.
         .referer(false)
@@ -467,10 +461,11 @@ fn retry_after_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> D
 
 /// The innermost reason. It leaves out the URL, which may hold a secret.
 fn reason(error: &reqwest::Error) -> String {
-    if error.is_timeout() {
-        return "it did not answer in time".to_owned();
-    }
-    let mut inner = std::error::Error::source(error);
+    if error.is_timeout() { TIMED_OUT.to_owned() } else { innermost_reason(error) }
+}
+
+fn innermost_reason(error: &dyn std::error::Error) -> String {
+    let mut inner = error.source();
     while let Some(deeper) = inner.and_then(std::error::Error::source) {
         inner = Some(deeper);
     }
