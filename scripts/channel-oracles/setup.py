@@ -1,7 +1,11 @@
-"""Records the SDKs' calls for connection tests, welcomes, names and menus. WeCom's need a prerelease of wechatpy."""
+"""Records the SDKs' calls for connection tests, welcomes, names, menus and forwarded chats.
+
+WeCom's need a prerelease of wechatpy.
+"""
 # The SDKs are installed only in the environment of this script.
 # mypy: disable-error-code="import-not-found,import-untyped"
 
+import asyncio
 import hashlib
 import io
 import json
@@ -14,6 +18,8 @@ import lark_oapi as lark
 import requests
 from lark_oapi.api.application.v6 import ListScopeRequest
 from lark_oapi.api.contact.v3 import GetUserRequest
+from lark_oapi.api.im.v1 import GetMessageRequest
+from lark_oapi.channel.bot_identity import fetch_bot_identity
 from pywa import WhatsApp
 from recording import Json, request, write
 from wechatpy import WeChatClient, work
@@ -37,6 +43,11 @@ def send(_: object, sent: requests.PreparedRequest, **__: object) -> requests.Re
 def respond(sent: httpx.Request) -> httpx.Response:
     calls.append(request(sent.method, sent.url.raw_path.decode(), "", sent.read()))
     return httpx.Response(200, json={"success": True, "data": []})
+
+
+async def send_async(_: object, sent: httpx.Request, **__: object) -> httpx.Response:
+    calls.append(request(sent.method, sent.url.raw_path.decode(), "", sent.read()))
+    return httpx.Response(200, json={"code": 0, "data": {"bot": {"open_id": "ou_bot"}}}, request=sent)
 
 
 def wechat() -> Actions:
@@ -65,9 +76,15 @@ def wecom() -> Actions:
 def feishu() -> Actions:
     client = lark.Client.builder().app_id("cli_1").app_secret("test-secret").domain(ORIGIN).build()
     user = GetUserRequest.builder().user_id("ou_1").user_id_type("open_id").build()
+
+    def test() -> None:
+        client.application.v6.scope.list(ListScopeRequest.builder().build())
+        asyncio.run(fetch_bot_identity(client._config))
+
     return {
-        "test": lambda: client.application.v6.scope.list(ListScopeRequest.builder().build()),
+        "test": test,
         "name": lambda: client.contact.v3.user.get(user),
+        "forwarded": lambda: client.im.v1.message.get(GetMessageRequest.builder().message_id("om_2").build()),
     }
 
 
@@ -81,6 +98,7 @@ def whatsapp() -> Actions:
         api.get_waba_subscribed_apps(waba_id="1001")
         # pywa names this request after its side effect.
         api.delete_waba_alternate_callback_url(waba_id="1001")
+        api.get_business_phone_number(phone_id="1001", fields=("display_phone_number",))
 
     return {"test": test}
 
@@ -92,7 +110,7 @@ def record(name: str, action: Callable[[], Any]) -> Json:
 
 
 def main() -> None:
-    with patch.object(requests.Session, "send", send):
+    with patch.object(requests.Session, "send", send), patch.object(httpx.AsyncClient, "send", send_async):
         platforms = (wechat, wecom, feishu, whatsapp)
         write("setup", {one.__name__: [record(*action) for action in one().items()] for one in platforms})
 

@@ -102,6 +102,7 @@ def main() -> None:
             call("audio/mpeg", methods.SendAudio(chat_id=chat, audio=upload)),
             call("video/mp4", methods.SendVideo(chat_id=chat, video=upload)),
             call("application/pdf", methods.SendDocument(chat_id=chat, document=upload)),
+            call("check", methods.GetWebhookInfo()),
             call("connect", methods.SetWebhook(url=url, secret_token=SECRET, allowed_updates=updates)),
         ],
         "errors": [

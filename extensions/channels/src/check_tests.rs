@@ -180,3 +180,15 @@ fn a_refused_welcome_code_is_no_problem_of_the_account() {
         assert_eq!(coded.is_account_problem(&failure), is_problem, "{failure}");
     }
 }
+
+#[test]
+fn lark_is_a_built_in_host_only_for_feishu() {
+    let is_built_in = |platform: &str, url: &str| {
+        let mut account = fixture(platform).account;
+        account.settings.base_url = url.into();
+        account.has_built_in_host()
+    };
+    assert!(is_built_in("feishu", "https://open.larksuite.com/"));
+    assert!(!is_built_in("feishu", "https://open.larksuite.com.example"));
+    assert!(!is_built_in("telegram", "https://open.larksuite.com"));
+}

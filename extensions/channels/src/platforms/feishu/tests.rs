@@ -184,5 +184,5 @@ fn forwarded_messages_become_a_text_file_and_a_reply_names_its_parent() {
     fixture.respond_json(200, json!({ "code": 0, "data": { "items": items } }));
     let file = ready(fixture.client().download(&files[0])).unwrap();
     assert_eq!(file.bytes, b"Forwarded messages\n\n[text]\ntext: Late\n\n");
-    assert_eq!(fixture.requests()[1].uri().path(), "/open-apis/im/v1/messages/om_2");
+    crate::check::tests::assert_calls(&fixture, "forwarded");
 }

@@ -32,9 +32,14 @@ const KNOWN_FIELDS: &str = "message_id message_thread_id date edit_date chat fro
 
 /// `None`: the update is not a person's message or reaction.
 pub(super) fn parse(update: &Value) -> Option<InboundEvent> {
-    if update.get("business_message").is_some() {
-        let content =
-            Content::Skipped("it was sent to a Telegram Business account, and only chats with the bot are supported");
+    // Telegram names each type of update that holds a message in this way.
+    let is_other_message = |kind: &&String| kind.ends_with("_message") && kind.as_str() != "edited_message";
+    if let Some(kind) = update.as_object()?.keys().find(is_other_message) {
+        let content = Content::Skipped(if kind.contains("business") {
+            "it was sent to a Telegram Business account, and only chats with the bot are supported"
+        } else {
+            "it came in an unknown type of update, and only chats with the bot are supported"
+        });
         return Some(InboundEvent { content, ..InboundEvent::in_group() });
     }
     let (edited, reacted) = (update.get("edited_message"), update.get("message_reaction"));

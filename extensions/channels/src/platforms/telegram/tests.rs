@@ -86,6 +86,9 @@ fn message_and_webhook_requests_match_aiogram() {
         assert_eq!(ready(fixture.client().send(CHAT, &part)).unwrap(), "12");
         recording.check_requests(&fixture, name);
     }
+    succeed(&fixture, json!({}));
+    ready(Telegram.check(&fixture.client())).unwrap();
+    recording.check_requests(&fixture, "check");
     succeed(&fixture, json!(true));
     ready(fixture.client().connect("https://chat.example/v1/channels/demo/shop")).unwrap();
     recording.check_requests(&fixture, "connect");
@@ -211,11 +214,13 @@ fn group_messages_are_left_out_and_channel_posts_ignored() {
 }
 
 #[test]
-fn a_business_message_is_left_out_with_its_reason() {
-    let update =
-        json!({ "business_message": { "message_id": 1, "chat": { "id": 7, "type": "private" }, "text": "Hi" } });
-    let content = super::events::parse(&update).unwrap().content;
-    assert!(matches!(content, Content::Skipped(reason) if reason.contains("Telegram Business")));
+fn a_message_outside_the_bots_own_chats_is_left_out_with_its_reason() {
+    let business = "Telegram Business";
+    for (kind, why) in [("business_message", business), ("edited_business_message", business), ("new_message", "type")]
+    {
+        let content = event_with(kind, json!({ "text": "Hi" })).content;
+        assert!(matches!(content, Content::Skipped(reason) if reason.contains(why)), "{kind}");
+    }
 }
 
 #[test]
