@@ -198,6 +198,9 @@ pub fn add_quote(account: &Account, piece: &mut Piece, quoted: &Event) {
         _ if line.is_empty() => {}
         Piece::Text { text, .. } if spec.text_unit.length(&quoting(text)) <= spec.text_max => *text = quoting(text),
         Piece::Captioned { text, file } if (spec.has_caption)(&quoting(text), &file.media) => *text = quoting(text),
+        Piece::File(file) if (spec.has_caption)(&quoting(""), &file.media) => {
+            *piece = Piece::Captioned { text: quoting("").trim_end().to_owned(), file: file.clone() };
+        }
         _ => {}
     }
 }

@@ -147,6 +147,9 @@ fn a_text_with_one_file_is_one_whatsapp_message() {
     let whole = |piece| Step::Send { piece, completes: 1, numbered: Vec::new() };
     let captioned = Piece::Captioned { text: "A map".into(), file: file.clone() };
     assert_eq!(step("whatsapp", &work(0, 0, vec![body.clone()]), 0), whole(captioned));
+    let (mut alone, quoted) = (Piece::File(file.clone()), Event { seq: 1, ts_ms: 0, body: reply("Where?") });
+    add_quote(&Fixture::new("whatsapp", &[]).account, &mut alone, &quoted);
+    assert_eq!(alone, Piece::Captioned { text: "> Where?".into(), file: file.clone() });
     // An earlier release has sent the text already.
     assert_eq!(step("whatsapp", &work(1, 1, vec![body.clone()]), 0), whole(Piece::File(file)));
     assert_eq!(step("wechat", &work(0, 0, vec![body]), 0), text_step("A map", 0));
