@@ -17,7 +17,7 @@ use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
-use proto::model::thread::THREADS_SINCE;
+use proto::model::thread::{EmailHeaders, HeadersEvent, THREADS_SINCE};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -329,8 +329,8 @@ impl Session {
         Ok(Vec::new())
     }
 
-    /// Clears a message and all of its edits, so that no version of its text remains. Returns its attachments, which
-    /// must be deleted too.
+    /// Clears a message, all of its edits and a reply's email headers, so that nothing of its content remains. Returns
+    /// its attachments, which must be deleted too.
     fn recall(&mut self, rows: &dyn Rows, id: SessionId, target: u64) -> Result<Vec<AttachmentId>, ApplyError> {
         let range = HistoryRange::After(target - 1);
         let page = history::read(rows, id, &self.log, range, usize::MAX, usize::MAX)?;
@@ -350,6 +350,10 @@ impl Session {
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
                 EventBody::Encrypted(message) if event.seq == target => encrypted::recalled(message),
+                EventBody::Headers(email) if email.of == target && email.from != Party::Visitor => {
+                    let headers = EmailHeaders::default();
+                    EventBody::Headers(Box::new(HeadersEvent { headers, ..HeadersEvent::clone(email) }))
+                }
                 _ => return None,
             };
             Some((event.seq, body))

@@ -266,7 +266,7 @@ impl Session {
         Ok(ReplyHeaders { to: vec![link.to.address.clone()], cc, thread, ..ReplyHeaders::default() })
     }
 
-    /// The headers of the message at `seq`, if they follow within `events` and the message is not archived.
+    /// The headers of the message at `seq`, if they follow within `events` and the message is not archived or undone.
     fn headers_of(
         &self,
         rows: &dyn Rows,
@@ -281,7 +281,8 @@ impl Session {
             if let Some(event) = self.log.find(rows, id, next)?
                 && let EventBody::Headers(found) = &event.body
             {
-                return Ok((found.of..=found.last).contains(&seq).then(|| found.headers.clone()));
+                let is_kept = (found.of..=found.last).contains(&seq) && found.headers != EmailHeaders::default();
+                return Ok(is_kept.then(|| found.headers.clone()));
             }
         }
         Ok(None)

@@ -112,6 +112,23 @@ fn undone_email_is_never_sent_and_adds_no_recipient() {
 }
 
 #[test]
+fn undo_removes_only_its_own_headers_and_a_quoting_reply_keeps_the_subject() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Hello"));
+    let seq = desk.compose(thread, "Mistake");
+    desk.write(thread, "Quoting", Some(seq));
+    desk.compose(thread, "Kept");
+    let mut expected = desk.headers(thread);
+    let mistake = std::mem::take(&mut expected[1].headers);
+    assert_eq!((mistake.subject.as_str(), mistake.cc.len(), mistake.bcc.len()), ("Topic 1", 1, 1));
+    assert_eq!(desk.undo(thread, Party::System, seq), Ok(()));
+    assert_eq!(desk.headers(thread), expected);
+    let raw = desk.send_next(thread);
+    assert!(raw.contains("Quoting") && raw.contains("Subject: Re: Topic 1"), "{raw}");
+    assert_eq!(desk.next_email(thread).2, [MIA, NOA, BOSS]);
+}
+
+#[test]
 fn started_email_cannot_be_undone_and_is_the_same_for_a_new_leader() {
     let desk = Desk::new();
     let thread = desk.receive(email(MIA, 1, "", "Hello"));
