@@ -12,6 +12,7 @@ async fn ratings_and_filled_templates_reach_the_platforms() -> anyhow::Result<()
 async fn check_rating(user: User<'_>) -> anyhow::Result<()> {
     let Inbox { shop, key, .. } = user.inbox;
     shop.put(&format!("/v1/channel-accounts/{}", user.mock.kind.name()), json!({ "rating_text": "Happy?" })).await?;
+    Box::pin(close_without_rating(user)).await?;
     user.write(1, "Hello").await?;
     user.has_written(&["Hello"]).await?;
     call_ok(&shop.cluster, key, "POST", &user.path("/close"), Some(json!({}))).await?;
@@ -21,6 +22,26 @@ async fn check_rating(user: User<'_>) -> anyhow::Result<()> {
     user.write(2, "4").await?;
     let view = shop.wait_for(&user.path(""), |view| view["rating"]["score"] == 4).await?;
     ensure!(view["conversations"] == 1, "the answer has opened a conversation: {view}");
+    let requests = user.mock.state().requests.iter().filter(|request| is_request(request)).count();
+    ensure!(requests == 1, "{}: spam or an erased user was asked for a rating", user.mock.kind.name());
+    Ok(())
+}
+
+/// Marks one user's conversation as spam, closes another as an erasure does, and erases a third.
+async fn close_without_rating(user: User<'_>) -> anyhow::Result<()> {
+    let Inbox { shop, key, .. } = user.inbox;
+    let [spammer, closed, erased] = [2, 3, 4].map(|id| User { id, ..user });
+    for other in [spammer, closed, erased] {
+        other.write(10 + other.id, "Hello").await?;
+        other.has_written(&["Hello"]).await?;
+    }
+    shop.delete(&format!("/v1/visitors/{}", erased.visitor())).await?;
+    shop.put(&spammer.path("/ticket"), json!({ "spam": true })).await?;
+    // An erasure usually removes the request before the leader sees it, so this stops after its first step.
+    call_ok(&shop.cluster, key, "POST", &closed.path("/close"), Some(json!({ "reason": "erasure" }))).await?;
+    for other in [spammer, closed] {
+        shop.wait_for(&other.path(""), |view| view["link"]["queued"] == json!([])).await?;
+    }
     Ok(())
 }
 

@@ -1,6 +1,6 @@
-//! Tests the routes of email threads: headers, HTML, search, the Filtered list, and erasure.
+//! Tests the routes of email threads: headers, HTML, search, the Filtered list, erasure and ratings.
 
-use super::super::inbound_mail::{MAILBOX, add_mailbox};
+use super::super::inbound_mail::{ACCOUNT, MAILBOX, add_mailbox};
 use super::replies::deliver;
 use super::*;
 
@@ -73,5 +73,33 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
     ensure!((400..500).contains(&deliver(&mail, &bearer, "not an email").await?.status));
     let list = mail.call_ok("GET", "/v1/filtered-emails", None).await?;
     ensure!(list["emails"][0]["code"] == "no_sender", "{list}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    mail.call_ok("PUT", ACCOUNT, Some(json!({ "rating_text": "Happy?" }))).await?;
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;
+    let open = async |id: u32| -> anyhow::Result<String> {
+        let received = json_of(&deliver(&mail, &bearer, &email(id, "", "Hello")).await?)?;
+        Ok(format!("/v1/conversations/{}", text(&received["session"])?))
+    };
+    let (resolved, spam, erased) = (open(1).await?, open(2).await?, open(3).await?);
+    for (path, body) in [(&resolved, json!({})), (&erased, json!({ "reason": "erasure" }))] {
+        call_ok(&mail.cluster, &key, "POST", &format!("{path}/close"), Some(body)).await?;
+    }
+    mail.call_ok("PUT", &format!("{spam}/ticket"), Some(json!({ "spam": true }))).await?;
+    let queued =
+        async |path: &str| Some(mail.call_ok("GET", path, None).await.ok()?["link"]["queued"].as_array()?.len());
+    // A request that is wanted stays in the queue for 30 s.
+    ensure!(queued(resolved.as_str()).await == Some(1));
+    mail.call_ok("PUT", &format!("{resolved}/ticket"), Some(json!({ "spam": true }))).await?;
+    for path in [spam.as_str(), erased.as_str(), resolved.as_str()] {
+        wait::until("the request is skipped", DEFAULT_TIMEOUT, async || (queued(path).await? == 0).then_some(()))
+            .await?;
+    }
+    ensure!(mail.server.received().is_empty());
     Ok(())
 }
