@@ -21,6 +21,8 @@ pub enum Answer {
     Accept,
     /// Accepts with status 200 and this body.
     Json(Value),
+    /// Responds after this time with this status and body.
+    LateJson(Duration, u16, Value),
     /// Responds with this status and these header lines.
     Status(u16, String),
     /// Resets the connection after reading the request.
@@ -139,6 +141,13 @@ async fn connection(
                 let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
                 socket.write_all(response.as_bytes()).await?;
                 shared.lock().deliveries[at].accepted = true;
+            }
+            Answer::LateJson(time, status, body) => {
+                tokio::time::sleep(time).await;
+                let body = body.to_string();
+                let response = format!("HTTP/1.1 {status} Late\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+                socket.write_all(response.as_bytes()).await?;
+                shared.lock().deliveries[at].accepted = status == 200;
             }
             Answer::Status(status, lines) => {
                 let head = format!("HTTP/1.1 {status} No\r\ncontent-length: 0\r\n{lines}\r\n");

@@ -5,7 +5,7 @@ import { AccountSheet, PlatformSheet } from './account-sheet.tsx'
 import './channels.css'
 import { PlatformTiles } from './platform-tiles.tsx'
 import { ACCOUNTS_PATH, type Account, type Accounts, accountPath, titleOf } from './platforms.ts'
-import { LastError, LastMessage, RefusedCallbacks } from './status.tsx'
+import { LastError, LastMessage, RefusedCallbacks, SignInWarning } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
 /** If an error persists, a retry reports it again within this time. */
@@ -68,6 +68,7 @@ function AccountRow({ account }: { account: Account }) {
         {left_out?.length > 0 && <span class="tag">{t('channel_account.left_out_count', { n: left_out.length })}</span>}
       </p>
       {on && <LastMessage account={account} />}
+      <SignInWarning account={account} />
       <LastError account={account} />
       <RefusedCallbacks account={account} />
     </div>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { savedAccount } from '../testing/fake-channels.ts'
-import { PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
+import { needsSignIn, PROVIDERS, providerOf, withMethod, withProvider } from './mailbox-presets.ts'
 import { changesServer, newDraft } from './platforms.ts'
 
 it('recognizes each preset in the fields that it fills in', () => {
@@ -18,4 +18,11 @@ it('deletes the password when a mailbox changes to OAuth', () => {
 
 it('creates mailboxes with threads', () => {
   expect(newDraft('email').fields.threading).toBe('threads')
+})
+
+it('warns about an OAuth mailbox that is on and has no token', () => {
+  const account = savedAccount('support', { platform: 'email', on: true, authorize_url: 'https://login.example' })
+  expect(needsSignIn(account)).toBe(true)
+  for (const change of [{ secrets: ['refresh_token'] }, { on: false }, { authorize_url: null }])
+    expect(needsSignIn({ ...account, ...change })).toBe(false)
 })

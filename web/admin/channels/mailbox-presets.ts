@@ -55,3 +55,6 @@ export function withProvider(fields: Fields, provider: Provider): Fields {
 }
 
 export const isAuthorized = (account: Account) => account.secrets.includes('refresh_token')
+
+/** Whether a mailbox that is on waits for an admin to sign in at its provider. */
+export const needsSignIn = (account: Account) => account.on && Boolean(account.authorize_url) && !isAuthorized(account)

@@ -6,6 +6,7 @@ import { ErrorMessage } from '../components/feedback.tsx'
 import { TextField } from '../components/form.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
+import { needsSignIn } from './mailbox-presets.ts'
 import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
 import { findingKey, lastMessage } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
@@ -25,6 +26,11 @@ export function RefusedCallbacks({ account: { refused_callbacks: refused } }: { 
       {t('channel_account.refused', { n: refused.count, first: ago(refused.since_ms), last: ago(refused.at_ms) })}
     </p>
   )
+}
+
+export function SignInWarning({ account }: { account: Account }) {
+  const t = useChannelWords()
+  return needsSignIn(account) ? <p class="hint error">{t('channel_account.signed_out')}</p> : null
 }
 
 export function LastError({ account: { error } }: { account: Account }) {

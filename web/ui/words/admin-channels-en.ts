@@ -14,6 +14,7 @@ export const adminChannelsEn = {
   'channel_account.active': 'Active',
   'channel_account.waiting': 'Waiting for the first message',
   'channel_account.received': 'Last message: {time}',
+  'channel_account.signed_out': 'This mailbox is signed out. Open it and sign in again. Emails wait until then.',
   'channel_account.error': 'Last error ({time}):',
   'channel_account.credentials': 'Enter the credentials',
   'channel_account.connect': 'Connect the platform',

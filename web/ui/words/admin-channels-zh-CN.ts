@@ -13,6 +13,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.active': '正常',
   'channel_account.waiting': '等待第一条消息',
   'channel_account.received': '最近收到消息：{time}',
+  'channel_account.signed_out': '此邮箱未登录。请打开它并重新登录，邮件会在登录后继续收发。',
   'channel_account.error': '最近的错误（{time}）：',
   'channel_account.credentials': '填写凭据',
   'channel_account.connect': '配置平台',

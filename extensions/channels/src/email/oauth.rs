@@ -17,6 +17,7 @@ pub const REFRESH_TOKEN: &str = "refresh_token";
 const TOKEN_BYTES_MAX: usize = 8 << 10;
 /// A token is replaced this long before it expires, or after half of its lifetime if that is later.
 const RENEW_BEFORE: Duration = Duration::from_secs(300);
+const SIGN_IN_AGAIN: &str = "OAuth: the authorization is no longer valid: sign in again";
 const GOOGLE_SCOPE: &str = "https://mail.google.com/";
 const MICROSOFT_SCOPE: &str =
     "https://outlook.office.com/IMAP.AccessAsUser.All https://outlook.office.com/SMTP.Send offline_access";
@@ -99,8 +100,16 @@ pub fn authorize_url(account: &Account) -> Option<String> {
     Some(format!("{url}?{}", query.finish()))
 }
 
+/// The time from which the retries of a reply count, in milliseconds since 1970. It is the last sign-in, or `now_ms`
+/// while one is needed, so that no reply expires because it waits for an admin.
+pub fn retries_since_ms(account: &Account, now_ms: u64) -> u64 {
+    let needs_token = matches!(Provider::of(account), Some(Provider::Google | Provider::Microsoft));
+    if needs_token && account.get(REFRESH_TOKEN).is_empty() { now_ms } else { account.settings.authorized_ms }
+}
+
 /// # Errors
-/// The provider is not available, or an admin must fix the account.
+/// The provider is not available, or an admin must fix the account. [`Failure::Token`]: the provider has refused the
+/// grant for good.
 pub async fn request_tokens(host: &impl Host, account: &Account, grant: Grant<'_>) -> Result<Tokens, Failure> {
     let request = token_request(account, grant)?;
     let response = host.fetch(account.site, request).await.map_err(|error| match error {
@@ -125,11 +134,11 @@ pub async fn request_tokens(host: &impl Host, account: &Account, grant: Grant<'_
     for secret in account.secrets.values().map(String::as_str).chain([code]).filter(|secret| !secret.is_empty()) {
         detail = detail.replace(secret, "***");
     }
-    let advice = match error {
-        "invalid_grant" | "interaction_required" => "the authorization has expired or was revoked: sign in again",
-        _ => "check client_id, client_secret and tenant",
-    };
-    Err(Failure::Setup(format!("OAuth: {advice} ({})", wire::one_line(&detail, 256))))
+    let detail = wire::one_line(&detail, 256);
+    Err(match error {
+        "invalid_grant" | "interaction_required" => Failure::Token(format!("{SIGN_IN_AGAIN} ({detail})")),
+        _ => Failure::Setup(format!("OAuth: check client_id, client_secret and tenant ({detail})")),
+    })
 }
 
 pub(super) fn validate(account: &Account) -> Result<(), String> {
@@ -160,6 +169,9 @@ fn token_request(account: &Account, grant: Grant<'_>) -> Result<host::Request, F
             form.extend_pairs([("redirect_uri", redirect_uri), ("code_verifier", verifier)]);
         }
         (Grant::Stored, Provider::MicrosoftApp, _) => _ = form.append_pair("grant_type", "client_credentials"),
+        (Grant::Stored, _, "") if account.settings.authorized_ms > 0 => {
+            return Err(Failure::Setup(SIGN_IN_AGAIN.into()));
+        }
         (Grant::Stored, _, "") => return Err(Failure::Setup("OAuth: sign in to the mailbox on its page".into())),
         (Grant::Stored, _, token) => _ = form.extend_pairs([("grant_type", "refresh_token"), (REFRESH_TOKEN, token)]),
     }
@@ -224,9 +236,21 @@ mod tests {
             ready(request_tokens(&fixture.host, &fixture.account, Grant::Stored)).err().unwrap()
         };
         let revoked = fail(400, json!({ "error": "invalid_grant", "error_description": "r-1 has expired" }));
-        assert!(matches!(revoked, Failure::Setup(why) if why.contains("sign in again") && !why.contains("r-1")));
+        assert!(matches!(revoked, Failure::Token(why) if why.contains("sign in again") && !why.contains("r-1")));
+        assert!(matches!(fail(401, json!({ "error": "invalid_client" })), Failure::Setup(_)));
         assert!(matches!(fail(503, json!({ "error": "temporarily_unavailable" })), Failure::Retry(..)));
         assert!(matches!(fail(200, json!({ "access_token": "a\r\nb" })), Failure::Retry(..)));
+    }
+
+    #[test]
+    fn replies_do_not_age_while_a_sign_in_is_needed() {
+        for (provider, signed_out_ms) in [("google", 9), ("microsoft", 9), ("microsoft_app", 5), ("", 5)] {
+            let mut fixture = fixture(provider, "");
+            fixture.account.settings.authorized_ms = 5;
+            assert_eq!(retries_since_ms(&fixture.account, 9), 5);
+            fixture.account.secrets.remove(REFRESH_TOKEN);
+            assert_eq!(retries_since_ms(&fixture.account, 9), signed_out_ms, "{provider}");
+        }
     }
 
     #[test]

@@ -176,6 +176,8 @@ impl Worker {
             }
             Some(account) => self.send_part(account, work).await.map(Some),
         };
+        let retried_since_ms =
+            || queued_send.since_ms.max(account.map_or(0, |account| email::retries_since_ms(&self.app, account)));
         let (reason, detail) = match result {
             Ok(None) => return Ok(()),
             Ok(Some(sent)) => {
@@ -183,7 +185,7 @@ impl Worker {
                 return Ok(());
             }
             Err(Failure::Refused(reason, detail)) => (reason, detail),
-            Err(failure) if self.has_expired(queued_send.since_ms) => (FailureReason::Expired, failure.to_string()),
+            Err(failure) if self.has_expired(retried_since_ms()) => (FailureReason::Expired, failure.to_string()),
             Err(failure) => return Err(failure),
         };
         self.log(

@@ -13,6 +13,7 @@ pub use check::{MailboxCheck, MailboxCheckState, test};
 pub(super) use in_flight::{is_sending, wait_for_earlier_leader};
 pub(super) use polling::poll;
 pub use tokens::authorize;
+pub(super) use tokens::retries_since_ms;
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record, report_deferred};

@@ -135,6 +135,11 @@ impl Mailer {
         })))
     }
 
+    /// The mailbox whose tokens sign in to the server, as `SITE/NAME`.
+    pub fn oauth_mailbox(&self) -> Option<&str> {
+        self.oauth_mailbox.as_deref()
+    }
+
     /// Only the first call has an effect.
     pub fn set_token_source(&self, source: TokenSource) {
         let _ = self.token_source.set(source);

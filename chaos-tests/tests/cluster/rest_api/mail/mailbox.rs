@@ -3,6 +3,7 @@
 mod connection;
 mod dovecot_oauth;
 mod provider;
+mod rotation;
 mod sending;
 
 use super::super::imap::ImapServer;

@@ -1,12 +1,15 @@
 //! Provides a mailbox's login, and keeps its OAuth tokens: the access token in this node's memory, and the refresh
 //! token among the account's secrets in the meta group.
-//! Invariant: a new refresh token replaces only the one that it was issued for, and is stored even if the caller stops
-//! waiting.
+//! Invariant: a new refresh token replaces only the one that it was issued for. It is stored before its access token is
+//! used, even if the caller stops waiting.
+//!
+//! A refresh token may work only once, so a node first takes a lease: it appends a line to the stored token. This also
+//! shows that the meta group can store the next one. A refused token is deleted, and the mailbox waits for a sign-in.
 
 use crate::channels::accounts::{self, LiveAccount};
 use actix_web::web::Data;
-use channels::email::Mailbox;
-use channels::email::oauth::{Grant, Login, Provider, REFRESH_TOKEN, Tokens, request_tokens};
+use channels::email::oauth::{self, Grant, Login, Provider, REFRESH_TOKEN, Tokens, request_tokens};
+use channels::email::{MailServer, Mailbox};
 use channels::{Account, Failure};
 use cluster::shard::now_ms;
 use node_services::app::App;
@@ -19,6 +22,12 @@ use std::time::{Duration, Instant};
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between attempts to store a refresh token.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
+/// How often a refresh token is stored again after the meta group has refused it.
+/// The secrets may have changed, or be too large.
+const REFUSALS_MAX: u32 = 10;
+/// A node takes over a lease that it has seen for this long. A token request times out earlier.
+const LEASE: Duration = Duration::from_secs(20);
+const LEASE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// `None`: the account has neither a password nor OAuth.
 /// # Errors
@@ -59,59 +68,129 @@ pub async fn authorize(app: &Data<App>, account: &Account, grant: Grant<'_>) -> 
     let tokens = request_tokens(&NodeHost(app.clone()), account, grant).await?;
     let token = tokens.refresh.ok_or_else(|| Failure::Setup("OAuth: the provider issued no refresh token".into()))?;
     let old = current(app, account).await?;
-    let mut new = old.clone();
-    new.secrets.insert(REFRESH_TOKEN.into(), token);
+    let mut new = with_token(&old, &token);
     new.settings.authorized_ms = now_ms();
     accounts::swap(app, &old, &new, true).await.map_err(|problem| Failure::retry(problem.detail))
 }
 
+/// [`oauth::retries_since_ms`] of the mailbox that signs in to send this account's replies, or 0.
+pub fn retries_since_ms(app: &App, account: &Account) -> u64 {
+    if account.platform.spec().name != "email" {
+        return 0;
+    }
+    let sender = match MailServer::smtp(account) {
+        Some(_) => accounts::find(app, account.site, &account.name),
+        None => app.mailer.as_ref().and_then(|mailer| find_mailbox(app, mailer.oauth_mailbox()?)),
+    };
+    sender.map_or(0, |sender| oauth::retries_since_ms(&sender, now_ms()))
+}
+
 /// The login for the cluster's own SMTP server. `mailbox` is `SITE/NAME`.
 pub(super) async fn cluster_login(app: &Data<App>, mailbox: &str, was_rejected: bool) -> Result<Login, Failure> {
-    let find = || -> Option<Arc<LiveAccount>> {
-        let (site, name) = mailbox.split_once('/')?;
-        let site = app.cluster.with_meta(|state| state.site_by_name(site).map(|(id, _)| id))??;
-        accounts::find(app, site, name).filter(|account| Provider::of(account).is_some())
-    };
     catch_up(app).await;
     let missing = || Failure::Setup(format!("--smtp-oauth-mailbox: {mailbox} is not an email channel with OAuth"));
-    let account = find().ok_or_else(missing)?;
+    let account = find_mailbox(app, mailbox).ok_or_else(missing)?;
     if was_rejected {
         forget(&account);
     }
     login(app, &account).await?.ok_or_else(missing)
 }
 
+fn find_mailbox(app: &App, mailbox: &str) -> Option<Arc<LiveAccount>> {
+    let (site, name) = mailbox.split_once('/')?;
+    let site = app.cluster.with_meta(|state| state.site_by_name(site).map(|(id, _)| id))??;
+    accounts::find(app, site, name).filter(|account| Provider::of(account).is_some())
+}
+
 async fn renew(app: &Data<App>, known: &Account) -> Result<Tokens, Failure> {
-    let (host, mut account) = (NodeHost(app.clone()), current(app, known).await?);
-    let tokens = match request_tokens(&host, &account, Grant::Stored).await {
-        Ok(tokens) => tokens,
-        Err(failure) => {
-            // Another node may have used the refresh token at the same time.
-            let newer = current(app, known).await?;
-            if newer.secrets == account.secrets {
-                return Err(failure);
+    let leased = Box::pin(take_lease(app, known)).await?;
+    let used = token_of(&leased);
+    let result = request_tokens(&NodeHost(app.clone()), &with_token(&leased, used), Grant::Stored).await;
+    if !used.is_empty() {
+        let next = match &result {
+            Ok(tokens) => tokens.refresh.as_deref().unwrap_or(used),
+            Err(Failure::Token(reason)) => {
+                tracing::warn!(site = %known.site, channel = known.name, %reason, "a refresh token was refused");
+                ""
             }
-            account = newer;
-            request_tokens(&host, &account, Grant::Stored).await?
+            Err(_) => used,
+        };
+        Box::pin(end_lease(app, &leased, next)).await?;
+    }
+    result.map_err(|failure| if let Failure::Token(reason) = failure { Failure::Setup(reason) } else { failure })
+}
+
+/// Returns the account as it is stored with this node's lease. Without a refresh token, no lease is needed.
+async fn take_lease(app: &App, known: &Account) -> Result<Account, Failure> {
+    let (mut seen, mut since) = (String::new(), Instant::now());
+    loop {
+        let old = current(app, known).await?;
+        let (stored, token) = (old.get(REFRESH_TOKEN), token_of(&old));
+        if token.is_empty() {
+            return Ok(old);
         }
+        if stored != seen {
+            (seen, since) = (stored.to_owned(), Instant::now());
+        }
+        if stored == token || since.elapsed() >= LEASE {
+            let new = with_token(&old, &format!("{token}\n{} {}", app.cluster.me, now_ms()));
+            match accounts::swap(app, &old, &new, false).await {
+                Ok(()) => return Ok(new),
+                Err(problem) if problem.status == 422 && is_replaced(app, &old) => {}
+                Err(problem) => return Err(Failure::retry(format!("OAuth: {}", problem.detail))),
+            }
+        }
+        tokio::time::sleep(LEASE_CHECK_INTERVAL).await;
+    }
+}
+
+/// Replaces the leased token with `next`, which deletes it if it is empty. Retries until the meta group answers.
+async fn end_lease(app: &App, leased: &Account, next: &str) -> Result<(), Failure> {
+    let used = token_of(leased);
+    let is_new = !next.is_empty() && next != used;
+    // A node that took over the lease has only the used token, and deletes it when it is refused.
+    let is_outdated = |now: &Account| match token_of(now) {
+        "" => is_new && now.settings == leased.settings,
+        token if is_new => token == used,
+        _ => now.get(REFRESH_TOKEN) == leased.get(REFRESH_TOKEN),
     };
-    let used = account.get(REFRESH_TOKEN);
-    let Some(token) = tokens.refresh.clone().filter(|token| !used.is_empty() && token != used) else {
-        return Ok(tokens);
-    };
-    let unchanged = || accounts::stored(app, known.site, &known.name).filter(|now| now.get(REFRESH_TOKEN) == used);
-    while let Some(old) = unchanged() {
-        let mut new = old.clone();
-        new.secrets.insert(REFRESH_TOKEN.into(), token.clone());
-        match accounts::swap(app, &old, &new, false).await {
+    // The stored account can be older than the lease until this node has caught up.
+    let (mut next_old, mut refusals) = (Some(leased.clone()), 0);
+    while let Some(old) = next_old {
+        match accounts::swap(app, &old, &with_token(&old, next), false).await {
             Ok(()) => break,
-            Err(problem) if problem.status == 422 && unchanged().is_some_and(|now| now.secrets == old.secrets) => {
+            Err(problem) if problem.status == 422 && refusals == REFUSALS_MAX => {
                 return Err(Failure::Setup(format!("OAuth: the refresh token cannot be stored: {}", problem.detail)));
             }
-            Err(_) => tokio::time::sleep(STORE_PAUSE).await,
+            Err(problem) if problem.status == 422 => {
+                refusals += 1;
+                next_old = accounts::stored(app, leased.site, &leased.name).filter(is_outdated);
+            }
+            Err(_) => {
+                tracing::warn!(site = %leased.site, channel = leased.name, "failed to store a refresh token: retrying");
+                next_old = Some(old);
+            }
         }
+        tokio::time::sleep(STORE_PAUSE).await;
     }
-    Ok(tokens)
+    Ok(())
+}
+
+/// Whether the account's secrets are no longer the stored ones.
+fn is_replaced(app: &App, old: &Account) -> bool {
+    accounts::stored(app, old.site, &old.name).is_none_or(|now| now.secrets != old.secrets)
+}
+
+/// The refresh token without its lease.
+fn token_of(account: &Account) -> &str {
+    account.get(REFRESH_TOKEN).lines().next().unwrap_or_default()
+}
+
+fn with_token(account: &Account, token: &str) -> Account {
+    let mut new = account.clone();
+    new.secrets.insert(REFRESH_TOKEN.into(), token.to_owned());
+    new.secrets.retain(|_, value| !value.is_empty());
+    new
 }
 
 /// The account with its newest secrets. The settings must be the same, because they decide where a token is sent.

@@ -8,35 +8,54 @@ use std::sync::Arc;
 
 pub struct Provider {
     server: Receiver,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
     /// The number of the newest pair of tokens.
-    issued: Arc<Mutex<usize>>,
+    issued: usize,
+    /// How many refresh tokens were refused.
+    refused: usize,
+    delay: Duration,
 }
 
 impl Provider {
     /// Each access token becomes a file in `directory`, with the content that Dovecot expects of a `tokeninfo_url`.
     pub async fn start(directory: Option<PathBuf>) -> anyhow::Result<Provider> {
-        let (server, issued) = (Receiver::start("127.0.0.1").await?, Arc::new(Mutex::new(0_usize)));
-        let shared = issued.clone();
+        let (server, state) = (Receiver::start("127.0.0.1").await?, Arc::new(Mutex::new(State::default())));
+        let shared = state.clone();
         server.answer(move |request, _| {
-            let mut issued = shared.lock();
+            let mut state = shared.lock();
             let has = |pair: &str| request.text.split('&').any(|one| one == pair);
-            let is_granted = has("code=consent") || has(&format!("refresh_token=refresh-{}", *issued));
+            let is_granted = has("code=consent") || has(&format!("refresh_token=refresh-{}", state.issued));
             if !is_granted || !has("client_secret=sesame") {
-                return receiver::Answer::Status(400, String::new());
+                state.refused += usize::from(has("grant_type=refresh_token"));
+                return receiver::Answer::LateJson(Duration::ZERO, 400, json!({ "error": "invalid_grant" }));
             }
-            *issued += 1;
-            let (access, refresh) = (format!("access-{}", *issued), format!("refresh-{}", *issued));
+            state.issued += 1;
+            let (access, refresh) = (format!("access-{}", state.issued), format!("refresh-{}", state.issued));
             if let Some(directory) = &directory {
                 let owner = json!({ "email": "oauth@shop.example" }).to_string();
                 std::fs::write(directory.join(&access), owner).expect("the directory is writable");
             }
-            receiver::Answer::Json(json!({ "access_token": access, "refresh_token": refresh, "expires_in": 0 }))
+            let tokens = json!({ "access_token": access, "refresh_token": refresh, "expires_in": 0 });
+            receiver::Answer::LateJson(state.delay, 200, tokens)
         });
-        Ok(Provider { server, issued })
+        Ok(Provider { server, state })
     }
 
     pub fn issued(&self) -> usize {
-        *self.issued.lock()
+        self.state.lock().issued
+    }
+
+    pub fn refused(&self) -> usize {
+        self.state.lock().refused
+    }
+
+    /// Sets the time between the rotation of a token and the response.
+    pub fn delay(&self, delay: Duration) {
+        self.state.lock().delay = delay;
     }
 
     /// Adds the mailbox with these further fields, and signs in as its admin does.
@@ -47,6 +66,10 @@ impl Provider {
         let account = json!({ "platform": "email", "base_url": self.server.url(), "fields": fields });
         let saved = call_ok(cluster, owner, "PUT", ACCOUNT, Some(account)).await?;
         ensure!(saved["authorize_url"].as_str().is_some_and(|url| url.contains("/authorize?")), "{saved}");
+        Provider::sign_in(cluster, owner).await
+    }
+
+    pub async fn sign_in(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
         for (code, is_valid) in [("wrong", false), ("consent", true)] {
             let body =
                 json!({ "code": code, "redirect_uri": "https://chat.shop.example/admin/", "code_verifier": "v" });
