@@ -11,7 +11,7 @@ use crate::limits::{
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::check_text;
-use crate::session::{Session, encrypted};
+use crate::session::{Session, encrypted, marks};
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
@@ -84,6 +84,9 @@ impl Session {
                 self.check_agent(author).or_else(|| self.check_reopen(author, *conversation))
             }
             Act::Rate { conversation, score, comment } => self.check_rating(author, *conversation, *score, comment),
+            Act::Attribute { whose, name, .. } if marks::is_reserved(*whose, name, author.version) => {
+                Some(Rejection::ActInvalid)
+            }
             Act::Attribute { whose, name, value } => {
                 self.check_site(author).or_else(|| self.check_attribute(*whose, name, value.as_deref()))
             }

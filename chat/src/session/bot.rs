@@ -333,7 +333,10 @@ impl Shard {
             session.count_message(work, from);
         }
         let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
-        for act in acts {
+        for mut act in acts {
+            if let Act::Attribute { whose, name, .. } = &mut act {
+                *name = super::marks::unreserved(*whose, std::mem::take(name), work.version);
+            }
             let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
             if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
                 let seq = session.append(id, work, timers, act_body("".into(), act.clone()));

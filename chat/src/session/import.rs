@@ -23,6 +23,7 @@ use proto::model::import::{
     IMPORT_MESSAGES_MAX, IMPORTED, ImportChange, ImportEnd, ImportMailbox, ImportMessage, ImportPart, UNVERIFIED_FACT,
 };
 use proto::model::thread::{EmailThread, HeadersEvent};
+use proto::model::ticket::PRIORITY;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
@@ -210,7 +211,7 @@ impl Shard {
 
 impl Session {
     pub(crate) fn is_imported(&self) -> bool {
-        self.attributes.iter().any(|row| row.whose == Whose::Conversation && row.name == IMPORTED)
+        self.mark_value(IMPORTED).is_some()
     }
 
     /// Appends an event that no socket, webhook, channel or email learns of.
@@ -248,9 +249,14 @@ impl Session {
         self.conversations = 1;
         self.labels = labels.into_iter().collect::<BTreeSet<String>>().into_iter().collect();
         self.attributes.clear();
-        for (name, value) in attributes.into_iter().chain([(IMPORTED.to_owned(), source)]) {
-            self.set_attribute(Whose::Conversation, name, Some(value));
+        for (name, value) in attributes {
+            if name == PRIORITY {
+                self.set_mark(PRIORITY, Some(value));
+            } else {
+                self.set_attribute(Whose::Conversation, name, Some(value));
+            }
         }
+        self.set_mark(IMPORTED, Some(source));
         (self.last_agent, self.closed_ms) = (agent, at_ms);
         if reopen && self.link.thread().is_some() {
             return self.resume(id, work, 1);

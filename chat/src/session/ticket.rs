@@ -8,12 +8,11 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::history::{self, HistoryRange};
 use crate::session::{self, Session};
-use crate::state::rows::{AttributeRow, Rows, SessionRow};
+use crate::state::rows::{Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
-use proto::model::import::IMPORTED;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
 /// The device of the events that marks add.
@@ -72,16 +71,16 @@ impl Shard {
         }
         let (name, value) = change.attribute();
         let is_not_spam = change == TicketChange::Spam(false) && !guard.has_status(SPAM);
-        if is_not_spam || guard.conversation_attribute(name) == value {
+        if is_not_spam || guard.mark_value(name) == value {
             return Ok(Reply::Done);
         }
         if let Some(refusal) = guard.check_mark(rows, id, author, open, change)? {
             return Ok(Reply::Rejected(refusal));
         }
         let session = guard.change();
-        let (whose, name, value) = (Whose::Conversation, name.to_owned(), value.map(str::to_owned));
-        session.log_act(id, work, by, Act::Attribute { whose, name: name.clone(), value: value.clone() });
-        session.set_attribute(whose, name, value);
+        let (whose, value) = (Whose::Conversation, value.map(str::to_owned));
+        session.log_act(id, work, by, Act::Attribute { whose, name: name.to_owned(), value: value.clone() });
+        session.set_mark(name, value);
         let Some(conversation) = open else { return Ok(Reply::Done) };
         match change {
             // The desk ignores this while the conversation is snoozed or with a bot. Its next request has the priority.
@@ -163,36 +162,23 @@ impl Session {
 
 impl SessionRow {
     pub(crate) fn priority(&self) -> Priority {
-        Priority::from_attribute(self.conversation_attribute(PRIORITY))
+        Priority::from_attribute(self.mark_value(PRIORITY))
     }
 
     pub(crate) fn has_status(&self, status: &str) -> bool {
-        self.conversation_attribute(STATUS) == Some(status)
+        self.mark_value(STATUS) == Some(status)
     }
 
     pub(crate) fn is_marked_unread(&self) -> bool {
-        self.conversation_attribute(UNREAD).is_some()
+        self.mark_value(UNREAD).is_some()
     }
 
     pub(crate) fn undelivered(&self) -> Option<&str> {
-        self.conversation_attribute(UNDELIVERED)
-    }
-
-    /// Removes a mark without an event, because the event that ends it is enough for clients.
-    pub(crate) fn clear_mark(&mut self, name: &str) {
-        self.attributes.retain(|row| row.whose != Whose::Conversation || row.name != name);
+        self.mark_value(UNDELIVERED)
     }
 
     fn conversation_attribute(&self, name: &str) -> Option<&str> {
         let row = self.attributes.iter().find(|row| row.whose == Whose::Conversation && row.name == name);
         row.map(|row| row.value.as_str())
-    }
-}
-
-impl AttributeRow {
-    /// Marks do not count toward the limit of attributes.
-    pub(crate) fn is_mark(&self) -> bool {
-        self.whose == Whose::Conversation
-            && [IMPORTED, PRIORITY, STATUS, UNDELIVERED, UNREAD].contains(&self.name.as_str())
     }
 }

@@ -51,8 +51,8 @@ impl Session {
     pub(super) fn set_undelivered(&mut self, id: SessionId, work: &mut Work, value: Option<String>) {
         if self.undelivered() != value.as_deref() {
             let (whose, name) = (Whose::Conversation, UNDELIVERED.to_owned());
-            self.log_act(id, work, Party::System, Act::Attribute { whose, name: name.clone(), value: value.clone() });
-            self.set_attribute(whose, name, value);
+            self.log_act(id, work, Party::System, Act::Attribute { whose, name, value: value.clone() });
+            self.set_mark(UNDELIVERED, value);
         }
     }
 

@@ -211,7 +211,11 @@ impl Shard {
                 snoozed: open.snoozed.map(|snoozed| (snoozed.agent, snoozed.until_ms)),
             }),
             labels: session.labels.clone(),
-            attributes: session.attributes.iter().map(|row| (row.whose, row.name.clone(), row.value.clone())).collect(),
+            attributes: session
+                .attributes
+                .iter()
+                .map(|row| (row.whose, row.shown_name(self.work.version), row.value.clone()))
+                .collect(),
             rating: session.rating.map(|rating| (rating.conversation, rating.score)),
             blocked_ms: session.blocked_ms,
             erased: session.erased,

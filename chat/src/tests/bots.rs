@@ -4,11 +4,11 @@
 use super::reports::hourly_sums;
 use super::world::*;
 use crate::limits::{KNOWLEDGE_MAX, RESOURCE_ITEMS_MAX};
-use crate::{HistoryRange, Reconciliation, Rejection, Reply, Review, SessionView, Shard};
+use crate::{HistoryRange, Reconciliation, Rejection, Reply, Review, SessionView, Shard, Ticket};
 use proptest::prelude::*;
 use proto::ids::{AgentId, BotId, SessionId, ShardId, TeamId};
 use proto::log::command::{Command, EventBody, Mail, Party};
-use proto::model::action::Act;
+use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, BotCandidate, BotParameters, BotRecord, HandoffReason, Step};
 use proto::model::desk::{About, Condition, Predicate};
 use proto::model::dialog::{DialogRecord, DialogStep};
@@ -351,4 +351,33 @@ fn token_count_resets_daily() {
     world.now_ms += 86_400_000;
     assert_eq!(world.shard.bot_desk(&world.rows, SITE, world.now_ms).unwrap().tokens[0].1, 0);
     assert_eq!(count(&mut world), 40);
+}
+
+#[test]
+fn attribute_of_a_bot_never_acts_as_a_mark() {
+    let names = ["$imported", "$priority", "$rule", "$status", "$undelivered", "$unread"];
+    let attribute = |name: &str| {
+        let value = Some(if name == "$priority" { "urgent" } else { "spam" }.to_owned());
+        Act::Attribute { whose: Whose::Conversation, name: name.to_owned(), value }
+    };
+    let shown = |world: &World| view(world).attributes.into_iter().map(|(_, name, _)| name).collect::<Vec<_>>();
+    for version in [4, 5] {
+        let mut world = with_question();
+        world.apply(Command::SetShardVersion { version });
+        let answer = answer_with(1, 1, Step::Knowledge, |answer| answer.acts = names.map(attribute).into());
+        assert_eq!(world.reply(answer), Reply::Done);
+        world.apply(close(1, Party::Visitor));
+        let (from, act) = (Party::Agent(ANN), Act::Reopen { conversation: 1 });
+        let (device, cid) = ("d".into(), "reopen".into());
+        let reopen = Command::Act { session: session(1), site: Some(SITE), from, device, n: 0, cid, act };
+        assert!(matches!(world.reply(reopen), Reply::Sent { .. }));
+        if version == 4 {
+            assert_eq!(shown(&world), names, "a replica of the earlier release keeps them all");
+            world.apply(Command::SetShardVersion { version: 5 });
+        }
+        world.checkpoint_and_evict();
+        let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap();
+        assert_eq!(ticket, Some(Ticket { conversation: 1, ..Ticket::default() }));
+        assert_eq!(shown(&world), names.map(|name| format!("_{name}")));
+    }
 }

@@ -8,7 +8,7 @@ use crate::{NumberKey, NumberRow, Reconciliation, Rejection, Reply, Shard, Ticke
 use proto::codec::encode;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
-use proto::model::action::Act;
+use proto::model::action::{Act, Whose};
 use proto::model::desk::{About, Channel, SeatRules};
 use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
 use proto::model::ticket::{Priority, TicketChange};
@@ -246,4 +246,23 @@ fn channel_target_replaces_the_target_of_the_site() {
     assert_eq!([1, 2].map(allowed_ms), [120_000, 3_600_000]);
     let late = world.shard.inbox_reader(SITE).sla_counts(&world.rows, world.now_ms + 600_000).unwrap();
     assert_eq!(late.breached, 1);
+}
+
+#[test]
+fn setting_an_attribute_sets_no_mark() {
+    for (version, name, is_stored) in
+        [(4, "$status", true), (5, "$status", false), (4, "\u{7f}$status", false), (5, "\u{7f}$status", false)]
+    {
+        let mut world = site(version, &[Channel::WEB]);
+        let act = Act::Attribute { whose: Whose::Conversation, name: name.into(), value: Some("spam".into()) };
+        let (device, cid) = ("d".into(), "set".into());
+        let set = Command::Act { session: session(1), site: Some(SITE), from: ANN, device, n: 0, cid, act };
+        assert_eq!(run(&mut world, set) == Reply::Rejected(Rejection::ActInvalid), !is_stored, "{version} {name}");
+        run(&mut world, Command::SetShardVersion { version: 5 });
+        assert!(!ticket(&world, 1).is_spam);
+        assert_eq!(mark(&mut world, 1, Party::System, TicketChange::Spam(true)), Reply::Done);
+        let shown = world.shard.session(&world.rows, session(1)).unwrap().unwrap().attributes;
+        let names: Vec<&str> = shown.iter().map(|(_, name, _)| name.as_str()).collect();
+        assert_eq!(names, ["_$status", "$status"][usize::from(!is_stored)..]);
+    }
 }

@@ -86,6 +86,8 @@ impl Prompt {
     fn validate(&self) -> Result<(), String> {
         if !is_line(&self.attribute, KEY_BYTES_MAX) {
             Err(format!("ask: attribute must be one line of 1 to {KEY_BYTES_MAX} bytes"))
+        } else if self.attribute.starts_with('$') {
+            Err("ask: attribute must not start with $".into())
         } else if self.prompt.trim().is_empty() || self.prompt.len() > PROMPT_BYTES_MAX {
             Err(format!("ask: prompt must be 1 to {PROMPT_BYTES_MAX} bytes long"))
         } else if self.pattern.is_empty() {
@@ -189,6 +191,7 @@ mod tests {
             ("ask", json!([item, item]), "only once"),
             ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "(" }]), "invalid"),
             ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "a", "choices": ["a"] }]), "either"),
+            ("ask", json!([{ "attribute": "$status", "prompt": "A?" }]), "must not start"),
             ("buttons", json!([button, button]), "different"),
             ("call", json!("orders"), "one question"),
         ] {
