@@ -16,6 +16,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: u64 = 128 << 20;
 
+#[derive(Clone)]
 pub struct Api {
     agent: Agent,
     pub base: String,
@@ -87,7 +88,7 @@ impl Api {
             if started.elapsed() > RETRY_TIME || !result.as_ref().map_or(self.has_answered.get(), is_temporary) {
                 return result.with_context(|| format!("cannot reach {}", self.base));
             }
-            #[expect(clippy::disallowed_methods, reason = "the command has one thread and nothing else to do")]
+            #[expect(clippy::disallowed_methods, reason = "the command has no async runtime")]
             std::thread::sleep(pause);
             pause = PAUSE_MAX.min(pause * 2);
         }

@@ -6,6 +6,7 @@ use crate::cli::Options;
 use crate::format::{FILE_NAME, FILES_DIR, File, Line, Message};
 use crate::hash;
 use crate::index::{Index, IndexedMessage};
+use crate::lanes::{LANES, Lane, lane_of};
 use crate::lines::{Lines, Place, changed};
 use crate::report::{Report, Ticker};
 use anyhow::{Context, bail, ensure};
@@ -34,9 +35,7 @@ struct Importer<'a> {
     lines: Lines<std::fs::File>,
     /// The settings of every request, without items.
     settings: Batch,
-    /// The items of the next request, and their size.
-    items: Vec<Item>,
-    bytes: usize,
+    lanes: [Lane; LANES],
     report: Report,
     ticker: Ticker,
 }
@@ -63,12 +62,12 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     };
     let (dir, is_dry_run, ticker) = (dir.canonicalize()?, options.dry_run, Ticker::start());
     let mut importer =
-        Importer { api, dir, is_dry_run, index: &index, lines, settings, items: Vec::new(), bytes: 0, report, ticker };
+        Importer { api, dir, is_dry_run, index: &index, lines, settings, lanes: Default::default(), report, ticker };
     importer.send_progress()?;
     importer.add_settings()?;
     importer.add_lines_without_messages(&threads)?;
     threads.iter().try_for_each(|messages| importer.add_conversation(messages))?;
-    importer.flush()?;
+    importer.finish()?;
     importer.report.progress.finished = true;
     importer.send_progress()?;
     let (report, verb) = (importer.report, if is_dry_run { "would import" } else { "imported" });
@@ -146,7 +145,7 @@ impl Importer<'_> {
         };
         let agent = self.index.agents.get(&conversation.agent).cloned();
         let empty = Item { line: place.number, customer, conversation: Some(conversation), agent, ..Item::default() };
-        self.add_item(&empty)?;
+        let lane = self.add_item(&empty)?;
         let mut ids = HashSet::new();
         for indexed in messages {
             let line = indexed.place.number;
@@ -155,46 +154,61 @@ impl Importer<'_> {
             match message.files.iter().find_map(|file| self.path_of(file).err()) {
                 _ if !is_new => self.report.reject(line, "id: another message of the conversation has the same ID"),
                 Some(cause) => self.report.reject(line, cause),
-                None => {
-                    pieces(self.index, line, message).into_iter().try_for_each(|piece| self.add_piece(&empty, piece))?
-                }
+                None => pieces(self.index, line, message)
+                    .into_iter()
+                    .try_for_each(|piece| self.add_piece(lane, &empty, piece))?,
             }
             self.report.progress.messages_done += 1;
         }
-        self.items.last_mut().expect("the conversation has an item").is_last = true;
+        self.lanes[lane].items.last_mut().expect("the conversation has an item").is_last = true;
         Ok(())
     }
 
-    fn add_item(&mut self, item: &Item) -> anyhow::Result<()> {
+    /// Returns the item's lane.
+    fn add_item(&mut self, item: &Item) -> anyhow::Result<usize> {
         // The list of messages and the mark of the last item are added later.
-        let bytes = json_bytes(item)? + 32;
-        if self.items.len() >= ITEMS_MAX || self.bytes + bytes > ITEMS_BYTES_MAX {
-            self.flush()?;
+        let (lane, bytes) = (lane_of(item), json_bytes(item)? + 32);
+        if self.lanes[lane].items.len() >= ITEMS_MAX || self.lanes[lane].bytes + bytes > ITEMS_BYTES_MAX {
+            self.flush(lane)?;
         }
-        self.items.push(item.clone());
-        self.bytes += bytes;
-        Ok(())
+        self.lanes[lane].items.push(item.clone());
+        self.lanes[lane].bytes += bytes;
+        Ok(lane)
     }
 
     /// Adds to the last item. If that is full, the conversation continues in the next batch with a copy of `empty`.
-    fn add_piece(&mut self, empty: &Item, piece: Piece) -> anyhow::Result<()> {
+    fn add_piece(&mut self, lane: usize, empty: &Item, piece: Piece) -> anyhow::Result<()> {
         let bytes = json_bytes(&piece)? + ATTACHMENT_JSON_BYTES * piece.files.len();
-        let is_full = self.items.last().is_some_and(|item| item.messages.len() >= IMPORT_MESSAGES_MAX);
-        if is_full || self.bytes + bytes > ITEMS_BYTES_MAX {
-            self.flush()?;
+        let is_full = self.lanes[lane].items.last().is_some_and(|item| item.messages.len() >= IMPORT_MESSAGES_MAX);
+        if is_full || self.lanes[lane].bytes + bytes > ITEMS_BYTES_MAX {
+            self.flush(lane)?;
             self.add_item(empty)?;
         }
-        self.items.last_mut().expect("the conversation has an item").messages.push(piece);
-        self.bytes += bytes;
+        self.lanes[lane].items.last_mut().expect("the conversation has an item").messages.push(piece);
+        self.lanes[lane].bytes += bytes;
         Ok(())
     }
 
-    fn flush(&mut self) -> anyhow::Result<()> {
-        let mut items = std::mem::take(&mut self.items);
-        self.bytes = 0;
+    /// Sends the remaining items, and waits until all batches are stored.
+    fn finish(&mut self) -> anyhow::Result<()> {
+        (0..LANES).try_for_each(|lane| self.flush(lane))?;
+        (0..LANES).try_for_each(|lane| self.wait_for(lane))
+    }
+
+    fn wait_for(&mut self, lane: usize) -> anyhow::Result<()> {
+        let stored = self.lanes[lane].finish()?;
+        self.record(&stored);
+        Ok(())
+    }
+
+    fn flush(&mut self, lane: usize) -> anyhow::Result<()> {
+        let mut items = std::mem::take(&mut self.lanes[lane].items);
+        self.lanes[lane].bytes = 0;
         if !self.is_dry_run && !items.is_empty() {
-            self.upload_files(&mut items)?;
-            self.send(Batch { items, ..self.settings.clone() })?;
+            self.upload_files(lane, &mut items)?;
+            let (api, batch) = (self.api.clone(), Batch { items, ..self.settings.clone() });
+            let before = self.lanes[lane].start(move || post(&api, &batch))?;
+            self.record(&before);
         }
         if self.ticker.is_due() {
             eprintln!("{} of {} messages", self.report.progress.messages_done, self.report.progress.messages);
@@ -204,12 +218,14 @@ impl Importer<'_> {
     }
 
     /// Creates the sessions of the items with files, and uploads the files to them.
-    fn upload_files(&mut self, items: &mut [Item]) -> anyhow::Result<()> {
+    fn upload_files(&mut self, lane: usize, items: &mut [Item]) -> anyhow::Result<()> {
         let with_files: Vec<&mut Item> =
             items.iter_mut().filter(|item| item.messages.iter().any(|piece| !piece.files.is_empty())).collect();
         if with_files.is_empty() {
             return Ok(());
         }
+        // Creating a session links it to its customer, which must follow the links of the batch in flight.
+        self.wait_for(lane)?;
         let empty = with_files.iter().map(|item| Item { messages: Vec::new(), is_last: false, ..Item::clone(item) });
         let sessions = self.send(Batch { items: empty.collect(), ..self.settings.clone() })?.sessions;
         for (item, session) in with_files.into_iter().zip(sessions) {
@@ -238,10 +254,13 @@ impl Importer<'_> {
     }
 
     fn send(&mut self, batch: Batch) -> anyhow::Result<Stored> {
-        let answer = self.api.send("POST", PATH, &[BYTES], &serde_json::to_vec(&batch)?);
-        let stored: Stored = serde_json::from_value(required(PATH, answer)?)?;
-        stored.rejected.iter().for_each(|one| self.report.reject(one.line, &one.cause));
+        let stored = post(self.api, &batch)?;
+        self.record(&stored);
         Ok(stored)
+    }
+
+    fn record(&mut self, stored: &Stored) {
+        stored.rejected.iter().for_each(|one| self.report.reject(one.line, &one.cause));
     }
 
     /// Returns the response, or rejects the line and returns null.
@@ -262,6 +281,11 @@ impl Importer<'_> {
             () => Ok(path),
         }
     }
+}
+
+fn post(api: &Api, batch: &Batch) -> anyhow::Result<Stored> {
+    let answer = api.send("POST", PATH, &[BYTES], &serde_json::to_vec(batch)?);
+    Ok(serde_json::from_value(required(PATH, answer)?)?)
 }
 
 /// Splits a message into pieces that each fit into one stored message.

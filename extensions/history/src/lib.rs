@@ -13,6 +13,7 @@ pub mod cli;
 mod export;
 mod import;
 mod index;
+mod lanes;
 mod report;
 mod writer;
 

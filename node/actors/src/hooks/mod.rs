@@ -22,7 +22,7 @@ use node_services::activity::RecentActivity;
 use node_sockets::calls::ask::ask_node_within;
 use node_sockets::push::{Hub, Missed, Subscribers};
 use proto::ids::{AgentId, Epoch, NodeId, SessionId, ShardId};
-use proto::log::command::Target;
+use proto::log::command::{Command, Target};
 use proto::model::archive::ArchivedObject;
 use proto::peer::{Push, Pushes, ShardCall};
 use serde::{Deserialize, Serialize};
@@ -143,6 +143,8 @@ impl Hooks for NodeHooks {
         // Calls of this node's own sockets come from HTTP threads; actors live on the cluster's runtime.
         let _entered = self.runtime.enter();
         match (call.actor(), call.as_ref()) {
+            // An import has passed the filters. An actor for each of its sessions would only displace live ones.
+            (_, ShardCall::Propose(command @ Command::Import { .. })) => shard.propose(command, reply),
             (Some(Target::Session(session)), _) => self.sessions.deliver(session, shard, caller, call, reply),
             (Some(Target::Agent(agent)), _) => self.agents.deliver(agent, shard, caller, call, reply),
             // Mail and logins need no actor: they are proposed at once.

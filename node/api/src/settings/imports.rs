@@ -4,7 +4,7 @@ use crate::members::password_links::addresses::AddressBook;
 use actix_web::web::{self, Bytes, Data, Json, ReqData};
 use chat::limits::FEED_ENTRIES_RETAINED;
 use cluster::node::UPGRADE_PENDING_TEXT;
-use futures_util::future::try_join_all;
+use futures_util::future::{try_join, try_join_all};
 use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Rejected};
 use history::store::{Destination, Mailbox};
 use node_base::http::problem::Problem;
@@ -99,10 +99,9 @@ async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<Imp
     shedding::admit(Work::Reports)?;
     storage_quota::check_room(&app.hub, &app.cluster, site)?;
     catch_up(&app).await;
-    if !batch.items.is_empty() {
-        check_feed_readers(&app).await?;
-    }
-    let addresses = AddressBook::read(&app, site).await?.addresses;
+    let readers = async { if batch.items.is_empty() { Ok(()) } else { check_feed_readers(&app).await } };
+    let ((), book) = try_join(Box::pin(readers), Box::pin(AddressBook::read(&app, site))).await?;
+    let addresses = book.addresses;
     let agent_names = read_meta(&app, |state| {
         let own = state.agents.iter().filter(|(agent, row)| row.site == site && !state.is_removed(**agent));
         own.map(|(agent, row)| (row.name.to_lowercase(), *agent)).collect()

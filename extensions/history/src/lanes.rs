@@ -1,0 +1,68 @@
+//! Keeps several batches of an import in flight, so that the cluster works while a batch waits for its commits.
+//! Invariant: all items of a customer or a conversation use one lane, and a lane has one batch in flight. So they are
+//! stored in order.
+
+use crate::batch::{Item, Stored};
+use crate::hash;
+use anyhow::anyhow;
+use std::thread::JoinHandle;
+
+/// Few, because live messages wait behind the import's commands.
+pub const LANES: usize = 3;
+
+#[derive(Default)]
+pub struct Lane {
+    /// The items of the next batch, and their size.
+    pub items: Vec<Item>,
+    pub bytes: usize,
+    in_flight: Option<JoinHandle<anyhow::Result<Stored>>>,
+}
+
+impl Lane {
+    /// Waits for the batch in flight, and returns its result.
+    pub fn finish(&mut self) -> anyhow::Result<Stored> {
+        let Some(thread) = self.in_flight.take() else { return Ok(Stored::default()) };
+        thread.join().map_err(|_| anyhow!("sending a batch failed"))?
+    }
+
+    /// Runs `send` after the batch in flight has finished, and returns the result of that batch.
+    pub fn start(&mut self, send: impl FnOnce() -> anyhow::Result<Stored> + Send + 'static) -> anyhow::Result<Stored> {
+        let before = self.finish()?;
+        self.in_flight = Some(std::thread::Builder::new().spawn(send)?);
+        Ok(before)
+    }
+}
+
+pub fn lane_of(item: &Item) -> usize {
+    let id = item.customer.as_ref().map(|one| &one.id).or(item.conversation.as_ref().map(|one| &one.id));
+    id.map_or(0, |id| (hash(id) % LANES as u128) as usize)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::{Conversation, Customer};
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn customers_are_spread_over_lanes_and_each_stays_in_one() {
+        let lane = |customer: u32, conversation: u32| {
+            lane_of(&Item {
+                customer: Some(Customer { id: customer.to_string(), ..Customer::default() }),
+                conversation: Some(Conversation { id: conversation.to_string(), ..Conversation::default() }),
+                ..Item::default()
+            })
+        };
+        assert_eq!((0..100).map(|id| lane(id, 1)).collect::<BTreeSet<_>>().len(), LANES);
+        assert_eq!((0..100).map(|id| lane(1, id)).collect::<BTreeSet<_>>().len(), 1);
+    }
+
+    #[test]
+    fn no_batch_follows_a_failed_one() {
+        let mut lane = Lane::default();
+        lane.start(|| Ok(Stored { sessions: vec![None], rejected: Vec::new() })).unwrap();
+        assert_eq!(lane.start(|| Err(anyhow!("down"))).unwrap().sessions.len(), 1);
+        assert_eq!(lane.start(|| Err(anyhow!("sent"))).unwrap_err().to_string(), "down");
+        assert!(lane.finish().is_ok());
+    }
+}
