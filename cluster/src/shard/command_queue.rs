@@ -39,7 +39,8 @@ impl CommandQueue {
     }
 
     pub(super) fn push(&mut self, command: &Command, reply: ReplyTo) {
-        let is_urgent = !matches!(command, Command::Cursor { .. } | Command::OutboxAcked { .. });
+        let is_urgent =
+            !matches!(command, Command::Cursor { .. } | Command::OutboxAcked { .. } | Command::RunRule { .. });
         let before = self.encoded.len();
         encode_command(command, &mut self.encoded);
         self.waiting.push_back(Waiting { reply, since: Instant::now(), is_urgent, bytes: self.encoded.len() - before });
