@@ -9,6 +9,7 @@ use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::automation::{AutomationTrigger as Trigger, RULE, RuleAction, RuleRun, SKIPPED};
 use proto::model::desk::{About, Channel, Condition, Predicate, SeatRules, TeamRules};
+use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
 use proto::model::ticket::Priority;
 use proto::peer::search::Standing;
 
@@ -254,4 +255,39 @@ fn a_new_rule_finds_the_events_since_it_was_saved() {
     run(&mut world, say(1, ANN, 2, "One moment"));
     let position = |at_ms: u64| world.shard.feed_position_at(&world.rows, at_ms).unwrap();
     assert_eq!([position(0), position(saved_ms), position(u64::MAX)], [0, before, world.shard.feed_head()]);
+}
+
+#[test]
+fn replies_labels_and_ratings_start_their_own_triggers() {
+    let mut world = answered();
+    let act = |from: Party, cid: &str, act: Act| {
+        let (device, cid) = ("d".into(), cid.into());
+        Command::Act { session: session(1), site: Some(SITE), from, device, n: 0, cid, act }
+    };
+    let rate = Act::Rate { conversation: 1, score: 1, comment: String::new() };
+    for (command, trigger) in [
+        (say(1, ANN, 2, "Hello?"), Trigger::AgentMessage),
+        (act(ANN, "label", Act::Label { label: "vip".into(), on: true }), Trigger::Labeled),
+        (close(1, ANN), Trigger::Resolved),
+        (act(Party::Visitor, "rate", rate), Trigger::Rated),
+        (act(ANN, "reopen", Act::Reopen { conversation: 1 }), Trigger::AgentOpened),
+    ] {
+        let seq = view(&world).head + 1;
+        run(&mut world, command);
+        let context = context(&world, Some(seq)).unwrap();
+        assert_eq!([trigger, Trigger::VisitorMessage].map(|one| context.due_ms(one, 0)), [Some(0), None]);
+    }
+}
+
+#[test]
+fn a_breach_is_due_after_the_target_until_an_agent_replies() {
+    let mut world = queued(About::default());
+    let targets = SlaTargets { first_response_s: Some(120), next_response_s: None };
+    let schedule = SlaSchedule { targets, teams: Vec::new(), warning_percent: 50, open: None };
+    run(&mut world, Command::SetSiteSla { site: SITE, sla: Box::new(SiteSla { schedule, channels: Vec::new() }) });
+    let waiting = context(&world, None).unwrap();
+    assert_eq!(waiting.due_ms(Trigger::SlaBreached, 0), Some(waiting.anchor_ms + 120_001));
+    run(&mut world, presence(4, true));
+    run(&mut world, say(1, ANN, 1, "Which order?"));
+    assert_eq!(context(&world, None).unwrap().due_ms(Trigger::SlaBreached, 0), None);
 }

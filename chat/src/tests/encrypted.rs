@@ -5,6 +5,7 @@ use crate::{HistoryRange, Rejection, Reply};
 use proto::ids::{AgentId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::automation::{RuleAction, RuleRun};
 use proto::model::end_to_end::{Binary, EncryptedContent, Envelope};
 use proto::model::notice::{Notice, SystemNote};
 
@@ -113,4 +114,23 @@ fn a_notice_is_stored_once_where_its_details_are_refused() {
     assert_eq!(world.reply(act(Party::System, "copy", notice.act())), PLAIN_TEXT, "only the command is exempt");
     let foreign = SystemNote { site: SiteId(SITE.0 + 1), cid: "other".into(), ..note };
     assert_eq!(world.reply(foreign.fixed()), Reply::Rejected(Rejection::NotYours));
+}
+
+#[test]
+fn a_rule_adds_no_plain_text_but_runs_its_other_actions() {
+    let mut world = with_conversation();
+    world.apply(Command::SetShardVersion { version: 5 });
+    let context = world.shard.rule_context(&world.rows, session(1), None).unwrap().unwrap();
+    let label = RuleAction::Label { label: "new".into(), on: true };
+    let actions = vec![RuleAction::Say("plain".into()), RuleAction::Note("plain".into()), label];
+    let run = Box::new(RuleRun { rule: "Greet".into(), anchor: context.anchor, seen: context.seen, actions });
+    assert_eq!(world.reply(Command::RunRule { session: session(1), site: SITE, run }), Reply::Done);
+    let page = world.shard.history(&world.rows, session(1), HistoryRange::After(context.seen), 10, usize::MAX);
+    let events = page.unwrap().unwrap().events;
+    let acts = events.iter().map(|event| match &event.body {
+        EventBody::Act { act: Act::Attribute { value: Some(value), .. }, .. } => value.as_str(),
+        EventBody::Act { act: Act::Label { label, .. }, .. } => label.as_str(),
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(acts.collect::<Vec<_>>(), ["Greet", "new", "say,note"]);
 }

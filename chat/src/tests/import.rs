@@ -1,6 +1,8 @@
 //! Tests that an import stores history once, and that nobody learns of it.
 
 use super::world::*;
+use crate::directory::store::{DirectoryRow, Reader, Section};
+use crate::state::kinds::Kind;
 use crate::{NumberKey, Rejection, Reply};
 use proto::ids::{AgentId, AttachmentId, VisitorId};
 use proto::log::command::{Command, Party, SecretBytes};
@@ -9,6 +11,7 @@ use proto::model::attachment::Variant;
 use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
+use proto::model::ticket::Priority;
 
 pub(super) fn world() -> World {
     let mut world = World::single_shard();
@@ -178,4 +181,31 @@ fn imported_events_hide_no_live_event_from_a_new_rule() {
     assert_eq!(world.shard.feed_position_at(&world.rows, saved_ms).unwrap(), before);
     let page = world.shard.feed_of(&world.rows, before, 100, |_| true).unwrap();
     assert_eq!(page.events.iter().map(|found| found.session).collect::<Vec<_>>(), [session(2)]);
+}
+
+#[test]
+fn imported_conversation_keeps_its_priority_and_counts_in_no_report() {
+    let mut world = world();
+    let mut whole = part(&[10, 20], true);
+    whole.messages[1].from = Party::Agent(AgentId(4));
+    let end = whole.end.as_mut().unwrap();
+    (end.agent, end.rating) = (Some(AgentId(4)), Some((5, String::new())));
+    end.attributes = vec![("$priority".into(), "high".into()), ("$status".into(), "spam".into())];
+    assert_eq!(world.reply(import(whole)), Reply::Done);
+    assert!(!world.deliver_one(), "the desk learns nothing");
+    world.checkpoint_and_evict();
+    let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();
+    assert_eq!((ticket.priority, ticket.is_spam), (Priority::High, false));
+    assert_eq!(world.rows.count(Kind::Rollup as u8), 0);
+}
+
+#[test]
+fn imported_message_id_leads_to_its_thread() {
+    let mut world = world();
+    let link = ImportLink { thread: session(1), parent: Some(session(9)), pins: vec![5], number: None, number_max: 0 };
+    world.apply(Command::Directory { site: SITE, change: Box::new(DirectoryChange::Import(link)) });
+    world.checkpoint_and_evict();
+    let reader = Reader { directory: &world.shard.directory, rows: &world.rows, site: SITE };
+    assert_eq!(reader.get(Section::Pin, 5).unwrap(), Some(DirectoryRow::Pin(session(1))));
+    assert_eq!(reader.root(session(1)).unwrap(), session(9));
 }

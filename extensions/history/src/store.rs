@@ -276,3 +276,48 @@ fn cause_of(error: Error) -> Result<String, Error> {
         _ => error.detail,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+    use host::FakeHost;
+
+    #[test]
+    fn texts_are_filtered_and_a_rejected_one_loses_no_other() {
+        let (host, (sender, parts)) = (FakeHost::default(), std::sync::mpsc::sync_channel(8));
+        host.state().filter = Some(|text| match text {
+            "bad" => Err(invalid("a filter rejected it")),
+            _ => Ok(text.replace("4111", "****")),
+        });
+        host.state().responder = Some(Box::new(move |call: &ShardCall| {
+            if let ShardCall::Propose(Command::Import { change, .. }) = call
+                && let ImportChange::Part(part) = &**change
+            {
+                sender.try_send(ImportPart::clone(part)).unwrap();
+            }
+            None
+        }));
+        let piece = |line: u64, text: &str| Piece { line, text: text.to_owned(), ..Piece::default() };
+        let item = Item {
+            conversation: Some(Conversation { id: "1".into(), subject: "Card 4111".into(), ..Conversation::default() }),
+            messages: vec![piece(3, "bad"), piece(4, "It is 4111")],
+            is_last: true,
+            ..Item::default()
+        };
+        let batch = Batch { source: "crm".into(), items: vec![item], ..Batch::default() };
+        let destination = Destination {
+            host: &host,
+            site: SiteId(1),
+            uploader: Party::System,
+            agent_emails: HashMap::new(),
+            agent_names: HashMap::new(),
+            mailbox: None,
+        };
+        let stored = destination.store(&batch).now_or_never().unwrap().unwrap();
+        assert_eq!(stored.rejected, [Rejected { line: 3, cause: "a filter rejected it".into() }]);
+        let part: ImportPart = parts.try_recv().unwrap();
+        assert_eq!(part.messages.iter().map(|message| message.text.as_str()).collect::<Vec<_>>(), ["It is ****"]);
+        assert_eq!(part.end.unwrap().attributes, [("subject".to_owned(), "Card ****".to_owned())]);
+    }
+}

@@ -70,5 +70,11 @@ async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     wait::until("the preview lists the conversation", DEFAULT_TIMEOUT, is_listed).await?;
     chat.call("PUT", "/v1/automations/silence", Some(rule)).await?;
     let is_closed = async || (chat.count("kind", "closed").await.ok()? == 1).then_some(());
-    wait::until("the rule resolves the conversation", DEFAULT_TIMEOUT, is_closed).await
+    wait::until("the rule resolves the conversation", DEFAULT_TIMEOUT, is_closed).await?;
+
+    for number in 4..=100 {
+        chat.add_rule(&format!("rule-{number}"), json!({ "label": "a" })).await?;
+    }
+    ensure!(chat.add_rule("rule-101", json!({ "label": "a" })).await.is_err(), "a site has at most 100 rules");
+    chat.add_rule("rule-100", json!({ "label": "b" })).await
 }

@@ -125,3 +125,29 @@ pub fn local_digests(node: &ClusterNode) -> Result<Digests, Problem> {
     }
     Ok(all)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn rules_that_are_on_run_by_order_and_then_by_name() {
+        let item = |name: &str, trigger: &str, order: u32, on: bool, include_existing: bool| {
+            let settings = json!({ "trigger": trigger, "order": order, "on": on, "include_existing": include_existing,
+                "actions": [{ "label": "a" }] });
+            Item { name: name.to_owned(), text: json!({ "settings": settings, "since_ms": 7 }).to_string() }
+        };
+        let rules = SiteRules::of(vec![
+            item("a", "rated", 2, true, false),
+            item("b", "rated", 1, true, false),
+            item("c", "rated", 1, true, false),
+            item("d", "rated", 0, false, false),
+            item("e", "sla_breached", 0, true, false),
+            item("f", "sla_breached", 0, true, true),
+        ]);
+        assert_eq!(rules.on_events.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>(), ["b", "c", "a"]);
+        // Only a rule that includes existing conversations accepts anchors from before it was saved.
+        assert_eq!(rules.on_time.iter().map(|rule| rule.since_ms).collect::<Vec<_>>(), [7, 0]);
+    }
+}

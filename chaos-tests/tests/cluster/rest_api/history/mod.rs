@@ -162,5 +162,9 @@ async fn history_survives_export_and_a_killed_import_and_nothing_is_sent() -> an
     call_ok(&cluster, &new.admin, "POST", "/v1/customers", Some(json!({ "email": "live@home.example" }))).await?;
     wait::until("the live event is delivered", DEFAULT_TIMEOUT, async || receiver.deliveries().pop()).await?;
     ensure!(receiver.deliveries().iter().all(|delivery| delivery.text.contains("live@home.example")));
+
+    call_ok(&cluster, &old.admin, "PUT", "/v1/settings", Some(json!({ "retention_days": 30 }))).await?;
+    let errors = String::from_utf8(old.run(&["import", "--dry-run"], &source).await?.stderr)?;
+    ensure!(errors.contains(&format!("after 30 days, and {} of these are older", LONG + 13)), "{errors}");
     Ok(())
 }
