@@ -213,6 +213,8 @@ impl Journal {
             | Mail::Discarded { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
+            | Mail::RedactAudit { .. }
+            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. }
             | Mail::Encrypted { .. } => self.visitor_mail(mail),
@@ -265,6 +267,8 @@ impl Journal {
             | Mail::Thread { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
+            | Mail::RedactAudit { .. }
+            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. } => {
                 self.bytes.push(19);
