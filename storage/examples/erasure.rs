@@ -32,14 +32,14 @@ fn main() {
     }
     let disk_mib = tables.iter().map(|table| table.bytes()).sum::<u64>() as f64 / MIB;
     println!("{gib} GiB of rows take {disk_mib:.0} MiB on the disk (filled in {:.0?})", began.elapsed());
-    println!("erasures  compression  estimated MiB  written MiB  per disk MiB  seconds  GiB in 50 minutes");
-    for (numbers, is_fast) in [(0..1_u64, false), (1..1_001, false), (1_001..2_001, true)] {
+    println!("erasures  urgency      estimated MiB  written MiB  per disk MiB  seconds  GiB in 50 minutes");
+    for (numbers, is_late) in [(0..1_u64, false), (1..1_001, false), (1_001..2_001, true)] {
         let count = numbers.end - numbers.start;
         for number in numbers {
             erase(&tables[number as usize % tables.len()], random(number) % visitors);
         }
-        let (estimated_mib, written_mib, secs) = scrub(&*engine, is_fast);
-        let (name, share) = (if is_fast { "fast" } else { "strong" }, written_mib / disk_mib);
+        let (estimated_mib, written_mib, secs) = scrub(&*engine, is_late);
+        let (name, share) = (if is_late { "late" } else { "regular" }, written_mib / disk_mib);
         let capacity_gib = estimated_mib / 1_024.0 / secs * 3_000.0;
         println!(
             "{count:8}  {name:11}  {estimated_mib:13.0}  {written_mib:11.0}  {share:12.2}  {secs:7.1}  {capacity_gib:17.0}"
@@ -66,8 +66,8 @@ fn erase(table: &StateTable, visitor: u64) {
 }
 
 /// Scrubs all marks. Returns the estimated MiB, the written MiB and the seconds.
-fn scrub(engine: &dyn Engine, is_fast: bool) -> (f64, f64, f64) {
-    engine.force_fast_compression(is_fast).expect("the compression");
+fn scrub(engine: &dyn Engine, is_late: bool) -> (f64, f64, f64) {
+    engine.hurry_compactions(is_late).expect("the options");
     let marks = ScrubMark::list(engine).expect("the marks");
     let estimate = ScrubMark::estimate_bytes(engine, &marks).expect("an estimate");
     let scrub = Scrub::begin(engine, marks).expect("a scrub").expect("the logs are empty");

@@ -171,10 +171,10 @@ pub trait Engine: View + 'static {
         Ok(0)
     }
 
-    /// While this is on, compactions take less time and write larger files.
+    /// While this is on, compactions use all cores, compete with messages for them, and write larger files.
     /// # Errors
     /// `NoSpace`, `Io`.
-    fn force_fast_compression(&self, _is_on: bool) -> Result<(), StorageError> {
+    fn hurry_compactions(&self, _is_on: bool) -> Result<(), StorageError> {
         Ok(())
     }
 }

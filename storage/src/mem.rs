@@ -145,18 +145,13 @@ pub struct MemEngine {
     inner: Mutex<Inner>,
     file: MemFile,
     scrub_bytes: Mutex<u64>,
-    fast_compression_changes: Mutex<Vec<bool>>,
+    hurry_changes: Mutex<Vec<bool>>,
 }
 
 impl Default for MemEngine {
     fn default() -> MemEngine {
         let file = MemFile { bytes: Arc::default(), disk: Arc::default() };
-        MemEngine {
-            inner: Mutex::default(),
-            file,
-            scrub_bytes: Mutex::new(0),
-            fast_compression_changes: Mutex::default(),
-        }
+        MemEngine { inner: Mutex::default(), file, scrub_bytes: Mutex::new(0), hurry_changes: Mutex::default() }
     }
 }
 
@@ -219,10 +214,10 @@ impl MemEngine {
         *self.scrub_bytes.lock() = bytes;
     }
 
-    /// The arguments of all calls of [`Engine::force_fast_compression`], oldest first.
+    /// The arguments of all calls of [`Engine::hurry_compactions`], oldest first.
     #[must_use]
-    pub fn fast_compression_changes(&self) -> Vec<bool> {
-        self.fast_compression_changes.lock().clone()
+    pub fn hurry_changes(&self) -> Vec<bool> {
+        self.hurry_changes.lock().clone()
     }
 
     /// Makes the next sync of the database or the watermark file fail. The data that it should have synced is lost in a
@@ -323,8 +318,8 @@ impl Engine for MemEngine {
         Ok(*self.scrub_bytes.lock())
     }
 
-    fn force_fast_compression(&self, is_on: bool) -> Result<(), StorageError> {
-        self.fast_compression_changes.lock().push(is_on);
+    fn hurry_compactions(&self, is_on: bool) -> Result<(), StorageError> {
+        self.hurry_changes.lock().push(is_on);
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 //! log through the log writer's thread.
 
 mod scrub;
+mod subcompactions;
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -43,8 +44,8 @@ pub struct RocksEngine {
     cached: ReadOptions,
     options: RocksOptions,
     load: WriteLoad,
-    /// See [`Engine::force_fast_compression`].
-    is_fast_forced: Mutex<bool>,
+    /// See [`Engine::hurry_compactions`].
+    is_hurried: Mutex<bool>,
     /// The current policy of each family.
     blobs: Mutex<[BlobPolicy; 3]>,
     /// The number of scrubs that are emptying the blob files.
@@ -103,7 +104,7 @@ impl RocksEngine {
             cached,
             options,
             load: WriteLoad::new(),
-            is_fast_forced: Mutex::new(false),
+            is_hurried: Mutex::new(false),
             blobs: Mutex::default(),
             blob_collectors: AtomicUsize::new(0),
             deleted: Mutex::default(),
@@ -330,9 +331,9 @@ impl Engine for RocksEngine {
         self.affected_bytes(state_prefixes, scrub::WHOLE_BYTES_MAX)
     }
 
-    fn force_fast_compression(&self, is_on: bool) -> Result<(), StorageError> {
-        *self.is_fast_forced.lock() = is_on;
-        self.update_compression()
+    fn hurry_compactions(&self, is_on: bool) -> Result<(), StorageError> {
+        *self.is_hurried.lock() = is_on;
+        subcompactions::enable(&self.db, is_on).and(self.update_compression())
     }
 }
 

@@ -8,6 +8,7 @@ use super::scrub_deadline::Pacing;
 use crate::config::Compaction;
 use crate::raft::{Disk, Group};
 use proto::ids::{NodeId, ReplicaId};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -89,15 +90,15 @@ impl ClusterNode {
         });
         // The regular round logs this error.
         let (bytes, marks) = estimate.await.ok()?;
-        self.is_late(&marks, bytes, now_ms).then_some(marks)
+        self.slack(&marks, bytes, now_ms)?.is_zero().then_some(marks)
     }
 
-    /// Whether the urgent ones of these marks are at risk of missing their deadline.
-    fn is_late(&self, marks: &[ScrubMark], bytes: u64, now_ms: u64) -> bool {
+    /// The time until the urgent ones of these marks are at risk of missing their deadline, if they ever are.
+    fn slack(&self, marks: &[ScrubMark], bytes: u64, now_ms: u64) -> Option<Duration> {
         let urgent = marks.iter().filter(|mark| !mark.erasure.can_wait);
         // The marks of dropped replicas have no time.
         let waited = urgent.map(|mark| if mark.erasure.at_ms == 0 { Duration::ZERO } else { age(mark, now_ms) }).max();
-        waited.is_some_and(|waited| self.scrub_rate.is_late(waited, bytes, self.compaction.scrub_every()))
+        self.scrub_rate.slack(waited?, bytes, self.compaction.scrub_every())
     }
 
     /// Schedules one scrub of all replicas, for the content that earlier releases erased.
@@ -143,28 +144,33 @@ impl ClusterNode {
         Ok(!is_partial)
     }
 
-    /// Runs a scrub, with fast compression if it is late, and measures its rate.
+    /// Runs a scrub, hurries it from the moment that it is late, and measures its rate.
     async fn rewrite_files(&self, scrub: Scrub, now_ms: u64) -> Result<(), String> {
         let estimate = self.with_engine(move |engine| Ok((ScrubMark::estimate_bytes(engine, scrub.marks())?, scrub)));
         let (bytes, scrub) = estimate.await?;
-        let is_late = self.is_late(scrub.marks(), bytes, now_ms);
+        let slack = self.slack(scrub.marks(), bytes, now_ms);
         // The files of a dropped replica are mostly deleted instead of rewritten, so their rate would be far too high.
         let is_typical = scrub.marks().iter().all(|mark| mark.erasure.at_ms > 0);
         let (limits, stop, began) = (self.snapshot_limits.clone(), self.stop.clone(), Instant::now());
         let run = self.with_engine(move |engine| {
+            let is_late = Cell::new(false);
+            let hurry_if_late = || -> Result<(), StorageError> {
+                if slack.is_some_and(|slack| began.elapsed() >= slack) && !is_late.replace(true) {
+                    engine.hurry_compactions(true)?;
+                }
+                Ok(())
+            };
             let before_step = |needed_bytes: u64| -> Result<(), StorageError> {
                 wait_for_compactions(|| engine.write_pressure(), &stop)?;
+                hurry_if_late()?;
                 let disk = *limits.disk.lock();
                 check_space(disk, needed_bytes)
             };
-            if !is_late {
-                return scrub.run(engine, &before_step);
-            }
-            let result = engine.force_fast_compression(true).and_then(|()| scrub.run(engine, &before_step));
-            let reset = engine.force_fast_compression(false);
-            result.and(reset)
+            let result = hurry_if_late().and_then(|()| scrub.run(engine, &before_step));
+            let reset = if is_late.get() { engine.hurry_compactions(false) } else { Ok(()) };
+            result.and(reset).map(|()| is_late.get())
         });
-        run.await?;
+        let is_late = run.await?;
         let took = began.elapsed();
         if is_typical {
             self.scrub_rate.record(bytes, took, is_late);

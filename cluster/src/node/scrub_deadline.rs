@@ -1,4 +1,4 @@
-//! Decides when a scrub must start early and use fast compression, so that erased content is gone within an hour.
+//! Decides when a scrub must start early and use all cores, so that erased content is gone within an hour.
 //! Invariant: small scrubs keep the regular schedule, and early rounds are at least one period apart.
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +15,7 @@ const BYTES_PER_S_MIN: u64 = 2 << 20;
 /// just misses it waits for two rounds.
 const SAFETY_FACTOR: u32 = 2;
 
-/// How fast this node rewrites files with strong compression, in bytes of the estimate per second.
+/// How fast this node rewrites files without hurrying, in bytes of the estimate per second.
 pub(super) struct ScrubRate(AtomicU64);
 
 impl Default for ScrubRate {
@@ -25,18 +25,18 @@ impl Default for ScrubRate {
 }
 
 impl ScrubRate {
-    /// Whether a scrub of `bytes` must start now, and be fast. Its oldest erasure has `waited` so far.
+    /// The time until a scrub of `bytes` is late, unless it is small. Its oldest erasure has `waited` so far.
     /// The hour is three periods. The last half period is left for the next check and the purge of the logs.
-    pub(super) fn is_late(&self, waited: Duration, bytes: u64, period: Duration) -> bool {
+    pub(super) fn slack(&self, waited: Duration, bytes: u64, period: Duration) -> Option<Duration> {
         let estimate = Duration::from_secs(bytes / self.0.load(Ordering::Relaxed));
-        bytes >= LARGE_BYTES_MIN && waited + estimate * SAFETY_FACTOR >= period * 5 / 2
+        (bytes >= LARGE_BYTES_MIN).then(|| (period * 5 / 2).saturating_sub(waited + estimate * SAFETY_FACTOR))
     }
 
-    /// Records a finished scrub. Fast compression saves about 15% of the time.
-    pub(super) fn record(&self, bytes: u64, took: Duration, was_fast: bool) {
+    /// Records a finished scrub. One that has hurried can only lower the rate.
+    pub(super) fn record(&self, bytes: u64, took: Duration, has_hurried: bool) {
         if bytes >= LARGE_BYTES_MIN {
-            let secs = took.as_secs().max(1) * 100 / if was_fast { 85 } else { 100 };
-            self.0.store((bytes / secs).max(BYTES_PER_S_MIN), Ordering::Relaxed);
+            let highest = if has_hurried { self.0.load(Ordering::Relaxed) } else { u64::MAX };
+            self.0.store((bytes / took.as_secs().max(1)).min(highest).max(BYTES_PER_S_MIN), Ordering::Relaxed);
         }
     }
 }
@@ -78,7 +78,7 @@ mod tests {
 
     /// The first minute after an erasure at which a scrub of this size is late.
     fn late_from(rate: &ScrubRate, mib: u64) -> Option<u32> {
-        (0..600).find(|minutes| rate.is_late(MINUTE * *minutes, mib << 20, PERIOD))
+        (0..600).find(|minutes| rate.slack(MINUTE * *minutes, mib << 20, PERIOD) == Some(Duration::ZERO))
     }
 
     #[test]
@@ -86,6 +86,7 @@ mod tests {
         // At 600 MiB per minute, the last four take 5, 20, 25 and 100 minutes.
         let starts = [500, 3_000, 12_000, 15_000, 60_000].map(|mib| late_from(&ScrubRate::default(), mib));
         assert_eq!(starts, [None, Some(40), Some(10), Some(0), Some(0)]);
+        assert_eq!(ScrubRate::default().slack(PERIOD, 3_000 << 20, PERIOD), Some(MINUTE * 20));
     }
 
     #[test]
@@ -95,8 +96,8 @@ mod tests {
         assert_eq!(late_from(&rate, 12_000), Some(10), "a small scrub is not measured");
         rate.record(6_000 << 20, MINUTE, false);
         assert_eq!(late_from(&rate, 12_000), Some(46));
-        rate.record(6_000 << 20, MINUTE, true);
-        assert_eq!(late_from(&rate, 60_000), Some(27), "at 70 s for 6,000 MiB, it takes 700 s");
+        rate.record(60_000 << 20, MINUTE, true);
+        assert_eq!(late_from(&rate, 60_000), Some(30), "a hurried scrub does not raise the rate");
         rate.record(6_000 << 20, MINUTE * 10_000, false);
         assert_eq!(late_from(&rate, 1_200), Some(30));
     }

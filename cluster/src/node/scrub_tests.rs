@@ -143,7 +143,7 @@ async fn an_urgent_round_leaves_the_initial_scrub_to_the_other_loop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_scrub_starts_early_and_uses_fast_compression() {
+async fn a_large_scrub_starts_early_and_hurries() {
     let mut cluster = TestCluster::start(1).await;
     cluster.write(20).await;
     let index = erase(&cluster, true, &[1]).await;
@@ -166,7 +166,7 @@ async fn a_large_scrub_starts_early_and_uses_fast_compression() {
     let paced = tokio::time::timeout(STEP_TIMEOUT, early_rounds).await.expect("the erasure is scrubbed at once");
     assert!(cluster.group(1).unwrap().purged_index() >= index);
     assert!(!paced.allows_early(Instant::now()));
-    assert!(engine.fast_compression_changes().ends_with(&[true, false]));
+    assert!(engine.hurry_changes().ends_with(&[true, false]));
 }
 
 #[test]

@@ -73,11 +73,11 @@ impl RocksEngine {
         Ok(bytes)
     }
 
-    /// Uses fast compression during a peak and while a scrub forces it, and otherwise strong compression.
+    /// Uses fast compression during a peak and while a scrub is late, and otherwise strong compression.
     pub(super) fn update_compression(&self) -> Result<(), StorageError> {
         // The lock is held until the option is set, so that an older choice cannot replace a newer one.
-        let is_forced = self.is_fast_forced.lock();
-        let compression = if *is_forced || self.load.is_peak() { Compression::FAST } else { Compression::STRONG };
+        let is_hurried = self.is_hurried.lock();
+        let compression = if *is_hurried || self.load.is_peak() { Compression::FAST } else { Compression::STRONG };
         self.set_options(Family::State, &[compression.as_option()])
     }
 

@@ -271,25 +271,27 @@ fn the_estimate_counts_each_affected_table_once() {
 }
 
 #[test]
-fn forced_fast_compression_outlasts_a_peak_and_then_ends() {
+fn hurry_adds_threads_and_fast_compression_until_it_ends() {
     let dir = tempfile::tempdir().unwrap();
     let engine = open(&dir);
     // RocksDB records each change of its options in a new file with a higher number.
-    let has_dictionary = || {
+    let has_option = |option: &str| {
         let paths = std::fs::read_dir(dir.path()).unwrap().map(|entry| entry.unwrap().path());
         let newest = paths.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("OPTIONS-")).max();
-        std::fs::read_to_string(newest.unwrap()).unwrap().contains("max_dict_bytes=16384")
+        std::fs::read_to_string(newest.unwrap()).unwrap().contains(option)
     };
+    let (has_dictionary, has_one_thread) =
+        (|| has_option("max_dict_bytes=16384"), || has_option("max_subcompactions=1\n"));
     let write_for_a_second = |bytes: usize| {
         engine.load.count(bytes);
         engine.adapt_to_load(Duration::from_secs(1)).unwrap();
     };
-    engine.force_fast_compression(true).unwrap();
+    engine.hurry_compactions(true).unwrap();
     write_for_a_second(1 << 30);
     write_for_a_second(0);
-    assert!(!has_dictionary());
-    engine.force_fast_compression(false).unwrap();
-    assert!(has_dictionary());
+    assert!(!has_dictionary() && !has_one_thread());
+    engine.hurry_compactions(false).unwrap();
+    assert!(has_dictionary() && has_one_thread());
     write_for_a_second(1 << 30);
     assert!(!has_dictionary());
 }
