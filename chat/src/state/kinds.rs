@@ -85,6 +85,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::Label
         | ItemKind::Knowledge
         | ItemKind::SourceRun
+        | ItemKind::ImportRun
         | ItemKind::BotModel
         | ItemKind::AgentEmail
         | ItemKind::Sla => (Erase::Site, Expire::Never),
@@ -94,8 +95,6 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         ItemKind::Review => (Erase::Never, Expire::Automatic),
         // It holds only hashes and an ETag.
         ItemKind::SourcePage => (Erase::Never, Expire::Automatic),
-        // It holds counts, line numbers and causes, which quote no values.
-        ItemKind::ImportRun => (Erase::Never, Expire::Never),
         ItemKind::TriggerCount | ItemKind::Revision | ItemKind::TokenCount => (Erase::Never, Expire::Never),
     };
     // Subscriptions are left out with the site's private key, because a browser accepts no other key.

@@ -61,6 +61,8 @@ impl Filled {
         Box::pin(filled.verified_visitor()).await?;
         Box::pin(filled.channel_user()).await?;
         Box::pin(filled.email_sender()).await?;
+        Box::pin(filled.oauth_mailbox()).await?;
+        Box::pin(filled.import()).await?;
         Box::pin(filled.bot()).await?;
         Box::pin(filled.accounts()).await?;
         filled.shop.wait_for("/v1/webhooks/crm", |webhook| webhook["dead"] == 1).await?;
@@ -88,6 +90,7 @@ impl Filled {
         let visitor = text(&conversation["visitor"])?;
         self.show(format!("/v1/visitors/{visitor}/export"));
         self.show(format!("{path}/events?limit=200"));
+        self.show(format!("/v1/tickets?sessions={session}"));
         self.visitors.push(visitor);
         Ok(())
     }
@@ -95,6 +98,9 @@ impl Filled {
     async fn settings(&mut self) -> anyhow::Result<()> {
         self.receiver.answer(|delivery, _| match delivery.body["event"]["text"] == "zqletterx" {
             true => receiver::Answer::Status(422, String::new()),
+            false if delivery.text.contains("code=consent") => {
+                receiver::Answer::Json(json!({ "access_token": "a", "refresh_token": "zqoauthx", "expires_in": 3_600 }))
+            }
             false => receiver::Answer::Accept,
         });
         let url = format!("http://{}/zqwebhookx", self.receiver.address);
@@ -115,6 +121,13 @@ impl Filled {
         let action = json!({ "url": format!("http://{}/zqactionx/", self.address()) + "{{identity.user}}" });
         self.shop.put("/v1/bot-actions/orders", action).await?;
         self.show("/v1/bot-actions".to_owned());
+        let flow = json!({ "questions": ["Track my order"], "call": "orders", "answer": "zqflowx" });
+        self.shop.put("/v1/knowledge/Tracking", flow).await?;
+        self.show("/v1/knowledge/Tracking".to_owned());
+        let when = json!([{ "fact": "text", "contains": "zqautomationx" }]);
+        let rule = json!({ "trigger": "visitor_message", "when": when, "actions": [{ "label": "seen" }] });
+        self.shop.put("/v1/automations/mark", rule).await?;
+        self.show("/v1/automations".to_owned());
         // The node has no such page, so the stored run names it in an error.
         let source = json!({ "url": format!("http://{}/v1/zqsourcex", self.address()) });
         self.shop.put("/v1/knowledge-sources/shop", source).await?;
@@ -219,7 +232,7 @@ impl Filled {
         let key = create_key(&self.address(), &self.shop.owner.token, "mail", &["mail:receive"]).await?;
         let bearer = format!("Bearer {key}");
         let headers = [("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
-        let email = b"From: zqaddressx@example.org\r\nTo: support@shop.example\r\nSubject: zqsubjectx\r\n\
+        let email = b"From: zqaddressx@example.org\r\nTo: zqheaderx <support@shop.example>\r\nSubject: zqsubjectx\r\n\
             Message-ID: <1@example.org>\r\n\r\nzqemailx\r\n";
         let mut connection = Connection::open(&self.address()).await?;
         let received = json_of(&connection.request("POST", "/v1/mail/inbound/mime", &headers, email).await?)?;
@@ -230,8 +243,36 @@ impl Filled {
         ensure!(ignored["ignored"].is_string(), "{ignored}");
         self.shop.wait_for("/v1/channel-accounts", |list| list.to_string().contains(&session)).await?;
         self.add_visitor(&session).await?;
+        self.show("/v1/filtered-emails".to_owned());
         self.left_out = session;
         Ok(())
+    }
+
+    /// A mailbox with a refresh token. The webhook's receiver is its provider.
+    async fn oauth_mailbox(&self) -> anyhow::Result<()> {
+        let fields =
+            json!({ "address": "sales@shop.example", "oauth": "microsoft", "client_id": "app", "client_secret": "s" });
+        let account = json!({ "platform": "email", "base_url": self.receiver.url(), "fields": fields });
+        self.shop.put("/v1/channel-accounts/sales", account).await?;
+        let grant =
+            json!({ "code": "consent", "redirect_uri": "https://chat.shop.example/admin/", "code_verifier": "v" });
+        let result = self.shop.post("/v1/channel-accounts/sales/authorize", grant).await?;
+        ensure!(result["ok"] == true, "{result}");
+        Ok(())
+    }
+
+    /// An imported conversation, and the report of another import.
+    async fn import(&mut self) -> anyhow::Result<()> {
+        let message =
+            json!({ "line": 2, "cid": "m1", "at_ms": now_ms() - 1_000, "is_customer": true, "text": "zqimportedx" });
+        let item = json!({ "line": 1, "conversation": { "id": "1" }, "messages": [message], "is_last": true });
+        let stored = self.shop.post("/v1/imports", json!({ "source": "crm", "items": [item] })).await?;
+        ensure!(stored["rejected"] == json!([]), "{stored}");
+        let progress =
+            json!({ "messages": 0, "messages_done": 0, "rejected_count": 0, "rejected": [], "finished": true });
+        self.shop.post("/v1/imports", json!({ "source": "zqreportx", "progress": progress })).await?;
+        self.show("/v1/imports".to_owned());
+        self.add_visitor(&text(&stored["sessions"][0])?).await
     }
 
     /// A question in the review queue, and an experiment.

@@ -37,7 +37,7 @@ enum Column {
 }
 
 /// For each marker and column: `+` it is there, `-` it is not.
-const MATRIX: [(&str, &str); 33] = [
+const MATRIX: [(&str, &str); 39] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
@@ -55,6 +55,10 @@ const MATRIX: [(&str, &str); 33] = [
     ("zqaddressx", "+ - + + + - + + +"),
     ("zqsubjectx", "+ - + + + - + + +"),
     ("zqrecipientx", "+ - + + + - + + +"),
+    ("zqheaderx", "+ - + - + - + + +"),
+    // An imported message, and the report of its import.
+    ("zqimportedx", "+ - + - + - + + +"),
+    ("zqreportx", "+ + - + - - + + +"),
     // An email that was left out.
     ("zqleftoutx", "+ - + - + - + + +"),
     // The review queue and dead letters.
@@ -63,6 +67,8 @@ const MATRIX: [(&str, &str); 33] = [
     // Knowledge and the models that are trained on it, plug-ins, and settings.
     ("zqknowledgex", "+ + - + - - + + +"),
     ("zqsourcex", "+ + - + - - + + +"),
+    ("zqflowx", "+ + - + - - + + +"),
+    ("zqautomationx", "+ + - + - - + + +"),
     ("zqactionx", "+ + - + - - + + +"),
     ("zqpluginx", "- + - + - - + + +"),
     ("zqteamx", "+ + - + - - + + +"),
@@ -75,6 +81,7 @@ const MATRIX: [(&str, &str); 33] = [
     ("zqviewx", "+ + - + - - + + +"),
     // Secrets and second factors.
     ("zqsecretx", "- + - + - - - + +"),
+    ("zqoauthx", "- + - + - - - + +"),
     ("zqfactorx", "+ + - + - - + + +"),
     // Experiments, push subscriptions and device keys.
     ("zqgoalx", "+ + - + - - + + +"),
