@@ -396,7 +396,6 @@ impl Shard {
         }
         self.retire_legacy_email_keys(rows, version)?;
         self.begin_merge_scan(rows, version)?;
-        self.begin_audit_redaction(rows, version)?;
         self.work.version = self.work.version.max(version);
         self.work.journal.note(Note::Version, &[u64::from(self.work.version)]);
         Ok(Reply::Done)

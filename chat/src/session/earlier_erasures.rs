@@ -1,13 +1,13 @@
 //! Removes the details that merges copied from visitors who were erased before version 5. Runs once, at finalization.
 //! Invariant: the erased values are unknown, so only a value that a merge has copied is removed, and only if no other
-//! merged session has it. A session with values of unknown origin keeps them, and is named in the audit log.
+//! merged session has it.
 
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{CopiedDetails, ErasedDetails, Mail};
 
 /// The number of sessions that one command reads.
@@ -58,31 +58,15 @@ impl Shard {
 
     /// Sends the details to their next possible source. After the last one, the rest came from an erased session.
     fn continue_merge_check(&mut self, into: SessionId, mut copied: CopiedDetails) {
-        if copied.hashes.is_empty() && copied.review.is_none() {
+        if copied.hashes.is_empty() {
             return;
         }
         if let Some(session) = copied.sources.pop() {
             self.work.mail(Mail::CheckMerge { session, into, copied: Box::new(copied) });
         } else if let Some(from) = copied.erased {
-            if let Some(site) = copied.review {
-                self.work.mail(Mail::ReviewMerge { site, session: into });
-            }
-            if !copied.hashes.is_empty() {
-                let erased = Box::new(ErasedDetails { is_complete: false, hashes: copied.hashes });
-                self.work.mail(Mail::MergeErased { session: into, from, erased });
-            }
+            let erased = Box::new(ErasedDetails { is_complete: false, hashes: copied.hashes });
+            self.work.mail(Mail::MergeErased { session: into, from, erased });
         }
-    }
-
-    /// Applies `Mail::ReviewMerge`.
-    pub(crate) fn request_merge_review(
-        &mut self,
-        rows: &dyn Rows,
-        site: SiteId,
-        id: SessionId,
-    ) -> Result<(), ApplyError> {
-        let target = format!("review customer {id}, who may have details of an erased visitor");
-        self.audit_upgrade(rows, site, id.0, "merge review", target)
     }
 
     /// Fills the slice from several pages, because the end of a page depends on the deleted sessions in the cache.

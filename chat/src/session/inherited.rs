@@ -204,25 +204,19 @@ impl Session {
     /// The details that only a merge from before version 5 can have supplied, with the sessions of those merges.
     pub(super) fn unrecorded_copies(&self, rows: &dyn Rows, id: SessionId) -> Result<CopiedDetails, ApplyError> {
         let (sources, mut names) = (self.unrecorded().to_vec(), Vec::new());
-        let mut unknown = Vec::new();
-        if !sources.is_empty() && !self.attributes.is_empty() {
+        if !sources.is_empty() && !self.attributes.is_empty() && self.erased == 0 && self.log.archived.last() == 0 {
             let own = self.attributes_set_here(rows, id)?;
             let copied = self.attributes.iter().filter(|row| row.whose == Whose::Visitor && !own.contains(&row.name));
-            let has_all_events = self.erased == 0 && self.log.archived.last() == 0;
-            let list = if has_all_events { &mut names } else { &mut unknown };
-            list.extend(copied.map(|row| DetailName::Attribute(row.name.clone())));
+            names.extend(copied.map(|row| DetailName::Attribute(row.name.clone())));
         }
         // No event records who reported a fact, so facts count only if the visitor has not used this session.
         let has_login = !self.tokens.is_empty() || !self.proofs.is_empty() || self.link.get().is_some();
         if !has_login && self.conversations == 0 {
             names.extend(self.fact_names());
-        } else if self.link.get().is_none() {
-            unknown.extend(self.fact_names());
         }
-        let review = unknown.iter().any(|name| !self.is_signed(name)).then_some(self.site);
         names.retain(|name| !self.inherited.contains(|known| known == name));
         let hashes = names.into_iter().map(|name| (name.clone(), self.hash_of(&name))).collect();
-        Ok(CopiedDetails { sources, erased: None, hashes, review })
+        Ok(CopiedDetails { sources, erased: None, hashes })
     }
 
     /// The sessions that were merged into this one before version 5.

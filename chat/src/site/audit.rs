@@ -1,6 +1,6 @@
 //! Audit chains: one for each site, in the shard of its desk, and one for the operators.
 //! Invariant: seqs start at 1 and have no gaps, and time never moves backward. Each hash covers the previous hash and
-//! its own entry. Only the oldest entries are deleted, and only `audit_redaction` changes one.
+//! its own entry. Only the oldest entries are deleted.
 
 use crate::apply::Shard;
 use crate::limits::{
@@ -46,7 +46,7 @@ pub fn audit_hash<'a>(before: &'a str, texts: impl IntoIterator<Item = &'a str>)
     Sha256::digest(netstrings(std::iter::once(before).chain(texts))).into()
 }
 
-pub(super) fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
+fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
     audit_hash(&hex::encode(before), entry.texts(site).iter().map(String::as_str))
 }
 

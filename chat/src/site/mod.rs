@@ -1,7 +1,6 @@
 //! Site-wide data: the audit log, canned replies, macros, triggers and views.
 
 pub(crate) mod audit;
-pub(crate) mod audit_redaction;
 pub(crate) mod bots;
 pub(crate) mod lists;
 pub(crate) mod personal;

@@ -409,7 +409,6 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.
         Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. } => {}
-        Mail::RedactAudit { .. } | Mail::ReviewMerge { .. } => {}
     }
 }
 

@@ -213,8 +213,6 @@ impl Journal {
             | Mail::Discarded { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
-            | Mail::RedactAudit { .. }
-            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. }
             | Mail::Encrypted { .. } => self.visitor_mail(mail),
@@ -267,8 +265,6 @@ impl Journal {
             | Mail::Thread { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
-            | Mail::RedactAudit { .. }
-            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. } => {
                 self.bytes.push(19);

@@ -2,14 +2,13 @@
 
 use super::world::*;
 use crate::limits::{AUDIT_DEDUP_MAX, AUDIT_ENTRIES_RETAINED, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
-use crate::site::audit_redaction::ENTRIES_PER_SCAN;
 use crate::state::keys;
 use crate::state::rows::{AuditChainRow, AuditDedupRow};
 use crate::{ApplyError, Rejection, Reply, Shard, audit_offline};
 use proto::codec::encode;
 use proto::ids::SiteId;
 use proto::log::command::Command;
-use proto::model::audit::{AuditAction, AuditPage, AuditPhase, ChainPosition, OPERATORS, TRANSCRIPT_ROUTE};
+use proto::model::audit::{AuditAction, AuditPage, AuditPhase, ChainPosition, OPERATORS};
 use sha2::{Digest, Sha256};
 
 fn act(act: u128, phase: AuditPhase) -> AuditAction {
@@ -217,56 +216,6 @@ fn truncated_chain_verifies_from_the_truncation_point() {
     let newest = page(&world, SITE, AUDIT_ENTRIES_RETAINED);
     check(&newest, "site1", head, 0);
     assert_eq!(newest.head.seq, AUDIT_ENTRIES_RETAINED + 2);
-}
-
-#[test]
-fn finalization_redacts_earlier_entries_and_records_their_new_hashes() {
-    let mut world = World::single_shard();
-    let sent = |id: u128, to: &str| AuditAction {
-        route: TRANSCRIPT_ROUTE.into(),
-        target: format!("/mail to {to}"),
-        ..act(id, AuditPhase::Single { status: 204 })
-    };
-    let denied = AuditAction { target: "/v1/search?q=secret".into(), ..act(1, AuditPhase::Refused { status: 403 }) };
-    // The last two entries are in the second slice, and one of them is already masked.
-    let last = ENTRIES_PER_SCAN as u128;
-    for id in 1..last {
-        world.apply(begun(SITE, id));
-    }
-    for (id, to) in (last..).zip(["secret@a.example", "secret@b.example", "m***@c.example"]) {
-        world.apply(audit(SITE, sent(id, to)));
-    }
-    world.checkpoint_and_evict();
-    // This chain is only in the cache.
-    world.apply(audit(OPERATORS, denied));
-    let old = [page(&world, SITE, 0), page(&world, OPERATORS, 0)];
-    world.apply(Command::SetShardVersion { version: 5 });
-    world.deliver_all();
-    let changes = world.shard.begin_checkpoint();
-    let urgent = world.shard.erased_prefixes(true);
-    world.rows.write(changes);
-    world.shard.end_checkpoint(true);
-    assert!(!world.rows.map.values().any(|row| row.windows(6).any(|window| window == b"secret")));
-
-    let masked: [&[&str]; 2] = [&["/mail to s***@a.example", "/mail to s***@b.example"], &["/v1/search"]];
-    for (((site, chain), old), masked) in [(SITE, "site1"), (OPERATORS, "operators")].into_iter().zip(old).zip(masked) {
-        assert!(urgent.iter().any(|prefix| keys::audit(site, 1).starts_with(prefix)), "{chain} is not scrubbed");
-        let (mut before, mut targets, mut expected) = ([0; 32], Vec::new(), Vec::new());
-        for (old, new) in old.lines.iter().zip(page(&world, site, 0).lines) {
-            assert_eq!(new.hash, old.hash);
-            if new != *old {
-                let entry = new.entry;
-                let hash = documented_hash(&hex::encode(before), chain, entry.seq, entry.ts_ms, &entry.act);
-                expected.push(format!("redacted {}:{hash}", entry.seq));
-                targets.push(entry.act.target);
-            }
-            before = old.hash;
-        }
-        assert_eq!(targets, masked);
-        let records = page(&world, site, old.head.seq);
-        check(&records, chain, old.head, 0);
-        assert_eq!(Vec::from_iter(records.lines.into_iter().map(|line| line.entry.act.target)), expected);
-    }
 }
 
 #[test]

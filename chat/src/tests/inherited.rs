@@ -128,20 +128,6 @@ fn finalization_removes_what_was_copied_from_an_erased_visitor() {
 }
 
 #[test]
-fn finalization_names_the_survivors_whose_details_have_an_unknown_origin() {
-    for (is_expired, is_erased) in [(true, true), (true, false), (false, true)] {
-        let mut world = merged_at(4);
-        let expire = Command::Erase { session: session(2), upto: 1, forget: false };
-        let earlier = is_expired.then_some(expire).into_iter().chain(is_erased.then(|| erase(1)));
-        run(&mut world, earlier.chain([version(5)]));
-        assert_eq!(values(&world, 2)[0], "Mia");
-        let lines = world.shard.audit(&world.rows, SITE, 0, 9, usize::MAX).unwrap().lines;
-        assert_eq!(lines.len(), usize::from(is_expired && is_erased));
-        assert!(lines.iter().all(|line| line.entry.act.target.contains(&session(2).to_string())));
-    }
-}
-
-#[test]
 fn finalization_scans_all_sessions_and_keeps_unerased_merges() {
     let mut world = merged_at(4);
     let last = 2 * SESSIONS_PER_SCAN as u128 + 10;

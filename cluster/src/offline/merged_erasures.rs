@@ -71,14 +71,7 @@ fn read_outboxes(
                 *after = page.last().map_or(head, |(seq, _)| *seq);
                 let mails = page.into_iter().map(|(_, mail)| mail);
                 found.extend(mails.filter(|mail| {
-                    matches!(
-                        mail,
-                        Mail::MergeErased { .. }
-                            | Mail::ScanMerges { .. }
-                            | Mail::CheckMerge { .. }
-                            | Mail::RedactAudit { .. }
-                            | Mail::ReviewMerge { .. }
-                    )
+                    matches!(mail, Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. })
                 }));
             }
         }

@@ -151,13 +151,12 @@ fn verify(which: &LogSelector, saved_head: Option<PointView>) -> anyhow::Result<
         Ok(())
     })?;
     let verifier = verifier.into_inner().context("nothing was read")?;
-    print_result(entries, verifier.redacted(), verifier.end(&head)?, saved_head.is_some())
+    print_result(entries, verifier.end(&head)?, saved_head.is_some())
 }
 
-fn print_result(entries: u64, redacted: u64, head: PointView, has_saved_head: bool) -> anyhow::Result<()> {
+fn print_result(entries: u64, head: PointView, has_saved_head: bool) -> anyhow::Result<()> {
     let suffix = if has_saved_head { "; the log matches --head" } else { "" };
-    let modified = if redacted == 0 { "none".to_owned() } else { format!("{redacted} redacted, no others") };
-    println!("{entries} entries, {modified} modified{suffix}");
+    println!("{entries} entries, none modified{suffix}");
     println!("{head}");
     Ok(())
 }
@@ -190,7 +189,7 @@ fn verify_file(path: &Path, saved_head: Option<PointView>) -> anyhow::Result<()>
             if next()?.is_some() {
                 return Err(ChainBreak { seq, reason: "unexpected data after the end of the log".into() }.into());
             }
-            return print_result(entries, verifier.redacted(), verifier.end(&head)?, has_saved_head);
+            return print_result(entries, verifier.end(&head)?, has_saved_head);
         }
         let unreadable =
             |error: serde_json::Error| ChainBreak { seq, reason: format!("the entry cannot be parsed: {error}") };

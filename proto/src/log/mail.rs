@@ -79,11 +79,6 @@ pub enum Mail {
     Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest>, team: Option<TeamId> },
     /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.
     Discarded { site: SiteId, session: SessionId, conversation: u64 },
-    /// Shard to itself: redact the audit entries of earlier releases after this seq. Since version 5.
-    RedactAudit { site: SiteId, after: u64 },
-    /// To the site's audit chain: this session may have details of a visitor who was erased before version 5.
-    /// Since version 5.
-    ReviewMerge { site: SiteId, session: SessionId },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -120,8 +115,6 @@ pub struct CopiedDetails {
     pub erased: Option<SessionId>,
     /// The details that no checked session has, as in [`ErasedDetails::hashes`].
     pub hashes: Vec<(DetailName, Option<u64>)>,
-    /// The site to notify if a source was erased. It is set if the session also has details of unknown origin.
-    pub review: Option<SiteId>,
 }
 
 /// Names one of the values that a merge can copy.
@@ -147,8 +140,6 @@ impl Mail {
             | Mail::Review { site, .. }
             | Mail::Reroute { site, .. }
             | Mail::Discarded { site, .. }
-            | Mail::RedactAudit { site, .. }
-            | Mail::ReviewMerge { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }

@@ -14,12 +14,6 @@ pub const OPERATORS: SiteId = SiteId(0);
 /// From this format version on, entries wait in the meta group while the shard of their chain is unavailable.
 pub const AUDIT_QUEUE_SINCE: u16 = 5;
 
-/// The route of the entries that name a transcript's recipient.
-pub const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
-
-/// The route of an entry that records a redaction. Its target is `redacted SEQ:HASH`, with the hash of the new content.
-pub const REDACTION_ROUTE: &str = "redaction";
-
 /// The stage of an act that an entry records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum AuditPhase {

@@ -247,8 +247,6 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         super::tickets::discarded(),
         ("scan merges", Mail::ScanMerges { after: session }),
         ("check merge", visitors::check_merge()),
-        ("redact audit", Mail::RedactAudit { site, after: 251 }),
-        ("review merge", Mail::ReviewMerge { site, session }),
         super::directory::identifiers_mail(),
         super::directory::block_mail(),
         super::threads::mail_sample(),

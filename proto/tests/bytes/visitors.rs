@@ -60,8 +60,7 @@ pub fn merge_erased() -> Mail {
 
 pub fn check_merge() -> Mail {
     let hashes = vec![(DetailName::Attribute("plan".into()), Some(251))];
-    let copied =
-        Box::new(CopiedDetails { sources: vec![SessionId(251)], erased: Some(SessionId(7)), hashes, review: None });
+    let copied = Box::new(CopiedDetails { sources: vec![SessionId(251)], erased: Some(SessionId(7)), hashes });
     Mail::CheckMerge { session: SESSION, into: SessionId(u128::MAX), copied }
 }
 

@@ -23,7 +23,7 @@ use node_sockets::calls::shards::{call_session, call_shard};
 use proto::codec;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
-use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
+use proto::model::audit::{AuditAction, AuditPhase};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -307,7 +307,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
         address: audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies)),
         node: app.cluster.me.to_string(),
         method: "POST".into(),
-        route: TRANSCRIPT_ROUTE.into(),
+        route: "/v1/conversations/{session}/transcript/mail".into(),
         target: format!("{} to {}", request.path(), masked(to)),
         body: None,
     };

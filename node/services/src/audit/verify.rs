@@ -1,16 +1,13 @@
 //! Checks an audit chain entry by entry, using only what the entries contain.
 //! Invariant: no stored hash is trusted. Each is recomputed from the entry's fields, as docs/operate/audit.md
-//! describes. A redacted entry is checked against the later entry that records its redaction.
+//! describes.
 
 use chat::audit_hash;
-use proto::model::audit::{AuditLine, REDACTION_ROUTE, TRANSCRIPT_ROUTE};
+use proto::model::audit::AuditLine;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use utoipa::ToSchema;
-
-const MISMATCH: &str = "its hash does not match its contents and the previous hash";
 
 /// An audit log entry, with all the fields that its hash covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -146,9 +143,6 @@ pub struct Verifier {
     /// A head of the chain that was saved elsewhere earlier. The chain must contain it.
     saved: Option<PointView>,
     found: bool,
-    /// The computed hash of each entry that may have been redacted, until the record of that is found.
-    unconfirmed: BTreeMap<u64, String>,
-    redacted: u64,
 }
 
 impl Verifier {
@@ -163,15 +157,7 @@ impl Verifier {
             let reason = format!("the saved head is entry {}, but the log starts at {}", saved.seq, start.seq + 1);
             return Err(ChainBreak { seq: start.seq, reason });
         }
-        let mut verifier = Verifier {
-            chain: chain.to_owned(),
-            at: start,
-            ts_ms: 0,
-            saved,
-            found: false,
-            unconfirmed: BTreeMap::new(),
-            redacted: 0,
-        };
+        let mut verifier = Verifier { chain: chain.to_owned(), at: start, ts_ms: 0, saved, found: false };
         verifier.check_saved_head()?;
         Ok(verifier)
     }
@@ -179,29 +165,6 @@ impl Verifier {
     /// The position up to which the chain is correct.
     pub fn at(&self) -> &PointView {
         &self.at
-    }
-
-    /// The number of entries so far whose redaction is recorded.
-    pub fn redacted(&self) -> u64 {
-        self.redacted
-    }
-
-    /// Confirms the redaction that this entry records, if any.
-    fn confirm_redaction(&mut self, record: &EntryView) -> Result<(), ChainBreak> {
-        let point = record.target.strip_prefix("redacted ").filter(|_| record.route == REDACTION_ROUTE);
-        let Some(PointView { seq, hash }) = point.and_then(|point| point.parse().ok()) else { return Ok(()) };
-        let Some(computed) = self.unconfirmed.remove(&seq) else { return Ok(()) };
-        if computed != hash {
-            return Err(self.broken(seq, MISMATCH));
-        }
-        // Anyone who can change an entry can append a record too, so the saved head must cover the record.
-        if self.saved.as_ref().is_some_and(|saved| (seq..record.seq).contains(&saved.seq)) {
-            let reason = "it was redacted after the head was saved: this is expected only after finalizing the \
-                          upgrade to 0.4.0";
-            return Err(self.broken(seq, reason));
-        }
-        self.redacted += 1;
-        Ok(())
     }
 
     fn check_saved_head(&mut self) -> Result<(), ChainBreak> {
@@ -227,13 +190,8 @@ impl Verifier {
         if entry.seq != seq {
             return Err(self.broken(seq, format!("found entry {} instead", entry.seq)));
         }
-        let computed = entry.hash_after(&self.at.hash, &self.chain);
-        if computed == entry.hash {
-            self.confirm_redaction(entry)?;
-        } else if entry.phase == "refused" || entry.route == TRANSCRIPT_ROUTE {
-            self.unconfirmed.insert(seq, computed);
-        } else {
-            return Err(self.broken(seq, MISMATCH));
+        if entry.hash_after(&self.at.hash, &self.chain) != entry.hash {
+            return Err(self.broken(seq, "its hash does not match its contents and the previous hash"));
         }
         if entry.ts_ms < self.ts_ms {
             return Err(self.broken(seq, "its timestamp is earlier than the previous entry's"));
@@ -248,11 +206,8 @@ impl Verifier {
 
     /// Ends the check. `head`: the last position according to the log.
     /// # Errors
-    /// An entry was changed without a record of its redaction, or entries are missing at the end.
+    /// Entries are missing at the end.
     pub fn end(self, head: &PointView) -> Result<PointView, ChainBreak> {
-        if let Some(seq) = self.unconfirmed.keys().next() {
-            return Err(self.broken(*seq, MISMATCH));
-        }
         if self.at != *head {
             return Err(
                 self.broken(self.at.seq + 1, format!("the entry is missing; the log claims to end at {}", head.seq))
@@ -436,25 +391,6 @@ mod tests {
         let mut ends = good(20);
         ends[9].begun = 10;
         assert_eq!(broken_at(&chained(ends)), Some(10));
-    }
-
-    #[test]
-    fn redacted_entry_verifies_only_with_its_record_and_a_later_head() {
-        let mut all = good(6);
-        all[2].route = TRANSCRIPT_ROUTE.into();
-        let mut all = chained(all);
-        let old_head = head_of(&all);
-        all[2].target = "/mail to m***@example.org".into();
-        assert_eq!(broken_at(&all), Some(3));
-        let target = format!("redacted 3:{}", all[2].hash_after(&all[1].hash, CHAIN));
-        let mut record = EntryView { route: REDACTION_ROUTE.into(), target, ..entry(7) };
-        record.hash = record.hash_after(&old_head.hash, CHAIN);
-        all.push(record);
-        let head = head_of(&all);
-        assert_eq!(checked(&all, &head, Some(&head)), Ok(head.clone()));
-        assert_eq!(checked(&all, &head, Some(&old_head)).unwrap_err().seq, 3);
-        all[2].who = "agent:a1".into();
-        assert_eq!(broken_at(&all), Some(3));
     }
 
     #[test]
