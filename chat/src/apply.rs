@@ -15,6 +15,7 @@ use crate::directory::store::Directory;
 use crate::inbox::index::{self, Index};
 use crate::limits::{SWEEPS_PER_COMMAND_MAX, TIMERS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
+use crate::reports::drilldown::Drilldowns;
 use crate::reports::rollup::{Rollups, Tallies};
 use crate::reports::sla::{self, Slas};
 use crate::session::Session;
@@ -73,6 +74,7 @@ pub struct Shard {
     /// offline and has no conversations.
     pub(crate) rollups: Rollups,
     pub(crate) agent_times: Table<AgentId, Option<AgentTimeRow>>,
+    pub(crate) drilldowns: Drilldowns,
     /// Unreferenced archive objects. `None` marks an object that was deleted or is referenced again.
     pub(crate) objects: Objects,
     pub(crate) emails: Emails,
@@ -174,6 +176,7 @@ impl Shard {
             attachments: Attachments::new(),
             rollups: Table::new(),
             agent_times: Table::new(),
+            drilldowns: Drilldowns::new(header.clock_ms),
             objects: Table::new(),
             emails: Emails::new(),
             inbox: header.inbox.iter().copied().collect(),

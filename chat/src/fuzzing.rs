@@ -62,6 +62,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,
         crate::session::inherited::InheritedRow,
         crate::desk::numbers::NumberRow, crate::reports::sla::SiteSlaRow,
+        crate::reports::drilldown::DrilldownRow,
         crate::reports::tenure::TenureStatsRow, crate::directory::store::DirectoryRow,
     )
 }

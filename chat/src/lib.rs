@@ -47,6 +47,7 @@ pub use inbox::index::IndexBackfill;
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
 pub use reports::departures::WaitingVisitors;
+pub use reports::drilldown::{DrilldownPage, DrilldownReader};
 pub use reports::query::ReportReader;
 pub use reports::rollup::label_id;
 pub use session::channel::{ChannelTask, ChannelWork};

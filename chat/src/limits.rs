@@ -256,6 +256,8 @@ pub const RESOURCE_NAME_BYTES_MAX: usize = 128;
 pub const ROLLUP_RETENTION_HOURS: u32 = 5 * 366 * 24;
 /// Labels per site that get their own rollup in one hour on one shard. Further labels share one rollup.
 pub const ROLLUP_LABELS_MAX: u64 = 256;
+/// Rows that a shard scans for one page of the conversations behind a figure.
+pub const DRILLDOWN_SCAN_MAX: usize = 10_000;
 /// Old rollups deleted per command. The next command deletes the rest.
 pub const ROLLUP_SWEEP_MAX: usize = 512;
 /// Sites whose old rollups are deleted by one command.

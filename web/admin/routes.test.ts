@@ -91,6 +91,7 @@ const PAGES: Record<string, readonly string[]> = {
   reports: [
     'GET /v1/reports/summary',
     'GET /v1/reports/bots',
+    'GET /v1/reports/drilldown',
     'GET /v1/reports/export',
     'GET /v1/reports/conversations',
   ],

@@ -75,7 +75,7 @@ impl Shard {
         }
         let ticket = ctx.desk.change().allocate_ticket();
         let need = ctx.desk.need(routing, session, ctx.work.version);
-        ctx.work.tally(Scope::of_team(site, need.team), Tally::Opened);
+        ctx.work.tally(Scope::of_team(site, session, need.team), Tally::Opened);
         ctx.work.report_route(session, conversation, routing, need.team);
         ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), routing);
         before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;
@@ -176,7 +176,7 @@ impl Shard {
         };
         if assignee.is_none() && request.part == 0 {
             let (scope, waited_ms) =
-                (Scope::of_team(site, request.need.team), ctx.work.clock_ms.saturating_sub(request.since_ms));
+                (Scope::of_team(site, session, request.need.team), ctx.work.clock_ms.saturating_sub(request.since_ms));
             ctx.work.tally(scope, Tally::Closed);
             ctx.work.tally(scope, Tally::Abandoned(waited_ms));
         }

@@ -82,7 +82,7 @@ impl Shard {
             return Ok(());
         };
         if request.part == 0 && !matches!(request.place, RequestStateRow::Assigned { .. }) {
-            ctx.work.tally(Scope::of_team(site, request.need.team), Tally::Closed);
+            ctx.work.tally(Scope::of_team(site, session, request.need.team), Tally::Closed);
         }
         ctx.forget(session, &request)?;
         ctx.fill_freed_seat(&request)

@@ -128,7 +128,7 @@ impl Session {
     /// Returns the scope for the conversation's team and agent. Without an agent, only the site and the channel are
     /// counted.
     pub(crate) fn scope(&self, agent: Option<AgentId>) -> Scope {
-        Scope::of(self.site, agent.and(self.stats.row.team), agent).in_channel(self.about.channel)
+        Scope::of(self.site, agent.and(self.stats.row.team), agent).in_channel(self.about.channel).by(self.id)
     }
 
     pub(crate) fn assignee(&self) -> Option<AgentId> {
@@ -365,7 +365,7 @@ impl Session {
             }
         }
         for label in &self.labels {
-            let scope = work.label_scope(self.site, label);
+            let scope = work.label_scope(self.site, label).by(self.id);
             tallies.extend(common.into_iter().chain(for_labels).flatten().map(|tally| (scope, tally)));
         }
         tallies
@@ -386,10 +386,12 @@ impl Session {
         let mut scopes = vec![Scope::of(self.site, rating.team, rating.agent).in_channel(self.about.channel)];
         scopes.extend(self.labels.iter().map(|label| work.label_scope(self.site, label)));
         for scope in scopes {
+            let scope = scope.by(self.id);
+            // The old score comes second, so that a change adds no entry to the list of rated conversations.
+            work.tally(scope, Tally::Score(score, 1));
             if let Some(before) = rated {
                 work.tally(scope, Tally::Score(before.score, -1));
             }
-            work.tally(scope, Tally::Score(score, 1));
         }
         self.stats.change().rated = Some(rating);
     }

@@ -40,7 +40,7 @@ impl Session {
     /// Removes the mark and its count, if there is one.
     pub(super) fn count_returned(&mut self, work: &mut Work) {
         if let Some(DepartureRow { left_ms, team }) = self.stats.departure() {
-            work.untally_at(Scope::of(self.site, Some(team), None), left_ms, Tally::Left);
+            work.untally_at(Scope::of(self.site, Some(team), None).by(self.id), left_ms, Tally::Left);
             self.stats.set_departure(None);
         }
     }
@@ -54,7 +54,7 @@ impl Shard {
         match (has_left, session.stats.departure()) {
             (true, None) if is_queued => {
                 let mark = DepartureRow { left_ms: work.clock_ms, team: session.team().unwrap_or(ALL_AGENTS) };
-                work.tally_at(Scope::of(session.site, Some(mark.team), None), mark.left_ms, Tally::Left);
+                work.tally_at(Scope::of(session.site, Some(mark.team), None).by(id), mark.left_ms, Tally::Left);
                 session.change().stats.set_departure(Some(mark));
             }
             (false, Some(_)) if session.open.is_some() => session.change().count_returned(work),

@@ -3,6 +3,7 @@
 pub(crate) mod agent_time;
 pub(crate) mod conversation_stats;
 pub(crate) mod departures;
+pub(crate) mod drilldown;
 pub(crate) mod query;
 pub(crate) mod rollup;
 pub(crate) mod sla;

@@ -11,7 +11,7 @@ use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, Tally, label_id, qua
 use crate::state::keys;
 use crate::state::rows::{self, AgentTimeRow, QuarterHoursRow, Rows};
 use proto::client::{SlaClock, SlaState};
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SessionId};
 use proto::peer::report::{Metrics, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
 use std::collections::BTreeMap;
 
@@ -95,9 +95,7 @@ impl ReportReader<'_> {
     fn report_in(&self, rows: &dyn Rows, unit: Unit, rows_max: usize) -> Result<ReportPage, ApplyError> {
         let (request, now_ms) = (self.request, self.now_ms);
         let (found, next) = self.rollups_between(rows, unit, rows_max)?;
-        let requested_label =
-            request.label.as_deref().map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) });
-        let only = request.id.map(u128::from).or(requested_label);
+        let only = requested_id(request.id, request.label.as_deref());
         let is_requested = |id: u128| only.is_none_or(|only| only == id);
         let mut sums = Sums::new();
         let mut sum = |at: u32, id: u128, label: &str, add: &dyn Fn(&mut Metrics)| {
@@ -130,7 +128,8 @@ impl ReportReader<'_> {
                 }
             }
         }
-        for (id, clock) in self.open_breaches(rows)? {
+        let breaches = self.inbox.as_ref().map(|inbox| open_breaches(inbox, rows, request.kind, now_ms));
+        for (_, id, clock) in breaches.transpose()?.unwrap_or_default() {
             let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
             if (request.from..end).contains(&at) {
                 sum(at, id, "", &|metrics| rollup::add(metrics, Tally::SlaBreached(clock.target)));
@@ -138,24 +137,6 @@ impl ReportReader<'_> {
         }
         let sums = sums.into_iter().map(|((stretch, id), (label, metrics))| ReportSum { stretch, id, label, metrics });
         Ok(ReportPage { sums: sums.collect(), next })
-    }
-
-    /// Returns the overdue conversations, which no rollup includes yet, each with the ID that it counts toward.
-    fn open_breaches(&self, rows: &dyn Rows) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
-        let Some(inbox) = &self.inbox else { return Ok(Vec::new()) };
-        let mut breaches = Vec::new();
-        for (session, row, clock) in inbox.in_sla_state(rows, (SlaState::Breached, self.now_ms))? {
-            let id = match self.request.kind {
-                ReportKind::TeamSla => Some(u128::from(row.team.unwrap_or(ALL_AGENTS).0)),
-                ReportKind::AgentSla => {
-                    let (_, tenure) = inbox.stats_of(rows, session)?;
-                    tenure.map_or(row.agent, |tenure| tenure.agent_at(clock.due_ms)).map(|agent| u128::from(agent.0))
-                }
-                _ => Some(0),
-            };
-            breaches.extend(id.map(|id| (id, clock)));
-        }
-        Ok(breaches)
     }
 
     fn rollups_between(
@@ -216,4 +197,31 @@ impl ReportReader<'_> {
         found.retain(|_, agent_time| agent_time.site == request.site);
         Ok(found)
     }
+}
+
+/// The ID of the rollups that a filter selects, or `None` for all.
+pub(super) fn requested_id(id: Option<u64>, label: Option<&str>) -> Option<u128> {
+    id.map(u128::from).or(label.map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) }))
+}
+
+/// Returns the overdue conversations, which no rollup includes yet, each with the ID that it counts toward.
+pub(super) fn open_breaches(
+    inbox: &InboxReader,
+    rows: &dyn Rows,
+    kind: ReportKind,
+    now_ms: u64,
+) -> Result<Vec<(SessionId, u128, SlaClock)>, ApplyError> {
+    let mut breaches = Vec::new();
+    for (session, row, clock) in inbox.in_sla_state(rows, (SlaState::Breached, now_ms))? {
+        let id = match kind {
+            ReportKind::TeamSla => Some(u128::from(row.team.unwrap_or(ALL_AGENTS).0)),
+            ReportKind::AgentSla => {
+                let (_, tenure) = inbox.stats_of(rows, session)?;
+                tenure.map_or(row.agent, |tenure| tenure.agent_at(clock.due_ms)).map(|agent| u128::from(agent.0))
+            }
+            _ => Some(0),
+        };
+        breaches.extend(id.map(|id| (session, id, clock)));
+    }
+    Ok(breaches)
 }

@@ -169,16 +169,23 @@ pub(crate) struct Scope {
     channel: Option<Channel>,
     /// An index into `Tallies::labels`.
     label: Option<usize>,
+    /// The session that is counted.
+    pub session: Option<SessionId>,
 }
 
 impl Scope {
     pub(crate) fn of(site: SiteId, team: Option<TeamId>, agent: Option<AgentId>) -> Scope {
-        Scope { site, whole_site: true, team, agent, channel: None, label: None }
+        Scope { site, whole_site: true, team, agent, channel: None, label: None, session: None }
     }
 
     /// Counts for the team only.
-    pub(crate) fn of_team(site: SiteId, team: TeamId) -> Scope {
-        Scope { site, whole_site: false, team: Some(team), agent: None, channel: None, label: None }
+    pub(crate) fn of_team(site: SiteId, session: SessionId, team: TeamId) -> Scope {
+        Scope { whole_site: false, ..Scope::of(site, Some(team), None).by(session) }
+    }
+
+    /// Names the session, so that the figures can list it.
+    pub(crate) fn by(self, session: SessionId) -> Scope {
+        Scope { session: Some(session), ..self }
     }
 
     /// Also counts for the channel.
@@ -189,7 +196,7 @@ impl Scope {
     /// Returns the tallies for a duration of which only `own_ms` is charged to the agent.
     pub(super) fn split(self, tally: fn(u64) -> Tally, ms: u64, own_ms: u64) -> impl Iterator<Item = (Scope, Tally)> {
         let agent = self.agent.filter(|_| own_ms != ms);
-        let own = agent.map(|_| (Scope { whole_site: false, ..Scope::of(self.site, None, agent) }, tally(own_ms)));
+        let own = agent.map(|_| (Scope { whole_site: false, team: None, channel: None, ..self }, tally(own_ms)));
         let shared = if own.is_some() { self.without_agent() } else { self };
         std::iter::once((shared, tally(ms))).chain(own)
     }
@@ -306,6 +313,9 @@ impl Shard {
                     let metrics = row.quarter(quarter);
                     run.iter().for_each(|(_, tally)| add(metrics, *tally));
                 })?;
+                for (_, tally) in run {
+                    self.record_drilldown(rows, (scope, self.work.clock_ms), key, (*tally, false))?;
+                }
             }
         }
         tallies.pending.clear();
@@ -320,6 +330,12 @@ impl Shard {
         add(&mut metrics, tally);
         let label = scope.label.map(|at| self.work.tallies.labels[at].clone());
         let label_rollup = label.map(|label| self.label_key(rows, scope.site, hour, &label)).transpose()?;
+        // An undo must not subtract from a label that was added after the close. `Closed` is subtracted last.
+        if let Some(label) = label_rollup
+            && self.was_closed_without(rows, (scope, at_ms), label)?
+        {
+            return Ok(());
+        }
         let is_sla = matches!(tally, Tally::SlaMet(_) | Tally::SlaBreached(_) | Tally::Left);
         for key in scope.keys(hour, self.work.version).chain(label_rollup) {
             let Some(kind) = (if is_sla { key.kind.sla() } else { Some(key.kind) }) else { continue };
@@ -327,6 +343,7 @@ impl Shard {
                 true => row.quarter(quarter_of(at_ms)).subtract(&metrics),
                 false => row.quarter(quarter_of(at_ms)).merge(&metrics),
             })?;
+            self.record_drilldown(rows, (scope, at_ms), RollupKey { kind, ..key }, (tally, is_subtracted))?;
         }
         Ok(())
     }
@@ -392,7 +409,7 @@ impl Shard {
         for key in &old {
             self.rollups.put(*key, self.work.tick, None);
         }
-        if old.len() >= ROLLUP_SWEEP_MAX {
+        if self.sweep_drilldowns(rows, site, hour_ms(first_kept))? || old.len() >= ROLLUP_SWEEP_MAX {
             let due_ms = self.work.clock_ms.saturating_add(1);
             self.timers.put(TimerKey { due_ms, site, session: SWEEP }, self.work.tick, TimerRow::Sweep);
         }

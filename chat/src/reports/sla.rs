@@ -91,7 +91,7 @@ impl Session {
     }
 
     pub(super) fn sla_scope(&self, agent: Option<AgentId>) -> Scope {
-        Scope::of(self.site, Some(self.team().unwrap_or(ALL_AGENTS)), agent)
+        Scope::of(self.site, Some(self.team().unwrap_or(ALL_AGENTS)), agent).by(self.id)
     }
 
     /// Counts an agent's reply. A breach is counted at its due time, because reports have shown it at that time since

@@ -78,7 +78,7 @@ impl Shard {
         (by, create): (Party, Option<VisitorId>),
         values: Vec<(String, Option<String>)>,
     ) -> Result<Reply, ApplyError> {
-        let new = || create.map(|visitor| Session::new(site, visitor));
+        let new = || create.map(|visitor| Session::new(id, site, visitor));
         // Validate before creating the session, so that a rejection leaves nothing behind.
         let refusal = self.with_session(rows, id, |session| session.check_details(site, &values))?;
         match refusal.or_else(|| new().map(|session| session.check_details(site, &values))) {

@@ -67,6 +67,7 @@ use std::ops::{Deref, DerefMut};
 
 /// A cached session: its main row, and the parts that are stored in separate rows.
 pub(crate) struct Session {
+    pub id: SessionId,
     /// `head`, `block_first` and `devices` are only updated when the row is saved.
     row: SessionRow,
     pub log: Log,

@@ -39,7 +39,8 @@ pub(crate) fn hold_or_create<'a>(
     owner: Option<(SiteId, VisitorId)>,
 ) -> Result<Option<SessionGuard<'a>>, ApplyError> {
     let Some((site, visitor)) = owner else { return hold(sessions, rows, id, tick) };
-    let load = || Ok::<_, ApplyError>(Some(Session::load(rows, id)?.unwrap_or_else(|| Session::new(site, visitor))));
+    let load =
+        || Ok::<_, ApplyError>(Some(Session::load(rows, id)?.unwrap_or_else(|| Session::new(id, site, visitor))));
     let Some(mut guard) = sessions.hold(id, tick, load)? else { return Ok(None) };
     if guard.is_deleted {
         // Reuse the value, because the deletion of its other rows may not be written yet.
@@ -50,8 +51,9 @@ pub(crate) fn hold_or_create<'a>(
 }
 
 impl Session {
-    pub(super) fn new(site: SiteId, visitor: VisitorId) -> Session {
+    pub(super) fn new(id: SessionId, site: SiteId, visitor: VisitorId) -> Session {
         Session {
+            id,
             row: SessionRow { site, visitor, ..SessionRow::default() },
             log: Log::new(),
             devices: Devices::default(),
@@ -102,6 +104,7 @@ impl Session {
             return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
         }
         let mut session = Session {
+            id,
             log: Log::load(rows, id, row.head, row.block_first)?,
             devices: Devices::with_total(row.devices),
             stats: ConversationStats::load(rows, id)?,

@@ -57,6 +57,7 @@ impl Shard {
         });
         self.attachments.save(&mut out);
         self.rollups.begin_checkpoint(|key, row| out.push((keys::rollup(key), row.as_ref().map(rollup::encode))));
+        self.drilldowns.save(self.work.clock_ms, &mut out);
         self.agent_times
             .begin_checkpoint(|id, row| out.push((keys::agent_time(id), row.as_ref().map(proto::codec::encode))));
         self.objects.begin_checkpoint(|key, row| out.push((keys::object(key), row.as_ref().map(proto::codec::encode))));
@@ -109,6 +110,7 @@ impl Shard {
         self.audits.end_checkpoint(written, |_| ());
         self.attachments.saved(written);
         self.rollups.end_checkpoint(written, |_| ());
+        self.drilldowns.table.end_checkpoint(written, |_| ());
         self.agent_times.end_checkpoint(written, |_| ());
         self.objects.end_checkpoint(written, |_| ());
         self.emails.saved(written);
@@ -204,6 +206,7 @@ impl Shard {
             + self.audits.dirty_bytes()
             + self.attachments.dirty_bytes()
             + self.rollups.dirty_bytes()
+            + self.drilldowns.table.dirty_bytes()
             + self.agent_times.dirty_bytes()
             + self.objects.dirty_bytes()
             + self.emails.dirty_bytes()
@@ -228,6 +231,7 @@ impl Shard {
             + self.audits.bytes()
             + self.attachments.bytes()
             + self.rollups.bytes()
+            + self.drilldowns.table.bytes()
             + self.agent_times.bytes()
             + self.objects.bytes()
             + self.emails.bytes()
@@ -251,6 +255,7 @@ impl Shard {
             + self.audits.recount()
             + self.attachments.recount()
             + self.rollups.recount()
+            + self.drilldowns.table.recount()
             + self.agent_times.recount()
             + self.objects.recount()
             + self.emails.recount()

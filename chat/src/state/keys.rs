@@ -6,12 +6,14 @@ use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
 use crate::delivery::email::EmailKey;
 use crate::desk::numbers::NumberKey;
+use crate::reports::drilldown::DrilldownKey;
 use crate::reports::rollup::RollupKey;
 use crate::state::kinds::Kind;
 use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
 use proto::log::command::Party;
 use proto::model::resources::ItemKind;
 use proto::peer::report::ReportKind;
+use std::cmp::Reverse;
 
 pub(crate) const HEADER: &[u8] = &[Kind::Header as u8];
 
@@ -173,6 +175,20 @@ pub(crate) fn rollups(site: SiteId, kind: ReportKind) -> Vec<u8> {
 pub(crate) fn last_hour(key: &[u8]) -> Option<(u32, u128)> {
     let (rest, id) = key.split_last_chunk::<16>()?;
     Some((u32::from_be_bytes(*rest.last_chunk::<4>()?), u128::from_be_bytes(*id)))
+}
+
+/// What a session added to the rollups at one time, newest first: `DrilldownRow`.
+pub(crate) fn drilldown((site, Reverse(at_ms), session): DrilldownKey) -> Vec<u8> {
+    key(Kind::Drilldown, &[&site.0.to_be_bytes(), &(!at_ms).to_be_bytes(), &session.0.to_be_bytes()])
+}
+
+/// The prefix of a site's `drilldown` keys.
+pub(crate) fn drilldowns(site: SiteId) -> Vec<u8> {
+    key(Kind::Drilldown, &[&site.0.to_be_bytes()])
+}
+
+pub(crate) fn read_drilldown(key: &[u8]) -> Option<DrilldownKey> {
+    Some((site_of(key), Reverse(!u64::from_be_bytes(*key.get(5..)?.first_chunk()?)), last_session(key)?))
 }
 
 /// An agent's current state, for the report of their time: `AgentTimeRow`.

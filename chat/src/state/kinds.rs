@@ -62,6 +62,8 @@ crate::row_kinds! {
     Audit = b'X': erase Never, expire Automatic, export No, restore Copied;
 
     Rollup = b'a': erase Never, expire Automatic, export No, restore Copied;
+    /// Holds only IDs and counts, and expires with the rollups.
+    Drilldown = b'z': erase Never, expire Automatic, export No, restore Copied;
     /// Time that was still accruing at the backup is not counted.
     AgentTime = b'b': erase Never, expire Automatic, export No, restore Rebuilt;
     Stats = b'c': erase Never, expire Never, export No, restore Copied;

@@ -39,6 +39,7 @@ mod queue_position;
 mod reconcile;
 mod reports;
 mod reports_by_hand;
+mod reports_drilldown;
 mod reports_sla;
 mod reports_tenure;
 mod reports_undo;

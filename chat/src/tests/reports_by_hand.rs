@@ -364,3 +364,19 @@ proptest! {
         prop_assert_eq!(day.reported(), reported);
     }
 }
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn every_figure_is_as_large_as_its_list(steps in steps()) {
+        let mut day = Day { world: World::single_shard(), model: Model::default(), count: 0 };
+        day.apply(Command::SetShardVersion { version: 5 });
+        (0..SESSIONS).for_each(|id| day.apply(open(id)));
+        (0..AGENTS).for_each(|id| day.apply(login(id)));
+        for step in steps {
+            day.step(step);
+        }
+        super::reports_drilldown::assert_lists_match_figures(&day.world);
+    }
+}

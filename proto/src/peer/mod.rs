@@ -2,6 +2,7 @@
 //! Invariant: enums grow only at their end, structs never change.
 
 pub mod backup;
+pub mod drilldown;
 pub mod feed;
 pub(crate) mod hello;
 pub(crate) mod push;

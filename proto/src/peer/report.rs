@@ -262,7 +262,7 @@ impl Metrics {
 }
 
 /// What the figures are grouped by.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode, Serialize, Deserialize)]
 pub enum ReportKind {
     Site,
     Team,

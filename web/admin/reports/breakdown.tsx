@@ -4,7 +4,7 @@ import { AsyncContent } from '../components/section.tsx'
 import { useResource } from '../site/use-site.ts'
 import { type AdminKey, type AdminTranslator, useWords } from '../words.ts'
 import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
-import { type Figure, NO_TEAM, type Subset } from './figure.ts'
+import { type Figure, type Metric, NO_TEAM } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
 import {
   formatDuration,
@@ -36,10 +36,11 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
     if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
     return names.get(id) ?? row.name ?? (id || t('reports.other_labels'))
   }
-  const cellOf = (row: ReportMetrics, [name, format, subset]: Column) => {
+  const cellOf = (row: ReportMetrics, [name, format, metric]: Column) => {
     const [id, value] = [row[dimension], format(row)]
-    if (!subset || !id || value === '–') return value
-    const figure = { title: `${nameOf(row)} · ${t(name)}`, subset, query: { ...query, [dimension]: id } }
+    const count = metric ? countOf(row, metric) : 0
+    if (!metric || !id || count === 0) return value
+    const figure = { title: `${nameOf(row)} · ${t(name)}`, metric, count, query: { ...query, [dimension]: id } }
     return (
       <FigureButton figure={figure} onOpen={onOpen}>
         {value}
@@ -101,21 +102,30 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   )
 }
 
-type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string, subset?: Subset]
+type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string, metric?: ColumnMetric]
+type ColumnMetric = Exclude<Metric, `${string}_breached`>
+
+const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
+  sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
+
+/** How many conversations are behind a cell. */
+function countOf(row: ReportMetrics, metric: ColumnMetric): number {
+  if (metric === 'first_response' || metric === 'resolution') return row[metric].count
+  if (metric === 'breached') return slaCount(row, 'breached')
+  return metric === 'rated' ? row.csat.ratings : (row[metric] ?? 0)
+}
 
 function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: AdminTranslator): Column[] {
   const numbers = new Intl.NumberFormat(t.locale, { maximumFractionDigits: 1 })
   const formatNumber = (value: number | null) => (value === null ? '–' : numbers.format(value))
   const count = countMetricOf(dimension)
-  const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
-    sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
-    [`reports.${count}`, row => formatNumber(row[count]), count === 'closed' ? 'resolved' : 'all'],
-    ['reports.first_response', row => formatDuration(row.first_response.p50, t), 'all'],
-    ['reports.resolution', row => formatDuration(row.resolution.p50, t), 'resolved'],
-    hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'overdue'],
-    dimension === 'team' && ['reports.left', row => formatNumber(row.left)],
+    [`reports.${count}`, row => formatNumber(row[count]), count],
+    ['reports.first_response', row => formatDuration(row.first_response.p50, t), 'first_response'],
+    ['reports.resolution', row => formatDuration(row.resolution.p50, t), 'resolution'],
+    hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'breached'],
+    dimension === 'team' && ['reports.left', row => formatNumber(row.left), 'left'],
     dimension === 'agent' && [
       'teammate.concurrent',
       ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),

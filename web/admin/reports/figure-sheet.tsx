@@ -1,14 +1,13 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleTranslator } from '../../ui/console-words.ts'
-import { personName, visitorName } from '../../ui/names.ts'
+import { visitorName } from '../../ui/names.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { Warning } from '../components/warning.tsx'
-import { useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type Figure, type Found, findLines } from './figure.ts'
+import { countUnlisted, type Figure, type Found, readMore } from './figure.ts'
 
 interface ButtonProps {
   figure: Figure
@@ -30,40 +29,35 @@ export function FigureButton({ figure, onOpen, children }: ButtonProps) {
 export function FigureSheet({ figure, onClose }: { figure: Figure; onClose: () => void }) {
   const t = useWords()
   const site = useSite()
-  const people = useNames()
   const { act, problem, state } = useAction()
   const [found, setFound] = useState<Found | null>(null)
-  const load = () =>
-    act(async () => {
-      const { lines, next, partial } = await findLines(site.api, figure, found?.next ?? null)
-      setFound({ lines: [...(found?.lines ?? []), ...lines], next, partial: partial || !!found?.partial })
-    })
+  const load = () => act(async () => setFound(await readMore(site.api, figure, found)))
   useEffect(() => void load(), [])
   const timeZone = String(figure.query.zone)
   const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short', timeZone })
+  const unlisted = found ? countUnlisted(figure, found) : 0
   return (
     <Sheet title={figure.title} onClose={onClose} isWide>
-      <p class="description">
-        {t(`reports.list_${figure.subset}`)} {t('reports.list_hint')}
-      </p>
-      {found?.partial && <Warning>{t('reports.partial')}</Warning>}
-      {found?.lines.length === 0 && found.next === null && <p class="muted">{t('empty.no_results')}</p>}
+      <p class="description">{t(figure.metric.endsWith('breached') ? 'reports.list_breached' : 'reports.list')}</p>
+      {unlisted > 0 && <Warning>{t('reports.unlisted', { n: unlisted })}</Warning>}
+      {found?.entries.length === 0 && found.next === null && <p class="muted">{t('empty.no_results')}</p>}
       <ul class="rows figure-lines">
-        {found?.lines.map(line => (
-          <li key={line.session}>
+        {found?.entries.map(({ session, at_ms, count, line }) => (
+          <li key={`${session} ${at_ms}`}>
             <div>
-              <a href={`../console/#all/${line.session}`} target="_blank" rel="noopener" dir="auto">
-                {visitorName(line, line.session, t as ConsoleTranslator)}
-              </a>{' '}
-              {line.score && <span class="tag numeric">{t('reports.score', { n: line.score })}</span>}
+              {line ? (
+                <a href={`../console/#all/${session}`} target="_blank" rel="noopener" dir="auto">
+                  {visitorName(line, session, t as ConsoleTranslator)}
+                </a>
+              ) : (
+                t('reports.list_gone')
+              )}{' '}
+              {count > 1 && <span class="tag numeric">{t('reports.list_repeated', { n: count })}</span>}
               <span class="truncate" dir="auto">
-                {line.text}
+                {line?.text}
               </span>
             </div>
-            <span class="muted numeric">
-              {line.agent && `${personName(people, line.agent)} · `}
-              {time.format(line.at_ms)}
-            </span>
+            <span class="muted numeric">{time.format(at_ms)}</span>
           </li>
         ))}
       </ul>

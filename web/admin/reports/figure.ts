@@ -1,56 +1,57 @@
-// Finds the conversations behind a figure in a report.
-import type { SiteResponse } from '../../api/schemas.ts'
+// Lists the conversations that a figure in a report counts.
+import type { Override, SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
-import { fromWallTime, wallMidnight } from '../../ui/site-days.ts'
 import type { Query } from './report.ts'
 
 /** The ID under which the server counts conversations without a team. */
 export const NO_TEAM = 't0'
 
-export type Subset = 'all' | 'resolved' | 'rated' | 'abandoned' | 'overdue'
+export type Metric =
+  | 'opened'
+  | 'closed'
+  | 'abandoned'
+  | 'left'
+  | 'first_response'
+  | 'resolution'
+  | 'rated'
+  | 'breached'
+  | 'first_response_breached'
+  | 'next_response_breached'
 
 export interface Figure {
   title: string
-  subset: Subset
+  metric: Metric
+  /** How many conversations the report counts. */
+  count: number
   /** The report's period, zone and filter. */
   query: Query
 }
 
-export type Line = SiteResponse<'InboxLine', 'session' | 'name' | 'text' | 'agent' | 'team' | 'at_ms' | 'score'>
+type Entry = Override<
+  SiteResponse<'DrilldownEntry'>,
+  { line: SiteResponse<'InboxLine', 'session' | 'name' | 'text'> | null }
+>
 
-export interface Found {
-  lines: readonly Line[]
-  next: string | null
-  partial: boolean
-}
+export type Found = Override<SiteResponse<'DrilldownView'>, { entries: readonly Entry[] }>
 
-const FILTERS: Record<Subset, Query> = {
-  all: {},
-  resolved: { state: 'closed' },
-  rated: { rating_min: 1 },
-  abandoned: { state: 'closed' },
-  overdue: { sla: 'breached' },
-}
-const LINES_MIN = 25
+const ENTRIES_MIN = 25
 const REQUESTS_MAX = 20
 
-/** Reads the next part of the list. The server's pages can be short or empty before the end. */
-export async function findLines(api: Pick<SiteApi, 'get'>, figure: Figure, after: string | null): Promise<Found> {
-  const { subset, query } = figure
-  const { to, zone, team, ...rest } = query
-  // A report that includes today ends when it was opened, but its conversations go on.
-  const hasEnded = Number(to) <= fromWallTime(wallMidnight(Date.now(), String(zone)), String(zone))
-  const filter = { ...rest, ...FILTERS[subset], ...(hasEnded && { to }), ...(team && team !== NO_TEAM && { team }) }
-  const matches = (line: Line) =>
-    !(subset === 'abandoned' && line.agent) && (team !== NO_TEAM || (line.team ?? NO_TEAM) === NO_TEAM)
-  const found = { lines: [] as Line[], next: after, partial: false }
+/** Returns the list with its next part added. The server's pages can be short or empty before the end. */
+export async function readMore(api: Pick<SiteApi, 'get'>, figure: Figure, before: Found | null): Promise<Found> {
+  const entries: Entry[] = []
+  let next = before?.next ?? null
   for (let count = 0; count < REQUESTS_MAX; count++) {
-    const params = Object.entries({ ...filter, ...(found.next && { after: found.next }) })
-    const page = await api.get<Found>(`inbox?${new URLSearchParams(params.map(([key, value]) => [key, `${value}`]))}`)
-    found.lines.push(...page.lines.filter(matches))
-    found.next = page.next
-    found.partial ||= page.partial
-    if (found.next === null || found.lines.length >= LINES_MIN) break
+    const params = Object.entries({ ...figure.query, metric: figure.metric, ...(next && { after: next }) })
+    const query = new URLSearchParams(params.map(([key, value]) => [key, `${value}`]))
+    const page = await api.get<Found>(`reports/drilldown?${query}`)
+    entries.push(...page.entries)
+    next = page.next
+    if (next === null || entries.length >= ENTRIES_MIN) break
   }
-  return found
+  return { entries: [...(before?.entries ?? []), ...entries], next }
 }
+
+/** How many of the counted conversations a complete list lacks, such as those from before an upgrade. */
+export const countUnlisted = (figure: Figure, { entries, next }: Found) =>
+  next === null ? Math.max(0, figure.count - entries.reduce((sum, entry) => sum + entry.count, 0)) : 0

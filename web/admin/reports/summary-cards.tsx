@@ -1,5 +1,5 @@
 import { useWords } from '../words.ts'
-import type { Figure, Subset } from './figure.ts'
+import type { Figure, Metric } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
 import { formatDuration, formatPercent, type Query, type ReportMetrics, ratio, satisfaction } from './report.ts'
 
@@ -16,7 +16,9 @@ interface Card {
   name: string
   value: string
   detail: string
-  subset?: Subset
+  metric: Metric
+  /** How many conversations are behind the value. */
+  count: number
 }
 
 /** The key metrics for the whole period. Metrics that are unavailable for the selected filter are omitted. */
@@ -25,25 +27,28 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
   const numbers = new Intl.NumberFormat(t.locale)
   const change = previousTotal && previousTotal[count] > 0 ? total[count] / previousTotal[count] - 1 : null
   const { abandoned, abandonment, left, sla } = total
-  const duration = (name: string, { p50, p90 }: ReportMetrics['resolution'], subset: Subset) => ({
+  const duration = (name: string, { count, p50, p90 }: ReportMetrics['resolution'], metric: Metric) => ({
     name,
-    subset,
+    metric,
+    count,
     value: formatDuration(p50, t),
     detail: p90 === null ? '' : t('reports.p90_within', { time: formatDuration(p90, t) }),
   })
   const cards: (Card | false)[] = [
     {
       name: t(`reports.${count}`),
-      subset: count === 'closed' ? 'resolved' : 'all',
+      metric: count,
+      count: total[count],
       value: numbers.format(total[count]),
       detail:
         change === null ? '' : t('reports.change', { share: formatPercent(change, t, { signDisplay: 'exceptZero' }) }),
     },
-    duration(t('reports.first_response'), total.first_response, 'all'),
-    duration(t('reports.resolution'), total.resolution, 'resolved'),
+    duration(t('reports.first_response'), total.first_response, 'first_response'),
+    duration(t('reports.resolution'), total.resolution, 'resolution'),
     {
       name: t('reports.satisfaction'),
-      subset: 'rated',
+      metric: 'rated',
+      count: total.csat.ratings,
       value: formatPercent(satisfaction(total), t),
       detail: t('reports.ratings', { n: total.csat.ratings }),
     },
@@ -52,7 +57,8 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
       return (
         met + breached > 0 && {
           name: t(`reports.sla_${target}`),
-          subset: 'overdue' as const,
+          metric: `${target}_breached` as const,
+          count: breached,
           value: formatPercent(ratio(met, met + breached), t),
           detail: t('reports.breached', { n: breached, all: met + breached }),
         }
@@ -60,12 +66,15 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
     }),
     left != null && {
       name: t('reports.left'),
+      metric: 'left',
+      count: left,
       value: formatPercent(ratio(left, Math.max(total.opened, left)), t),
       detail: t('reports.visitors', { n: left }),
     },
     count === 'opened' && {
       name: t('reports.abandoned'),
-      subset: 'abandoned',
+      metric: 'abandoned',
+      count: abandoned,
       value: formatPercent(ratio(abandoned, total.closed), t),
       detail: abandoned
         ? t('reports.abandoned_detail', { n: abandoned, time: formatDuration(abandonment.p50, t) })
@@ -80,8 +89,11 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
             <div key={card.name}>
               <dt>{card.name}</dt>
               <dd>
-                {card.subset && card.value !== '–' ? (
-                  <FigureButton figure={{ title: card.name, subset: card.subset, query }} onOpen={onOpen}>
+                {card.count > 0 ? (
+                  <FigureButton
+                    figure={{ title: card.name, metric: card.metric, count: card.count, query }}
+                    onOpen={onOpen}
+                  >
                     {card.value}
                   </FigureButton>
                 ) : (

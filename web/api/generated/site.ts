@@ -754,6 +754,16 @@ export interface components {
         readonly DismissReviewsBody: {
             readonly ids: readonly string[];
         };
+        readonly DrilldownEntry: {
+            readonly at_ms: number;
+            readonly count: number;
+            readonly line?: null | components["schemas"]["InboxLine"];
+            readonly session: string;
+        };
+        readonly DrilldownView: {
+            readonly entries: readonly components["schemas"]["DrilldownEntry"][];
+            readonly next?: string | null;
+        };
         readonly DryRunBody: {
             readonly channel?: components["schemas"]["ChannelName"] | null;
             readonly facts?: {

@@ -43,6 +43,25 @@ impl Site {
         Ok(visitors)
     }
 
+    /// Reads a figure's list in pages of three, and returns its sessions, sorted.
+    async fn drilldown(&self, query: &str) -> anyhow::Result<Vec<String>> {
+        let (mut sessions, mut after) = (Vec::new(), String::new());
+        loop {
+            let path = format!("/v1/reports/drilldown?{query}&limit=3{after}");
+            let page = wait::until(&path, DEFAULT_TIMEOUT, async || {
+                call_ok(&self.cluster, &self.supervisor, "GET", &path, None).await.ok()
+            });
+            let page = page.await?;
+            for entry in page["entries"].as_array().context("no entries")? {
+                sessions.push(entry["line"]["session"].as_str().context("no inbox row")?.to_owned());
+            }
+            let Some(next) = page["next"].as_str() else { break };
+            after = format!("&after={next}");
+        }
+        sessions.sort();
+        Ok(sessions)
+    }
+
     /// Downloads a CSV export. Returns each row as a map from header to cell.
     async fn table(&self, path: &str) -> anyhow::Result<Vec<BTreeMap<String, String>>> {
         let response = call_any(&self.cluster, &self.supervisor, "GET", path, None).await?;
@@ -94,6 +113,21 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
     for (query, first) in [("", first(0, 4)), ("?group_by=team", first(0, 4)), (&format!("?agent={ann}"), none)] {
         let expected = json!({ "first_response": first, "next_response": next });
         site.expect(DEFAULT_TIMEOUT, &format!("/v1/reports/summary{query}"), "/rows/0/sla", expected).await?;
+    }
+    let mut sessions: Vec<String> = visitors.iter().map(|(session, _)| session.to_string()).collect();
+    sessions.sort();
+    for query in ["metric=first_response_breached", "metric=opened&team=t0"] {
+        ensure!(site.drilldown(query).await? == sessions, "{query}");
+    }
+    ensure!(site.drilldown(&format!("metric=breached&agent={ann}")).await?.is_empty());
+    for (token, query, status) in [
+        (&agent_token, "metric=opened", 403),
+        (&site.supervisor, "limit=201", 400),
+        (&site.supervisor, "after=1", 400),
+        (&site.supervisor, "metric=breached&label=vip", 400),
+    ] {
+        let response = call_any(&site.cluster, token, "GET", &format!("/v1/reports/drilldown?{query}"), None).await?;
+        ensure!(response.status == status, "{query}: {}", response.text());
     }
     site.expect(DEFAULT_TIMEOUT, "/v1/inbox?sla=at_risk", "/lines", json!([])).await
 }

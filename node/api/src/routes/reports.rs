@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use node_helpdesk::reports::query::ReportQuery;
-use node_helpdesk::reports::{self, conversations, export, rows};
+use node_helpdesk::reports::{self, conversations, drilldown, export, rows};
 use node_helpdesk::routing::sla;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -23,6 +23,15 @@ pub fn report_routes() -> Vec<Route<Access>> {
         })
         .query::<ReportQuery>()
         .sends(&["text/csv"]),
+        Route::get(
+            "/v1/reports/drilldown",
+            Access::new(Viewer, Scope::ReadConversations).except_agents(),
+            "reports drilldown",
+            "List the conversations that a figure counts",
+            || web::get().to(drilldown::list),
+        )
+        .query::<drilldown::DrilldownQuery>()
+        .answers::<drilldown::DrilldownView>(200),
         Route::get(
             "/v1/reports/conversations",
             Access::new(Supervisor, Scope::ReadConversations),

@@ -3,6 +3,7 @@
 //! missing.
 
 pub mod conversations;
+pub mod drilldown;
 pub mod export;
 pub mod query;
 pub mod rows;

@@ -35,31 +35,31 @@ pub struct ReportQuery {
     /// It is rounded down to the hour (UTC), or to the quarter hour if days in `zone` do not start on a UTC hour.
     /// Default: one week before `to`.
     #[param(value_type = Option<u64>, nullable = false)]
-    from: Option<QueryTime>,
+    pub(super) from: Option<QueryTime>,
     /// The end of the report, in the same formats as `from`, rounded up. A date means the start of that day, or its
     /// end if `from` is the same date. Default: now.
     #[param(value_type = Option<u64>, nullable = false)]
-    to: Option<QueryTime>,
+    pub(super) to: Option<QueryTime>,
     /// How to group the rows: by `hour` or `day`, by `team`, `agent`, `label` or `channel`, or by one of each,
     /// separated by a comma. If omitted, one row is returned.
     #[param(max_length = 32, nullable = false, example = "day,agent")]
-    group_by: Option<String>,
+    pub(super) group_by: Option<String>,
     /// The IANA time zone used for day boundaries. Default: the time zone of the site's business hours, or UTC if it
     /// has none.
     #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
     pub zone: Option<String>,
     /// Count only this team's activity.
     #[param(min_length = 1, max_length = 256, nullable = false)]
-    team: Option<String>,
+    pub(super) team: Option<String>,
     /// Count only this agent's activity.
     #[param(min_length = 1, max_length = 64, nullable = false)]
-    agent: Option<String>,
+    pub(super) agent: Option<String>,
     /// Count only conversations with this label.
     #[param(max_length = 64, nullable = false)]
-    label: Option<String>,
+    pub(super) label: Option<String>,
     /// Count only conversations on this channel.
     #[param(inline, nullable = false)]
-    channel: Option<ChannelName>,
+    pub(super) channel: Option<ChannelName>,
     /// The format of `/v1/reports/summary`: `json` or `csv`. If omitted, the `Accept` header is used. Default: `json`.
     #[param(inline, nullable = false)]
     pub format: Option<Format>,

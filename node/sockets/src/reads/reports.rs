@@ -2,13 +2,15 @@
 //! Invariant: a response has a size limit, comes from the leader, and reflects every write that was acknowledged
 //! before.
 
+use super::inbox::{LINES_MAX, PartialInboxPage, Place};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::peer::ShardReply;
+use proto::peer::drilldown::DrilldownFilter;
 use proto::peer::report::{ConversationTimes, ReportRequest};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -35,6 +37,43 @@ pub async fn report(shard: &Arc<Shard>, request: &ReportRequest, by_quarters: bo
         Ok(Err(error)) => shard.halt(&error.to_string()),
         Err(not_leader) => not_leader,
     }
+}
+
+/// Requests one shard's page of the conversations that a figure counts.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DrilldownRequest {
+    pub shard: ShardId,
+    pub filter: DrilldownFilter,
+    pub after: Option<Place>,
+    pub limit: usize,
+}
+
+/// What a session added to a figure, and when, in milliseconds since 1970.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Counted {
+    pub session: SessionId,
+    pub at_ms: u64,
+    pub count: u64,
+}
+
+impl PeerRequest for DrilldownRequest {
+    const NAME: &str = "report_drilldown";
+    type Response = PartialInboxPage<Counted>;
+}
+
+/// Reads the page at the shard's leader.
+/// # Errors
+/// This node does not lead the shard, or rows cannot be read.
+pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<PartialInboxPage<Counted>, Problem> {
+    let gone = || Problem::unavailable("that node no longer leads the shard: try again");
+    let shard = node.router.local(request.shard).ok_or_else(gone)?;
+    let (after, limit) = (request.after.map(|Place(after)| after), request.limit.clamp(1, LINES_MAX));
+    let read = shard
+        .read_detached(|state| state.drilldown_reader(&request.filter), |reader, rows| reader.page(rows, after, limit));
+    let page = read.await.map_err(|_| gone())?.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?;
+    let lines =
+        page.counts.into_iter().map(|(at, count)| (Place(at), Counted { session: at.session, at_ms: !at.ms, count }));
+    Ok(PartialInboxPage { shards: vec![shard.id], lines: lines.collect(), next: page.next.map(Place), open: 0 })
 }
 
 /// Sessions, and the times of their last conversations if those are known.

@@ -1,0 +1,127 @@
+//! Lists the conversations that a figure in a report counts.
+//! Invariant: the list has the report's period and filter. A page that lacks a shard is an error, so pages have no gaps.
+
+use super::{Plan, ReportQuery};
+use crate::conversations::inbox::{ask_leaders, is_partial, merge};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use futures_util::future::try_join_all;
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::http::query::QueryTime;
+use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
+use node_sockets::reads::reports::{Counted, DrilldownRequest};
+use node_sockets::site::desk::ChannelName;
+use proto::client::InboxLine;
+use proto::ids::{SessionId, SiteId};
+use proto::peer::drilldown::{DRILLDOWN_SINCE, DrilldownFilter, DrilldownMetric};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::{IntoParams, ToSchema};
+
+/// Default number of entries per response.
+const ENTRIES_DEFAULT: usize = 50;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct DrilldownQuery {
+    /// The figure whose conversations are listed. Default: `opened`.
+    #[param(inline, nullable = false)]
+    metric: Option<DrilldownMetric>,
+    /// The start of the period, as for `/v1/reports/summary`. Default: one week before `to`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    from: Option<QueryTime>,
+    /// The end of the period, as for `/v1/reports/summary`. Default: now.
+    #[param(value_type = Option<u64>, nullable = false)]
+    to: Option<QueryTime>,
+    /// The IANA time zone of dates. Default: the time zone of the site's business hours, or UTC.
+    #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
+    zone: Option<String>,
+    /// List only what was counted for this team.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+    /// List only what was counted for this agent.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    /// List only what was counted for this label.
+    #[param(max_length = 64, nullable = false)]
+    label: Option<String>,
+    /// List only what was counted for this channel.
+    #[param(inline, nullable = false)]
+    channel: Option<ChannelName>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 128, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<usize>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DrilldownView {
+    /// Newest first.
+    pub entries: Vec<DrilldownEntry>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<Place>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DrilldownEntry {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// When the conversation was counted, in milliseconds since 1970. For a breach, this is the due time.
+    pub at_ms: u64,
+    /// How much the entry adds to the figure. It is 1 unless the session was counted again in the same millisecond.
+    pub count: u64,
+    /// The session's current inbox row. Null if the session was merged into another one or deleted.
+    pub line: Option<InboxLine>,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
+    let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, after, limit } = query.into_inner();
+    let (after, limit) = (id_of::<Place>("after", after.as_deref())?, limit.unwrap_or(ENTRIES_DEFAULT));
+    if !(1..=LINES_MAX).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    if app.cluster.version() < DRILLDOWN_SINCE {
+        return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
+    }
+    let query = ReportQuery { team, agent, label, channel, ..ReportQuery::for_period(from, to, zone) };
+    let filter = filter_of(Plan::new(&app, site, query).await?, metric.unwrap_or_default())?;
+    let pages = app.cluster.router.shards().into_iter().map(|shard| {
+        let (app, request) = (&app, DrilldownRequest { shard, filter: filter.clone(), after, limit });
+        async move { ask(app, leader_of(app, shard)?, &request).await }
+    });
+    let (counted, next) = merge(try_join_all(pages).await?, limit);
+    let lines = lines_of(&app, site, &counted).await?;
+    let entry = |Counted { session, at_ms, count }: Counted| DrilldownEntry {
+        session,
+        at_ms,
+        count,
+        line: lines.get(&session).cloned(),
+    };
+    Ok(Json(DrilldownView { entries: counted.into_iter().map(entry).collect(), next }))
+}
+
+fn filter_of(plan: Plan, metric: DrilldownMetric) -> Result<DrilldownFilter, Problem> {
+    let Plan { site, checked, starts, end, now_ms, .. } = plan;
+    let kind = metric.kind_in(checked.kind);
+    let kind = kind.ok_or_else(|| Problem::bad_request("this metric is not counted by label or channel"))?;
+    let (from_ms, to_ms) = (checked.unit.start_ms(starts[0]), checked.unit.start_ms(end));
+    Ok(DrilldownFilter { site, metric, kind, id: checked.id, label: checked.label, from_ms, to_ms, now_ms })
+}
+
+async fn lines_of(app: &App, site: SiteId, counted: &[Counted]) -> Result<BTreeMap<SessionId, InboxLine>, Problem> {
+    let sessions: BTreeSet<SessionId> = counted.iter().map(|counted| counted.session).collect();
+    let request = LinesRequest { site, sessions: sessions.into_iter().collect() };
+    let found: Vec<Lines> = ask_leaders(app, &request).await?;
+    if is_partial(app, found.iter().flat_map(|found| &found.shards)) {
+        return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+    }
+    Ok(found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect())
+}
