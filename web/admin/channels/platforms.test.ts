@@ -1,11 +1,16 @@
 import { expect, it } from 'vitest'
-import { bodyOf, nameFor, newDraft } from './platforms.ts'
+import { ADDRESS_FIELD, bodyOf, nameFor, newDraft } from './platforms.ts'
 
 const named = (display_name: string) => ({ ...newDraft('email'), display_name })
 
 it('derives a free name from a display name in any script', () => {
   expect(nameFor(named('售后邮箱'), ['Email'])).toBe('email-2')
   expect(nameFor(named('Café Orders'), [])).toBe('cafe-orders')
+})
+
+it("checks a mailbox's address in the page, which has a translated error", () => {
+  const addresses = ['售后@example.cn', 'help', 'help @example.com', 'a@example.com,b@example.com']
+  expect(addresses.filter(address => ADDRESS_FIELD.format?.[0].test(address))).toEqual(['售后@example.cn'])
 })
 
 it('sends the display name only if it differs from the name', () => {
