@@ -1,1 +1,0 @@
-import{n as e,r as t}from"./text-BtJSYS6I.js";var n=80;function r(r,i,a){return t(e(r?.name??``),n)||a(`inbox.visitor`,{id:i.slice(0,4).toUpperCase()})}var i=(r,i)=>t(e(r.find(e=>e.agent===i)?.name??i??``),n);export{r as n,i as t};
