@@ -82,7 +82,7 @@ fn feishu_names_each_missing_permission() {
         json!({ "code": 0, "data": { "scopes": names.map(|name| json!({ "scope_name": name, "grant_status": status })) } })
     };
     let (granted, bot) = (fixture("feishu"), json!({ "code": 0, "bot": { "open_id": "ou_bot" } }));
-    assert_eq!(codes(&granted, &[scopes(1), bot]), (vec!["feishu_contacts", "feishu_names"], true));
+    assert_eq!(codes(&granted, &[scopes(1), bot]), (vec!["feishu_reactions", "feishu_contacts", "feishu_names"], true));
     assert_calls(&granted, "test");
     let error = test(&fixture("feishu"), &[scopes(2), json!({ "code": 11_205 })]).unwrap().error().unwrap();
     for missing in ["im:message.p2p_msg:readonly", "im:message:send_as_bot", "bot feature"] {

@@ -159,6 +159,12 @@ impl<'a> Client<'a> {
         self.call(|| self.account.platform.user_name(self, address)).await
     }
 
+    /// # Errors
+    /// As for `send`.
+    pub async fn user_of_message(&self, id: &str) -> Result<String, Failure> {
+        self.call(|| self.account.platform.user_of_message(self, id)).await
+    }
+
     async fn call<'c, T>(&self, call: impl Fn() -> Call<'c, T>) -> Result<T, Failure> {
         if let Some(field) = self.account.missing_field() {
             return Err(Failure::Setup(format!("{field} is not set: enter it in the channel's settings")));

@@ -69,7 +69,7 @@ impl Referred {
         Ok(found)
     }
 
-    /// Applies the reaction of the event `id`, which replaces the visitor's earlier one. Returns whether that worked.
+    /// Applies the reaction of the event `id`. Returns whether that worked.
     /// # Errors
     /// A temporary failure.
     pub async fn react(&self, host: &impl Host, id: &str) -> Result<bool, Error> {
@@ -86,6 +86,9 @@ impl Referred {
             cid: derive_cid(key).into(),
             act: Act::React { seq, emoji, on },
         };
+        if let Some(on) = self.context.is_reaction_added {
+            return Ok(unless_final(propose(host, self.session, command(id, emoji, on)).await)?.is_some());
+        }
         let last = match self.emoji.clone() {
             Some(old) if emoji.is_empty() => command(id, old, false),
             None if emoji.is_empty() => return Ok(false),

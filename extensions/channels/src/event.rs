@@ -55,6 +55,10 @@ pub struct Context {
     pub quote: String,
     /// The emoji with which a [`Content::Remark`] reacts to that message. An empty one removes the reaction.
     pub reaction: Option<String>,
+    /// Whether that emoji is added or removed, on platforms that keep the visitor's other reactions. `None`: it
+    /// replaces them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_reaction_added: Option<bool>,
     /// Everything else, such as the ad that the visitor clicked. Agents see it in a private note.
     pub details: String,
 }
@@ -76,7 +80,7 @@ impl InboundEvent {
 /// The visitor that an event is about.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sender {
-    /// The platform's permanent id of the user.
+    /// The platform's permanent id of the user. For a reaction it may be empty: see `Platform::user_of_message`.
     pub user: String,
     pub to: ReplyAddress,
     /// Such as `name`, `phone` and `language`. Empty values are skipped.

@@ -28,6 +28,8 @@ use std::time::Duration;
 
 /// A file that takes longer is copied in the background. Feishu waits 3 s for a callback's response.
 const INLINE_DOWNLOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// After this time, the callback of a reaction whose sender is still unknown fails, and the platform repeats it.
+const USER_LOOKUP_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// Maximum number of files that are stored per message.
 pub(crate) const FILES_MAX: usize = 10;
 
@@ -95,8 +97,26 @@ pub async fn change(
 /// Stores an event.
 /// # Errors
 /// A temporary failure: the platform must deliver the event again.
-pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
+pub async fn store(host: &impl Host, client: &Client<'_>, mut event: InboundEvent) -> Result<Outcome, Error> {
+    if event.from.user.is_empty() && event.context.reaction.is_some() {
+        let describe = |failure: Failure| format!("the message of a reaction could not be looked up: {failure}");
+        match Box::pin(find_user(host, client, &event.context.quoted)).await {
+            Ok(user) => event.from.user = user,
+            // It is not a 503, because other messages can be stored.
+            Err(failure @ Failure::Retry(..)) => return Err(Error::new(500, describe(failure))),
+            Err(failure) => {
+                return Ok(Outcome::LeftOut(LeftOut::new(&derive_cid(&event.id), Reason::Other, describe(failure))));
+            }
+        }
+    }
     store_event(host, client, event, false).await
+}
+
+async fn find_user(host: &impl Host, client: &Client<'_>, message_id: &str) -> Result<String, Failure> {
+    match select(pin!(client.user_of_message(message_id)), pin!(host.sleep(USER_LOOKUP_TIMEOUT))).await {
+        Either::Left((found, _)) => found,
+        Either::Right(_) => Err(Failure::retry("the platform did not answer in time")),
+    }
 }
 
 pub(crate) async fn store_event(

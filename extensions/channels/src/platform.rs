@@ -86,6 +86,11 @@ pub trait Platform: Sync {
         Box::pin(async { Ok(String::new()) })
     }
 
+    /// Looks up the user in whose chat this message is, for a reaction that does not name them. Empty: unknown.
+    fn user_of_message<'a>(&'a self, _client: &'a Client<'_>, _id: &'a str) -> Call<'a, String> {
+        Box::pin(async { Ok(String::new()) })
+    }
+
     /// Requests an access token. [`Client::token`] caches it.
     fn token<'a>(&'a self, _client: &'a Client<'_>) -> Call<'a, Token> {
         Box::pin(async { Err(Failure::Setup("this platform has no access tokens".into())) })

@@ -109,6 +109,8 @@ export const adminChannelsEn = {
   'finding.feishu_receive':
     'To receive messages, add the permission im:message.p2p_msg:readonly and publish a new version.',
   'finding.feishu_send': 'To send replies, add the permission im:message:send_as_bot and publish a new version.',
+  'finding.feishu_reactions':
+    'To see reactions, add the permission im:message.reactions:read and publish a new version.',
   'finding.feishu_download': 'To receive files, add the permission im:message and publish a new version.',
   'finding.feishu_upload': 'To send files, add the permission im:resource and publish a new version.',
   'finding.feishu_contacts':
@@ -168,7 +170,7 @@ export const adminChannelsEn = {
   'connect_help.wecom':
     "Enter this URL, the token and the EncodingAESKey in the app's settings for receiving messages. Add each node's IP address as a trusted IP.",
   'connect_help.feishu':
-    'Enter this URL for events and callbacks, subscribe to im.message.receive_v1, and publish the app.',
+    'Enter this URL for events and callbacks, subscribe to im.message.receive_v1, im.message.recalled_v1, im.message.reaction.created_v1 and im.message.reaction.deleted_v1, and publish the app.',
   'connect_help.telegram': 'The connection test registers this URL with Telegram. It must be reachable over HTTPS.',
   'connect_help.whatsapp':
     "Enter this URL and the verify token in the Meta app's webhook settings, and subscribe to messages.",

@@ -106,6 +106,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'wechat_menu.failed': '菜单未更改。',
   'finding.feishu_receive': '如需接收消息，请开通 im:message.p2p_msg:readonly 权限并发布新版本。',
   'finding.feishu_send': '如需发送回复，请开通 im:message:send_as_bot 权限并发布新版本。',
+  'finding.feishu_reactions': '如需显示表情回复，请开通 im:message.reactions:read 权限并发布新版本。',
   'finding.feishu_download': '如需接收文件，请开通 im:message 权限并发布新版本。',
   'finding.feishu_upload': '如需发送文件，请开通 im:resource 权限并发布新版本。',
   'finding.feishu_contacts': '如需查询用户，请开通 contact:contact.base:readonly 权限并发布新版本。',
@@ -157,7 +158,8 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'credential_help.api': '填写你的应用接收回复的地址。双方都使用此密钥为请求签名。',
   'connect_help.wechat': '在微信的消息推送配置中填入此地址、Token 和 EncodingAESKey，并将各节点的 IP 地址加入白名单。',
   'connect_help.wecom': '在应用的接收消息设置中填入此地址、Token 和 EncodingAESKey，并将各节点的 IP 地址设为可信 IP。',
-  'connect_help.feishu': '将此地址填入事件与回调配置，订阅 im.message.receive_v1，然后发布应用。',
+  'connect_help.feishu':
+    '将此地址填入事件与回调配置，订阅 im.message.receive_v1、im.message.recalled_v1、im.message.reaction.created_v1 和 im.message.reaction.deleted_v1，然后发布应用。',
   'connect_help.telegram': '测试连接时会向 Telegram 注册此地址，它必须能通过 HTTPS 访问。',
   'connect_help.whatsapp': '在 Meta 应用的 Webhook 设置中填入此地址和验证令牌，并订阅 messages。',
   'connect_help.email':

@@ -2,6 +2,7 @@
 //! Invariant: every sent part carries its key as `uuid`, so Feishu drops a repeated one.
 
 mod check;
+mod emoji;
 mod events;
 
 use crate::wire::{self, header, text};
@@ -112,6 +113,13 @@ impl Platform for Feishu {
         Box::pin(async move {
             let path = format!("contact/v3/users/{}?user_id_type=open_id", wire::encode(address));
             Ok(text(&get(client, &path).await?["data"]["user"]["name"]))
+        })
+    }
+
+    fn user_of_message<'a>(&'a self, client: &'a Client<'_>, id: &'a str) -> Call<'a, String> {
+        Box::pin(async move {
+            let found = get(client, &format!("im/v1/messages/{}", wire::encode(id))).await?;
+            Ok(text(&found["data"]["items"][0]["chat_id"]))
         })
     }
 

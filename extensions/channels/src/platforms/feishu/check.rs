@@ -5,11 +5,12 @@ use crate::{Client, Failure, Finding, Findings};
 
 /// The code of each finding, whether it is required, and the scopes of which the app needs one. The first is the one to
 /// add; the others are broader or older.
-const NEEDS: [(&str, bool, &[&str]); 6] = [
+const NEEDS: [(&str, bool, &[&str]); 7] = [
     ("feishu_receive", true, &["im:message.p2p_msg:readonly", "im:message.p2p_msg"]),
     ("feishu_send", true, &["im:message:send_as_bot", "im:message", "im:message:send"]),
     ("feishu_download", false, &["im:message", "im:message:readonly", "im:message.history:readonly"]),
     ("feishu_upload", false, &["im:resource", "im:resource:upload"]),
+    ("feishu_reactions", false, &["im:message.reactions:read", "im:message:readonly"]),
     ("feishu_contacts", false, &["contact:contact.base:readonly", "contact:contact:readonly_as_app"]),
     ("feishu_names", false, &["contact:user.base:readonly", "contact:contact:readonly_as_app"]),
 ];

@@ -1,6 +1,7 @@
-//! Reads Feishu's events: messages, recalls, clicks on cards and results of approvals.
+//! Reads Feishu's events: messages, recalls, reactions, clicks on cards and results of approvals.
 //! Invariant: a visitor is identified by their private chat with the bot, because a recall names only the chat.
 
+use super::emoji;
 use crate::wire::{encode, one_line, text};
 use crate::{Content, Context, InboundEvent, Media, Sender, describe};
 use proto::model::notice::Notice;
@@ -34,6 +35,8 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
             let from = Sender::new(event["chat_id"].as_str()?);
             (format!("{target}/recall"), from, text(&event["recall_time"]), Content::Recall { target: target.into() })
         }
+        "im.message.reaction.created_v1" => return parse_reaction(event, true),
+        "im.message.reaction.deleted_v1" => return parse_reaction(event, false),
         "card.action.trigger" => {
             let from = sender(&event["context"]["open_chat_id"], &event["operator"])?;
             let choice = Content::text(event["action"]["value"]["choice"].as_str()?);
@@ -43,6 +46,25 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
     };
     let context = Context { quoted: text(&event["message"]["parent_id"]), ..Context::default() };
     Some(InboundEvent { id, from, at_ms: at.parse().unwrap_or(0), content, context })
+}
+
+/// The event does not name the chat, so the sender's `user` is empty. `None`: an app has reacted.
+fn parse_reaction(event: &Value, is_added: bool) -> Option<InboundEvent> {
+    let address = event["user_id"]["open_id"].as_str().filter(|_| event["operator_type"] == "user")?;
+    let (quoted, name) = (event["message_id"].as_str()?, event["reaction_type"]["emoji_type"].as_str()?);
+    let (emoji, at) = (emoji::from_name(name), text(&event["action_time"]));
+    Some(InboundEvent {
+        id: format!("{quoted}/reaction/{name}/{at}/{is_added}"),
+        from: Sender { user: String::new(), ..Sender::new(address) },
+        at_ms: at.parse().unwrap_or(0),
+        content: Content::reaction(if is_added { emoji.as_str() } else { "" }),
+        context: Context {
+            quoted: quoted.into(),
+            reaction: Some(emoji),
+            is_reaction_added: Some(is_added),
+            ..Context::default()
+        },
+    })
 }
 
 /// `None`: the approval is pending, or its `uuid` is not the id of one of our events.

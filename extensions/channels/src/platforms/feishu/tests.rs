@@ -1,9 +1,12 @@
 //! Tests of Feishu against its Python SDK.
 
 use super::*;
-use crate::Content;
+use crate::inbound::{self, Outcome};
 use crate::platforms::api::recording::{Recording, describe, store};
 use crate::testing::{Fixture, file_part, ready, text_part};
+use crate::{Content, InboundEvent, Reason};
+use proto::log::command::Command;
+use proto::model::action::Act;
 
 fn recording() -> Recording {
     Recording::new("feishu", include_str!("../../../recorded/feishu.json"))
@@ -157,7 +160,7 @@ fn refused_file_adds_note_and_unknown_events_are_accepted() {
 
 #[test]
 fn group_messages_are_left_out_and_other_bots_ignored() {
-    assert_eq!(recording().event("group"), crate::InboundEvent::in_group());
+    assert_eq!(recording().event("group"), InboundEvent::in_group());
     assert_eq!(recording().inbound("bot").events, []);
 }
 
@@ -185,4 +188,47 @@ fn forwarded_messages_become_a_text_file_and_a_reply_names_its_parent() {
     let file = ready(fixture.client().download(&files[0])).unwrap();
     assert_eq!(file.bytes, b"Forwarded messages\n\n[text]\ntext: Late\n\n");
     crate::check::tests::assert_calls(&fixture, "forwarded");
+}
+
+fn reaction(change: &str, operator: &str, name: &str) -> Option<InboundEvent> {
+    let header = json!({ "event_type": format!("im.message.reaction.{change}_v1") });
+    let event = json!({ "message_id": "om_1", "reaction_type": { "emoji_type": name }, "operator_type": operator,
+        "user_id": { "open_id": "ou_1" }, "action_time": "7" });
+    events::parse(&json!({ "header": header, "event": event }))
+}
+
+fn message_in(chat_id: &str) -> Value {
+    json!({ "code": 0, "data": { "items": [{ "chat_id": chat_id }] } })
+}
+
+#[test]
+fn each_reaction_is_added_to_its_message_and_removed_once() {
+    let fixture = connected();
+    store(&fixture, [recording().event("text")]);
+    for (change, name) in [("created", "THUMBSUP"), ("created", "LGTM"), ("created", "LGTM"), ("deleted", "THUMBSUP")] {
+        fixture.respond_json(200, message_in("oc_1"));
+        store(&fixture, reaction(change, "user", name));
+        assert_eq!(fixture.requests()[0].uri().path(), "/open-apis/im/v1/messages/om_1");
+    }
+    let act = |command: &Command| if let Command::Act { act, .. } = command { Some(act.clone()) } else { None };
+    let acts: Vec<Act> = fixture.host.state().events.iter().filter_map(act).collect();
+    let expected = [("👍", true), ("ＬＧＴＭ", true), ("👍", false)];
+    assert_eq!(acts, expected.map(|(emoji, on)| Act::React { seq: 1, emoji: emoji.into(), on }));
+    assert_eq!(reaction("created", "app", "OK"), None);
+}
+
+#[test]
+fn a_reaction_without_a_known_chat_is_retried_or_listed() {
+    let fixture = connected();
+    let deliver = |status: u16, body: Value| {
+        fixture.respond_json(status, body);
+        ready(inbound::store(&fixture.host, &fixture.client(), reaction("created", "user", "OK").unwrap()))
+    };
+    assert!(deliver(429, json!({ "code": 99_991_400 })).is_err_and(|error| error.is_temporary()));
+    for (status, body, code) in
+        [(400, json!({ "code": 230_027 }), Reason::Other), (200, message_in("oc_group"), Reason::UnknownUser)]
+    {
+        assert!(matches!(deliver(status, body), Ok(Outcome::LeftOut(left_out)) if left_out.code == code));
+    }
+    assert!(fixture.host.state().links.is_empty());
 }
