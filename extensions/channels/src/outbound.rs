@@ -187,22 +187,26 @@ pub fn quoted_seq(spec: &Spec, work: &ChannelWork) -> Option<u64> {
     reply_to.filter(|_| spec.quotes_replies && queued.parts_sent == 0)
 }
 
-/// Starts a piece with a line from the quoted message, if that fits. A native quote would need the platform's id of a
-/// visitor's message, which is not stored.
-pub fn add_quote(account: &Account, piece: &mut Piece, quoted: &Event) {
+/// Starts a piece with a line from the quoted message. Returns the line if the piece has no room for it, so that it is
+/// sent just before. A native quote would need the platform's id of a visitor's message, which is not stored.
+#[must_use]
+pub fn add_quote(account: &Account, piece: &mut Piece, quoted: &Event) -> Option<String> {
     let (spec, (text, _, files)) = (account.platform.spec(), content_of(account, quoted));
     let source = files.first().filter(|_| text.is_empty()).map_or(&text, |file| &file.name);
-    let line = crate::wire::one_line(source, QUOTE_BYTES_MAX);
-    let quoting = |text: &str| format!("> {line}{}\n\n{text}", if source.len() > QUOTE_BYTES_MAX { "…" } else { "" });
+    let start = Some(crate::wire::one_line(source, QUOTE_BYTES_MAX)).filter(|start| !start.is_empty())?;
+    let line = format!("> {start}{}", if source.len() > QUOTE_BYTES_MAX { "…" } else { "" });
+    let quoting = |text: &str| format!("{line}\n\n{text}");
     match piece {
-        _ if line.is_empty() => {}
         Piece::Text { text, .. } if spec.text_unit.length(&quoting(text)) <= spec.text_max => *text = quoting(text),
         Piece::Captioned { text, file } if (spec.has_caption)(&quoting(text), &file.media) => *text = quoting(text),
-        Piece::File(file) if (spec.has_caption)(&quoting(""), &file.media) => {
-            *piece = Piece::Captioned { text: quoting("").trim_end().to_owned(), file: file.clone() };
+        Piece::File(file) if (spec.has_caption)(&line, &file.media) => {
+            *piece = Piece::Captioned { text: line, file: file.clone() };
         }
-        _ => {}
+        Piece::Text { .. } | Piece::Captioned { .. } | Piece::File(_) => return Some(line),
+        // No other text may be sent outside the reply window.
+        Piece::Template | Piece::FilledTemplate(_) => {}
     }
+    None
 }
 
 /// Adds the following texts to the last part that the quota allows.

@@ -12,6 +12,11 @@ fn reply(text: &str) -> EventBody {
     EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() }
 }
 
+fn attachment(media: &str) -> Attachment {
+    let (id, secret) = (proto::ids::AttachmentId(1), proto::model::attachment::UrlSecret([0; 16]));
+    Attachment { id, name: "a".into(), media: media.into(), bytes: 1, width: 1, height: 1, thumbnail: 0, secret }
+}
+
 fn work(quota_used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork {
     let message = |(seq, body)| {
         (QueuedSend { seq, attempt: 0, parts_sent, since_ms: 0 }, Some(Arc::new(Event { seq, ts_ms: 0, body })))
@@ -137,9 +142,7 @@ fn only_a_template_is_sent_after_the_reply_window() {
 
 #[test]
 fn a_text_with_one_file_is_one_whatsapp_message() {
-    use proto::model::attachment::UrlSecret;
-    let (id, secret, name, media) = (proto::ids::AttachmentId(1), UrlSecret([0; 16]), "a".into(), "image/png".into());
-    let file = Attachment { id, name, media, bytes: 1, width: 1, height: 1, thumbnail: 0, secret };
+    let file = attachment("image/png");
     let mut body = reply("A map");
     if let EventBody::Message { attachments, .. } = &mut body {
         attachments.push(file.clone());
@@ -148,7 +151,7 @@ fn a_text_with_one_file_is_one_whatsapp_message() {
     let captioned = Piece::Captioned { text: "A map".into(), file: file.clone() };
     assert_eq!(step("whatsapp", &work(0, 0, vec![body.clone()]), 0), whole(captioned));
     let (mut alone, quoted) = (Piece::File(file.clone()), Event { seq: 1, ts_ms: 0, body: reply("Where?") });
-    add_quote(&Fixture::new("whatsapp", &[]).account, &mut alone, &quoted);
+    assert_eq!(add_quote(&Fixture::new("whatsapp", &[]).account, &mut alone, &quoted), None);
     assert_eq!(alone, Piece::Captioned { text: "> Where?".into(), file: file.clone() });
     // An earlier release has sent the text already.
     assert_eq!(step("whatsapp", &work(1, 1, vec![body.clone()]), 0), whole(Piece::File(file)));
@@ -156,15 +159,25 @@ fn a_text_with_one_file_is_one_whatsapp_message() {
 }
 
 #[test]
-fn a_reply_starts_with_its_quote_if_that_fits() {
-    let (account, quoted) =
-        (Fixture::new("whatsapp", &[]).account, Event { seq: 1, ts_ms: 0, body: reply("Red\nmug") });
-    for (text, expected) in [("Yes".to_owned(), "> Red mug\n\nYes".to_owned()), ("a".repeat(4_096), "a".repeat(4_096))]
-    {
-        let mut piece = Piece::Text { text, choices: Vec::new() };
-        add_quote(&account, &mut piece, &quoted);
-        assert_eq!(piece, Piece::Text { text: expected, choices: Vec::new() });
+fn a_quote_starts_its_reply_or_is_sent_before_it() {
+    let quoted = Event { seq: 1, ts_ms: 0, body: reply("Red\nmug") };
+    let text = |text: &str| Piece::Text { text: text.into(), choices: Vec::new() };
+    let quote = |platform: &str, mut piece: Piece| {
+        let line = add_quote(&Fixture::new(platform, &[]).account, &mut piece, &quoted);
+        (line, piece)
+    };
+    assert_eq!(quote("whatsapp", text("Yes")), (None, text("> Red mug\n\nYes")));
+    assert_eq!(quote("whatsapp", Piece::Template), (None, Piece::Template));
+    for (platform, piece) in [
+        ("telegram", text(&"a".repeat(4_096))),
+        ("telegram", Piece::File(attachment("image/png"))),
+        ("whatsapp", Piece::File(attachment("audio/ogg"))),
+        ("whatsapp", Piece::Captioned { text: "a".repeat(1_024), file: attachment("image/png") }),
+    ] {
+        assert_eq!(quote(platform, piece.clone()), (Some("> Red mug".to_owned()), piece));
     }
+    let specs = crate::platforms::ALL.map(|platform| platform.spec());
+    assert!(specs.iter().all(|spec| !spec.quotes_replies || spec.quota.is_none()));
 }
 
 #[test]

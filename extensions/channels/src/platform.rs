@@ -128,7 +128,8 @@ pub struct Spec {
     pub has_caption: fn(text: &str, media: &str) -> bool,
     /// A larger image is scaled down before it is sent.
     pub image_bytes_max: usize,
-    /// Whether a reply starts with a line from the message that it quotes.
+    /// Whether a reply starts with a line from the message that it quotes. Must be false for platforms with a quota or
+    /// idempotency keys, because the line can be a second request of the same part.
     pub quotes_replies: bool,
     /// How often the leader of the site's desk polls, in case a callback was missed.
     pub poll_interval: Option<Duration>,

@@ -20,9 +20,10 @@ use node_base::leader_tasks::LeaderTasks;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_sockets::calls::meta::catch_up;
+use parking_lot::Mutex;
 use proto::ids::{Epoch, SessionId};
 use proto::log::command::{Command, Event, Target};
-use proto::model::channel::{ChannelChange, Download, FailureReason};
+use proto::model::channel::{ChannelChange, Download, FailureReason, QueuedSend};
 use proto::peer::{Page, ShardCall, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -62,6 +63,7 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
                     epoch,
                     session,
                     transfers: Transfers::start(),
+                    sent_quote: Mutex::default(),
                 };
                 AbortOnDropHandle::new(app.runtime.spawn(worker.run(task, is_inherited)))
             });
@@ -85,6 +87,8 @@ struct Worker {
     epoch: Epoch,
     session: SessionId,
     transfers: Transfers,
+    /// The part whose quote was last sent on its own, so that a retry of the part does not repeat the quote.
+    sent_quote: Mutex<Option<QueuedSend>>,
 }
 
 impl Worker {
@@ -214,14 +218,16 @@ impl Worker {
             Step::Skip => return Ok(skipped(work)),
         };
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
-        if let Some(seq) = quoted_seq(account.platform.spec(), work)
-            && let Some(quoted) = Box::pin(self.event_at(&host, work, seq)).await
-        {
-            add_quote(account, &mut piece, &quoted);
-        }
         let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
         let new_part = if is_timed { Part::timed } else { Part::new };
         let empty = new_part(self.session, &queued_send, Body::Text { text: String::new(), choices: Vec::new() });
+        if let Some(seq) = quoted_seq(account.platform.spec(), work)
+            && let Some(quoted) = Box::pin(self.event_at(&host, work, seq)).await
+            && let Some(text) = add_quote(account, &mut piece, &quoted)
+        {
+            let quote = Part { body: Body::Text { text, choices: Vec::new() }, ..empty.clone() };
+            Box::pin(self.send_quote((&host, account), work, &quote)).await?;
+        }
         let _turn = match piece {
             Piece::File(_) | Piece::Captioned { .. } => self.transfers.turn(account, &empty.key).await,
             Piece::Text { .. } | Piece::Template | Piece::FilledTemplate(_) => account.calls.acquire().await.ok(),
@@ -244,6 +250,24 @@ impl Worker {
         id.truncate(id.floor_char_boundary(256));
         count(account, "out", "sent");
         Ok(ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices })
+    }
+
+    /// The quote has no part number of its own, so that every release gives the parts of a message the same numbers.
+    async fn send_quote(
+        &self,
+        (host, account): (&NodeHost, &LiveAccount),
+        work: &ChannelWork,
+        quote: &Part,
+    ) -> Result<(), Failure> {
+        let part = Some(work.messages[0].0);
+        let _turn = account.calls.acquire().await.ok();
+        let is_sent = *self.sent_quote.lock() == part;
+        if !is_sent && self.shard.serving() == Some(self.epoch) {
+            account.client(host).send(&work.link.to.address, quote).await?;
+            *self.sent_quote.lock() = part;
+            count(account, "out", "sent");
+        }
+        Ok(())
     }
 
     /// `None`: the event cannot be read. A reply does not wait for the archive because of its quote.

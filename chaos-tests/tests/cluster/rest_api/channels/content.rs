@@ -47,6 +47,14 @@ async fn quotes_reactions_late_messages_and_links_work_on_a_node() -> anyhow::Re
     let is_reaction = |event: &Value| event["from"]["kind"] == "visitor" && event.to_string().contains('👍');
     user.wait_for_events(|events| events.iter().any(is_reaction)).await?;
 
+    // The quote does not fit. The reply is throttled once, and its retry must not repeat the quote.
+    let long = "a".repeat(4_096);
+    user.mock.state().faults.extend([Fault::Stall, Fault::Throttle]);
+    user.post(json!({ "text": long, "reply_to": first })).await?;
+    user.mock.wait("the quote", |state| state.stalled == 1).await?;
+    user.mock.release();
+    user.mock.shows(&["> m1\n\nFriday?", "> m1", &long]).await?;
+
     let user = inbox.user(Kind::Wechat, 1);
     user.write(1, "the offer, please").await?;
     let seq = user.reply_with_file(b"%PDF-1.7").await?;
