@@ -281,7 +281,7 @@ engines-install: ## install Debian's Firefox and WebKitGTK, and puppeteer-core (
 	@scripts/engines.sh install
 
 .PHONY: proxy-test
-proxy-test: build-tests ## send the channels' requests through tinyproxy to mocks (needs Debian's tinyproxy-bin)
+proxy-test: build-tests ## send the channels' HTTP and HTTPS through tinyproxy to mocks (needs Debian's tinyproxy-bin)
 	@scripts/tinyproxy.sh env $(NEXTEST) --run-ignored only -E 'test(/channels::proxy::/)'
 
 .PHONY: acme-test

@@ -3,7 +3,7 @@
 #
 #     scripts/tinyproxy.sh COMMAND...
 #
-# Needs Debian's tinyproxy-bin. EVERDESK_TEST_PROXY is the proxy's URL.
+# Needs Debian's tinyproxy-bin. EVERDESK_TEST_PROXY is the proxy's URL, and EVERDESK_TEST_PROXY_LOG its log file.
 set -euo pipefail
 command -v tinyproxy >/dev/null || { echo "tinyproxy is missing: apt-get install tinyproxy-bin" >&2; exit 1; }
 
@@ -19,4 +19,4 @@ for _ in {1..100}; do
   (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null && break
   sleep 0.1
 done
-EVERDESK_TEST_PROXY="http://everdesk:sesame@127.0.0.1:$port" "$@"
+EVERDESK_TEST_PROXY_LOG="$dir/log" EVERDESK_TEST_PROXY="http://everdesk:sesame@127.0.0.1:$port" "$@"

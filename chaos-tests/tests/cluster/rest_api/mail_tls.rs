@@ -12,15 +12,15 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 const HOST: &str = "127.0.0.1";
 const SECRET: &str = "a word of the mail server";
 
-/// Signs the certificates of mail servers.
-struct Authority {
+/// Signs the certificates of servers.
+pub(super) struct Authority {
     issuer: Issuer<'static, KeyPair>,
     /// X.509, DER.
     certificate: Vec<u8>,
 }
 
 impl Authority {
-    fn new(name: &str) -> anyhow::Result<Authority> {
+    pub(super) fn new(name: &str) -> anyhow::Result<Authority> {
         let (key, mut params) = (KeyPair::generate()?, CertificateParams::default());
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -30,14 +30,14 @@ impl Authority {
     }
 
     /// Returns the certificate as PEM, the format of files with trusted authorities.
-    fn pem(&self) -> String {
+    pub(super) fn pem(&self) -> String {
         let text = Base64::encode_string(&self.certificate);
         let lines: Vec<&str> = text.as_bytes().chunks(64).filter_map(|line| std::str::from_utf8(line).ok()).collect();
         format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"))
     }
 
     /// Returns the configuration of a server with this name, whose certificate is valid between the given years.
-    fn server(&self, name: &str, (from, to): (i32, i32)) -> anyhow::Result<Arc<ServerConfig>> {
+    pub(super) fn server(&self, name: &str, (from, to): (i32, i32)) -> anyhow::Result<Arc<ServerConfig>> {
         let (key, mut params) = (KeyPair::generate()?, CertificateParams::new(vec![name.to_owned()])?);
         (params.not_before, params.not_after) = (date_time_ymd(from, 1, 1), date_time_ymd(to, 1, 1));
         let certificate = CertificateDer::from(params.signed_by(&key, &self.issuer)?.der().to_vec());
@@ -48,7 +48,7 @@ impl Authority {
     }
 }
 
-const VALID_YEARS: (i32, i32) = (2000, 9999);
+pub(super) const VALID_YEARS: (i32, i32) = (2000, 9999);
 
 /// Starts a node that trusts the authority, and has it send an email to the server. Returns the node's response.
 async fn send_test_email(scheme: &str, server: &SmtpServer, authority: &Authority) -> anyhow::Result<Value> {

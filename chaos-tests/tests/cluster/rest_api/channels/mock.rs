@@ -5,10 +5,11 @@ use super::*;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio_rustls::TlsAcceptor;
 
 /// What happens to one request that sends a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,15 +74,26 @@ impl Mock {
     pub async fn start_at(kind: Kind, address: &str) -> anyhow::Result<Mock> {
         let listener = TcpListener::bind(address).await?;
         let url = format!("http://{}", listener.local_addr()?);
+        Ok(Mock::listen(kind, listener, url, None))
+    }
+
+    /// `host` is the name in the certificate, and must resolve to 127.0.0.1.
+    pub async fn start_tls(kind: Kind, host: &str, tls: TlsAcceptor) -> anyhow::Result<Mock> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let url = format!("https://{host}:{}", listener.local_addr()?.port());
+        Ok(Mock::listen(kind, listener, url, Some(tls)))
+    }
+
+    fn listen(kind: Kind, listener: TcpListener, url: String, tls: Option<TlsAcceptor>) -> Mock {
         let shared = Arc::new(Shared { kind, url: url.clone(), state: Mutex::default(), releases: Default::default() });
         let (mut tasks, served) = (JoinSet::new(), shared.clone());
         tasks.spawn(async move {
             let mut open = JoinSet::new();
             while let Ok((socket, _)) = listener.accept().await {
-                open.spawn(served.clone().serve(socket));
+                open.spawn(served.clone().accept(socket, tls.clone()));
             }
         });
-        Ok(Mock { kind, url, shared, _tasks: tasks })
+        Mock { kind, url, shared, _tasks: tasks }
     }
 
     pub fn state(&self) -> MutexGuard<'_, State> {
@@ -107,7 +119,14 @@ impl Mock {
 }
 
 impl Shared {
-    async fn serve(self: Arc<Self>, socket: TcpStream) -> anyhow::Result<()> {
+    async fn accept(self: Arc<Self>, socket: TcpStream, tls: Option<TlsAcceptor>) -> anyhow::Result<()> {
+        match tls {
+            Some(tls) => Box::pin(self.serve(Box::new(Box::pin(tls.accept(socket)).await?))).await,
+            None => Box::pin(self.serve(socket)).await,
+        }
+    }
+
+    async fn serve(&self, socket: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Result<()> {
         let (mut socket, mut head) = (BufReader::new(socket), String::new());
         while !head.ends_with("\r\n\r\n") {
             ensure!(socket.read_line(&mut head).await? > 0, "the node has disconnected");
@@ -134,7 +153,7 @@ impl Shared {
             }
             socket.write_all(chunk).await?;
         }
-        Ok(())
+        Ok(socket.shutdown().await?)
     }
 
     /// The response has the fields of all platforms, because the node reads only those of the account's platform.

@@ -64,7 +64,11 @@ impl Inbox {
     }
 
     async fn of(shop: Shop) -> anyhow::Result<Inbox> {
-        let (nodes, mocks) = (shop.cluster.clients_from(0), try_join_all(KINDS.map(Mock::start)).await?);
+        Inbox::with_mocks(shop, try_join_all(KINDS.map(Mock::start)).await?).await
+    }
+
+    async fn with_mocks(shop: Shop, mocks: Vec<Mock>) -> anyhow::Result<Inbox> {
+        let nodes = shop.cluster.clients_from(0);
         for mock in &mocks {
             shop.put(&format!("/v1/channel-accounts/{}", mock.kind.name()), mock.account()).await?;
         }
