@@ -23,6 +23,21 @@ afterAll(async () => {
   await site.stop()
 })
 
+test("each setup tile opens its platform's form", async () => {
+  const admin = await site.logIn('/desk/admin/#channels')
+  const names = ['WeChat', 'WeCom', 'Feishu', 'Telegram', 'WhatsApp', 'Email', 'API']
+  const tiles = admin.getByRole('list', { name: 'Platform' }).getByRole('button')
+  await expect.poll(() => tiles.locator('b').allTextContents()).toEqual(names)
+  for (const [at, name] of names.entries()) {
+    await tiles.nth(at).click()
+    const sheet = admin.getByRole('dialog', { name: `Add channel · ${name}` })
+    await sheet.getByLabel('Name', { exact: true }).waitFor()
+    await admin.keyboard.press('Escape')
+    await sheet.waitFor({ state: 'hidden' })
+  }
+  await admin.close()
+})
+
 test('WeChat replies count against the quota, and a failed one is resent', async () => {
   const admin = await site.logIn('/desk/admin/#channels')
   await admin.getByRole('button', { name: 'An official account' }).click()

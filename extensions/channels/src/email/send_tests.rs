@@ -186,3 +186,20 @@ fn late_bounce_fails_a_composed_email_whose_retry_keeps_its_recipients() {
     assert!(desk.log(session, ChannelChange::Resend { seq }));
     assert_eq!(desk.next_email(session).2, [MIA, NOA, BOSS]);
 }
+
+#[test]
+fn choices_are_numbered_lines_and_a_number_selects_one() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    let act = Act::Ask { text: "Which size?".into(), choices: vec!["Small".into(), "Large".into()] };
+    let (site, from, device, cid) = (Some(desk.account.site), Party::System, "rest".into(), "ask".into());
+    desk.host.apply(Command::Act { session, site, from, device, n: 0, cid, act }).unwrap();
+    let Batch { queued_send, completes, choices, .. } =
+        Batch::next(&desk.account, &desk.work(session), 60_000).unwrap().unwrap();
+    let (start, raw, _, id) = desk.next_email(session);
+    assert!(raw.contains("1. Small") && raw.contains("2. Large"), "{raw}");
+    assert!(desk.log(session, start));
+    assert!(desk.log(session, ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices }));
+    assert_eq!(desk.receive(email(MIA, 2, &answering(1), "2\r\n")), session);
+    assert_eq!(desk.texts(session), ["Hello", "Large"]);
+}

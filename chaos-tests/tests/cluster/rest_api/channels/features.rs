@@ -126,6 +126,26 @@ async fn bots_choices_handoff_text_and_away_text_reach_the_platform() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_guided_flow_works_on_every_platform() -> anyhow::Result<()> {
+    let (inbox, question) = (Inbox::start(1).await?, "Can I order a mug?");
+    let ask = json!([{ "attribute": "size", "prompt": "Which size?", "choices": ["Small", "Large"] }]);
+    let entry = json!({ "questions": [question], "ask": ask, "answer": "You chose {{conversation.size}}." });
+    inbox.shop.put("/v1/knowledge/Mug", entry).await?;
+    inbox.shop.set_bot("helper", json!({})).await?;
+    for user in inbox.users(1) {
+        let has_sent = |state: &mock::State, text: &str| state.requests.iter().any(|request| request.contains(text));
+        user.write(1, question).await?;
+        user.mock.wait("the choices", |state| has_sent(state, "Large")).await?;
+        // Only WeChat has no buttons. A click arrives as the button's label.
+        user.write(2, if user.mock.kind == Kind::Wechat { "2" } else { "Large" }).await?;
+        user.mock.wait("the answer", |state| has_sent(state, "You chose Large.")).await?;
+        let shown = user.mock.state().shown.clone();
+        ensure!(shown.len() == 2, "each step must use one message of the quota: {shown:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repeated_request_sends_the_whatsapp_template_once() -> anyhow::Result<()> {
     let inbox = Inbox::start(1).await?;
     let user = inbox.user(Kind::Whatsapp, 1);
