@@ -44,7 +44,7 @@ use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
-use node_sockets::reads::customers::{self, CustomerRequest, MatchesRequest};
+use node_sockets::reads::customers::{self, CustomerRequest, DirectoryScanRequest, MatchesRequest};
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
@@ -140,6 +140,7 @@ handlers! {
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,
+    DirectoryScanRequest => |_| read(node, customers::local_scans).await,
     OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
     BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,
     UsageRequest => |_| Ok(hub.storage_quotas.measured()),

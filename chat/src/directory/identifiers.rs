@@ -177,6 +177,13 @@ impl Shard {
         Ok(Reply::Done)
     }
 
+    /// Whether the sessions from before an upgrade or a restore have all reported their identifiers.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn is_directory_scanned(&self, rows: &dyn Rows) -> Result<bool, ApplyError> {
+        Ok(self.directory.get(rows, Key::SCAN)? == Some(DirectoryRow::Scan(None)))
+    }
+
     /// The next command that enters the sessions from before an upgrade or a restore into their directories, or `None`
     /// if there is nothing to do.
     /// # Errors

@@ -262,8 +262,14 @@ fn sessions_of_version_4_are_entered_after_the_upgrade() {
     world.checkpoint_and_evict();
     assert_eq!((scan(&mut world), world.rows.count(b'r')), (0, 0));
     run(&mut world, [Command::SetShardVersion { version: 5 }]);
-    assert_eq!(scan(&mut world), 2);
-    assert_eq!(roots(&world, [300]), [1]);
+    let first = world.shard.next_identifier_report(&world.rows).unwrap().unwrap();
+    run(&mut world, [first]);
+    let is_scanned = |world: &World| world.shard.is_directory_scanned(&world.rows).unwrap();
+    assert_eq!((is_scanned(&world), roots(&world, [300])), (false, [300]));
+    assert_eq!(scan(&mut world), 1);
+    assert_eq!((is_scanned(&world), roots(&world, [300])), (true, [1]));
+    restore(&mut world);
+    assert!(!is_scanned(&world));
 }
 
 fn restore(world: &mut World) {

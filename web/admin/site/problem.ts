@@ -29,6 +29,7 @@ const KINDS: Readonly<Record<string, AdminKey>> = {
   'email-unavailable': 'error.email_off',
   'email-not-sent': 'error.email_not_sent',
   'provider-failed': 'error.sso_provider',
+  'linking-customers': 'error.linking_customers',
 }
 /** With these statuses, the server's detail names the invalid field or the conflict. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
@@ -39,10 +40,10 @@ export async function toProblem(error: unknown): Promise<Problem> {
     return { status: 0, text: 'error.key_storage', detail: '' }
   if (!(error instanceof ApiError)) throw error
   const { status } = error
-  const { type = '', detail = '' } = HAS_DETAIL.has(status) ? await error.problem() : {}
+  const { type = '', detail = '' } = await error.problem()
   const text = KINDS[type.replace('urn:everdesk:problem:', '')]
   // The detail adds information only if it comes from a mail server or a provider.
   if (text)
     return { status, text, detail: text === 'error.email_not_sent' || text === 'error.sso_provider' ? detail : '' }
-  return { status, text: TEXTS[status] ?? 'error.unavailable', detail }
+  return { status, text: TEXTS[status] ?? 'error.unavailable', detail: HAS_DETAIL.has(status) ? detail : '' }
 }

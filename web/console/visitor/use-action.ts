@@ -28,7 +28,8 @@ const INVALID = new Map<string, VisitorKey>([
 export async function toProblem(error: unknown): Promise<Problem> {
   if (error instanceof InputError) return { text: error.text }
   if (!(error instanceof ApiError)) return { text: 'action.failed' }
-  const { detail = '' } = await error.problem()
+  const { type, detail = '' } = await error.problem()
+  if (type === 'urn:everdesk:problem:linking-customers') return { text: 'contact.linking' }
   const [field = ''] = detail.split(':')
   if (error.status === 403) return { text: field === 'email' ? 'contact.verified_email' : 'contact.forbidden' }
   const invalid = INVALID.get(field)

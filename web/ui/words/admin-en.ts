@@ -84,6 +84,8 @@ export const adminEn = {
   'error.sso_provider': "Couldn't use this provider. Check the issuer URL and try again.",
   'error.invalid_email': 'Enter a valid email address.',
   'error.no_email': 'This teammate has no email address. Add one, then try again.',
+  'error.linking_customers':
+    'Customers are still being linked after an upgrade or a restore. Try again in a few minutes.',
   'error.email_off': "This site can't send email. Check the email settings, or create a link instead.",
   'error.email_not_sent': "Couldn't send the email. Try again, or create a link instead.",
 

@@ -81,6 +81,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'error.sso_provider': '无法使用此身份提供商，请检查 Issuer URL 后重试',
   'error.invalid_email': '请输入有效的邮箱地址',
   'error.no_email': '该成员没有邮箱，请先添加',
+  'error.linking_customers': '升级或恢复后仍在关联客户，请几分钟后重试',
   'error.email_off': '此站点无法发送邮件，请检查邮件设置，或改为生成链接',
   'error.email_not_sent': '邮件发送失败，请重试，或改为生成链接',
 

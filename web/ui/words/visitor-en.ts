@@ -19,6 +19,7 @@ export const visitorEn = {
   'contact.time_zone': 'Time zone',
   'contact.forbidden': "Your role doesn't allow this.",
   'contact.failed': 'The request was rejected:',
+  'contact.linking': 'Customers are still being linked after an upgrade or a restore. Try again in a few minutes.',
 
   'block.submit': 'Block',
   'block.unblock': 'Unblock',

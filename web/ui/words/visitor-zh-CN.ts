@@ -19,6 +19,7 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'contact.time_zone': '时区',
   'contact.forbidden': '你的角色无权执行此操作',
   'contact.failed': '请求被拒绝：',
+  'contact.linking': '升级或恢复后仍在关联客户，请几分钟后重试',
 
   'block.submit': '拉黑',
   'block.unblock': '解除拉黑',

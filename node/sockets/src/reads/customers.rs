@@ -7,7 +7,7 @@ use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::Target;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -119,6 +119,26 @@ pub fn local_matches(node: &ClusterNode, request: &MatchesRequest) -> Result<Vec
                 found.push(session);
             }
         }
+    }
+    Ok(found)
+}
+
+/// Asks which shards have entered their older sessions into the directories.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DirectoryScanRequest;
+
+impl PeerRequest for DirectoryScanRequest {
+    const NAME: &str = "directory_scan";
+    type Response = Vec<(ShardId, bool)>;
+}
+
+/// The shards that this node leads, each with whether its scan is complete.
+/// # Errors
+/// Rows cannot be read.
+pub fn local_scans(node: &ClusterNode) -> Result<Vec<(ShardId, bool)>, Problem> {
+    let mut found = Vec::new();
+    for shard in node.router.led() {
+        found.push((shard.id, peek(&shard, |state, rows| state.is_directory_scanned(rows))?));
     }
     Ok(found)
 }

@@ -5,6 +5,7 @@ pub mod links;
 pub(super) mod lookup;
 pub mod person;
 pub mod profile;
+mod scan;
 pub mod tasks;
 pub(super) mod view;
 

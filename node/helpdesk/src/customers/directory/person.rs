@@ -1,6 +1,7 @@
 //! The routes that export and erase all sessions of a customer, and the sessions that the visitor routes cover.
 //! Invariant: an erasure that has sealed a customer is completed, by the request or by the desk's leader.
 
+use super::scan::wait_for_links;
 use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
 use crate::customers::visitors::{Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, export_sessions};
 use crate::tenant::Tenant;
@@ -124,12 +125,14 @@ pub async fn export(
     path: Path<SessionPath>,
     query: Query<ExportQuery>,
 ) -> Answer<Export> {
+    wait_for_links(&app).await?;
     let (root, tree) = view::root(&app, site, known(&path.session)?).await?;
     let views = views_of(&app, &members_of(&tree), of(&app, root.session).await?).await?;
     export_sessions(&app, site, views, &query).await
 }
 
 pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
+    wait_for_links(&app).await?;
     let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
     let found = view::read_all(&app, site, sessions_of(&app, site, &members_of(&tree)).await?).await?;
     let all = || found.iter().map(|(one, _)| one);
@@ -142,6 +145,7 @@ pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPat
 }
 
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
+    wait_for_links(&app).await?;
     let root = view::root(&app, site, known(&path.session)?).await?.1.root();
     if app.cluster.version() < DIRECTORY_SINCE {
         return Ok(Json(Erased { erased: erase_member(&app, root).await?.into_iter().collect(), unknown: Vec::new() }));

@@ -2,21 +2,19 @@
 //! Invariant: all progress is stored in the shard, so a new leader continues it.
 
 use super::person::erase_sealed;
+use super::scan::scan_sessions;
 use actix_web::web::Data;
 use chat::{ApplyError, Rows};
 use cluster::shard::Shard;
 use node_services::app::App;
 use proto::ids::{Epoch, SessionId, ShardId, SiteId};
-use proto::model::directory::DIRECTORY_SINCE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pause between two commands of a scan, which leaves room for the mails that assign conversations.
-const SCAN_PAUSE: Duration = Duration::from_millis(100);
 /// The pause between two checks for a new epoch or version, which read no row.
-const IDLE_PAUSE: Duration = Duration::from_secs(1);
+pub(super) const IDLE_PAUSE: Duration = Duration::from_secs(1);
 /// A new leader resumes an erasure at once. Later, two checks in a row must find its seal.
 const SEAL_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -26,38 +24,13 @@ pub async fn watch(app: Data<App>) {
 }
 
 /// Reads on a thread for blocking work, because these tasks run on the main thread, which must not wait for the disk.
-async fn read<T: Send + 'static>(
+pub(super) async fn read<T: Send + 'static>(
     shard: &Arc<Shard>,
     query: fn(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
 ) -> Result<T, String> {
     let shard = shard.clone();
     let found = cluster::blocking(move || shard.peek(query)).await;
     found.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
-}
-
-async fn scan_sessions(app: &App) {
-    // Only a restore or a recovery restarts a scan, so it stays complete for the rest of an epoch.
-    let mut complete: BTreeMap<ShardId, Epoch> = BTreeMap::new();
-    loop {
-        let mut pause = IDLE_PAUSE;
-        for (shard, epoch) in led(app) {
-            if complete.get(&shard.id) == Some(&epoch) || shard.version() < DIRECTORY_SINCE {
-                continue;
-            }
-            match read(&shard, |state, rows| state.next_identifier_report(rows)).await {
-                Ok(Some(command)) => {
-                    // After a failure, the stored cursor leads to the same command.
-                    shard.propose_and_wait(&command).await;
-                    pause = SCAN_PAUSE;
-                }
-                Ok(None) => {
-                    complete.insert(shard.id, epoch);
-                }
-                Err(error) => tracing::error!(shard = %shard.id, %error, "failed to list sessions for the directory"),
-            }
-        }
-        tokio::time::sleep(pause).await;
-    }
 }
 
 /// The last check of a shard for erasures in progress.
@@ -91,6 +64,6 @@ async fn resume_erasures(app: &App) {
     }
 }
 
-fn led(app: &App) -> Vec<(Arc<Shard>, Epoch)> {
+pub(super) fn led(app: &App) -> Vec<(Arc<Shard>, Epoch)> {
     app.cluster.router.led().filter_map(|shard| shard.serving().map(|epoch| (shard, epoch))).collect()
 }
