@@ -1,6 +1,6 @@
 //! Tests the directory: matches, links, pins, blocks, erasure, migration and restores.
 
-use super::world::{ONE, SITE, World, open, say, session};
+use super::world::{ONE, SITE, World, close, open, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
@@ -244,6 +244,20 @@ fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
     world.checkpoint_and_evict();
     assert_eq!(run(&mut world, [on_channel(11, "email", MIA)]), Reply::Rejected(Rejection::NotYours));
     assert_eq!(world.rows.count(b'r'), 3, "only the two pins and the sender's counters stay");
+}
+
+#[test]
+fn a_late_copy_of_an_erasure_keeps_the_messages_that_followed_it() {
+    let mut world = world(5);
+    let upto = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
+    run(&mut world, [open(1), say(1, Party::Visitor, 1, "old"), close(1, Party::System)]);
+    let late = Command::Erase { session: session(1), upto: upto(&world), forget: true };
+    run(&mut world, [late.clone(), open(1), say(1, Party::Visitor, 2, "new")]);
+    assert_eq!(run(&mut world, [late.clone()]), Reply::Rejected(Rejection::Changed));
+    run(&mut world, [close(1, Party::System), late]);
+    let page = world.shard.history(&world.rows, session(1), crate::HistoryRange::After(0), 100, usize::MAX);
+    let events = page.unwrap().unwrap().events;
+    assert_eq!(events.iter().filter(|event| event.body.message_author() == Some(Party::Visitor)).count(), 1);
 }
 
 fn scan(world: &mut World) -> usize {

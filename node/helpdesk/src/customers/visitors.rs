@@ -2,7 +2,7 @@
 //! Invariant: a visitor of another site looks like one that does not exist.
 
 use super::directory::if_exists;
-use super::directory::person::{erase_visitor, visitor_views};
+use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_views};
 use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -266,8 +266,16 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
 /// # Errors
 /// A shard has no leader. A retry erases the rest.
 pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Problem> {
-    // Record the erasure first, so that restoring a backup does not bring the sessions back.
+    erase_sessions_under(app, view, None).await
+}
+
+/// Like [`erase_all_sessions`], but stops once another node has completed the erasure that `seal` belongs to.
+pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let earlier = earlier_sessions(app, view).await?;
+    if is_lifted(app, seal).await? {
+        return Ok(());
+    }
+    // Record the erasure first, so that restoring a backup does not bring the sessions back.
     let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
     match propose(app, MetaCommand::RecordErasures { sessions }).await {
         // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
@@ -275,7 +283,7 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
         Ok(_) | Err(_) => {}
     }
     for earlier in &earlier {
-        erase_session(app, earlier.session, earlier.head).await?;
+        erase_session(app, earlier.session, earlier.head, seal).await?;
     }
     let account = view.link.as_ref().map(|link| link.account.as_str());
     let forget_status = || Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account));
@@ -283,20 +291,23 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
     if account.is_some() {
         forget_status().await?;
     }
-    erase_session(app, view.session, view.head).await?;
+    erase_session(app, view.session, view.head, seal).await?;
     forget_status().await
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.
-async fn erase_session(app: &App, session: SessionId, head: u64) -> Result<(), Problem> {
+async fn erase_session(app: &App, session: SessionId, head: u64, seal: Option<Seal>) -> Result<(), Problem> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
     let (mut upto, mut tries) = (head, 0);
-    loop {
+    while !is_lifted(app, seal).await? {
         let command = Command::Erase { session, upto, forget: true };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, of(app, session).await?);
+                if is_lifted(app, seal).await? {
+                    break;
+                }
                 // The reason keeps a channel from asking for a rating.
                 let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
@@ -312,4 +323,5 @@ async fn erase_session(app: &App, session: SessionId, head: u64) -> Result<(), P
             other => drop(done(other)?),
         }
     }
+    Ok(())
 }

@@ -3,7 +3,9 @@
 
 use super::scan::wait_for_links;
 use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
-use crate::customers::visitors::{Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, export_sessions};
+use crate::customers::visitors::{
+    Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
+};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::limits::DIRECTORY_PAGE_MAX;
@@ -109,11 +111,11 @@ pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem>
         while let page @ [.., last] = &threads(app, view.site, member, after).await?[..] {
             after = Some(*last);
             for &thread in page.iter().filter(|thread| **thread != view.session) {
-                erase_thread(app, view.site, thread).await?;
+                erase_thread(app, view.site, thread, None).await?;
             }
         }
         if member != view.session {
-            erase_member(app, member).await?;
+            erase_member(app, member, None).await?;
         }
     }
     Box::pin(erase_all_sessions(app, view)).await
@@ -148,7 +150,10 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>
     wait_for_links(&app).await?;
     let root = view::root(&app, site, known(&path.session)?).await?.1.root();
     if app.cluster.version() < DIRECTORY_SINCE {
-        return Ok(Json(Erased { erased: erase_member(&app, root).await?.into_iter().collect(), unknown: Vec::new() }));
+        return Ok(Json(Erased {
+            erased: erase_member(&app, root, None).await?.into_iter().collect(),
+            unknown: Vec::new(),
+        }));
     }
     change(&app, site, DirectoryChange::Seal { root }).await?;
     Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new() }))
@@ -164,18 +169,18 @@ pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Re
 
 async fn erase_members(app: &App, site: SiteId, root: SessionId, members: &[SessionId]) -> Result<(), Problem> {
     for &member in members {
+        let seal = Some(Seal { site, root, member });
         loop {
-            // If another node has completed the erasure, what the sessions hold now is new, and so is a later seal.
-            if !tree(app, site, root).await?.is_sealed {
+            let threads = threads(app, site, member, None).await?;
+            if is_lifted(app, seal).await? {
                 return Ok(());
             }
-            let threads = threads(app, site, member, None).await?;
             if threads.is_empty() {
-                erase_member(app, member).await?;
+                erase_member(app, member, seal).await?;
                 break;
             }
             for &thread in &threads {
-                erase_thread(app, site, thread).await?;
+                erase_thread(app, site, thread, seal).await?;
             }
             change(app, site, DirectoryChange::Erased { root, threads }).await?;
         }
@@ -183,15 +188,60 @@ async fn erase_members(app: &App, site: SiteId, root: SessionId, members: &[Sess
     change(app, site, DirectoryChange::Erased { root, threads: Vec::new() }).await
 }
 
-async fn erase_thread(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {
+async fn erase_thread(app: &App, site: SiteId, session: SessionId, seal: Option<Seal>) -> Result<(), Problem> {
     // A thread is pinned before it is created, so its first email may still be on its way.
     let tombstone = Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) };
     call_session(app, session, ShardCall::Propose(tombstone)).await?;
-    erase_member(app, session).await.map(drop)
+    erase_member(app, session, seal).await.map(drop)
 }
 
-async fn erase_member(app: &App, session: SessionId) -> Result<Option<VisitorId>, Problem> {
+async fn erase_member(app: &App, session: SessionId, seal: Option<Seal>) -> Result<Option<VisitorId>, Problem> {
     let Some(view) = if_exists(of(app, session).await)? else { return Ok(None) };
-    Box::pin(erase_all_sessions(app, &view)).await?;
+    Box::pin(erase_sessions_under(app, &view, seal)).await?;
     Ok(Some(view.visitor))
+}
+
+/// The seal under which a member of a customer is erased.
+#[derive(Clone, Copy)]
+pub(crate) struct Seal {
+    site: SiteId,
+    root: SessionId,
+    member: SessionId,
+}
+
+impl Seal {
+    /// A later erasure of the same root may have other members.
+    fn covers(self, tree: &Tree) -> bool {
+        tree.is_sealed && tree.root() == self.root && members_of(tree).contains(&self.member)
+    }
+}
+
+/// Whether another node has completed the erasure. Call it between reading a session and erasing what was read: if the
+/// seal still holds, the read saw nothing that came after the erasure.
+pub(crate) async fn is_lifted(app: &App, seal: Option<Seal>) -> Result<bool, Problem> {
+    match seal {
+        Some(seal) => Ok(!seal.covers(&Box::pin(tree(app, seal.site, seal.root)).await?)),
+        None => Ok(false),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::model::directory::{Identifiers, Member};
+
+    #[test]
+    fn a_seal_ends_with_its_erasure_and_covers_only_members() {
+        let seal = Seal { site: SiteId(1), root: SessionId(1), member: SessionId(2) };
+        let covers = |ids: &[u128], is_sealed: bool| {
+            let member = |id: &u128| {
+                let identifiers = Identifiers::default();
+                Member { session: SessionId(*id), parent: None, identifiers, last_thread: None, threads: 0 }
+            };
+            let members = ids.iter().map(member).collect();
+            seal.covers(&Tree { members, thread_of: None, blocked_until_ms: None, is_sealed })
+        };
+        assert!(covers(&[1, 2], true));
+        assert!(!covers(&[1, 2], false) && !covers(&[1], true) && !covers(&[3, 1, 2], true));
+    }
 }
