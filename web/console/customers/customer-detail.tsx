@@ -66,7 +66,11 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
         )}
       </header>
       {state.isNotFound && <p class="empty">{t('customers.not_found')}</p>}
-      <div role="status">{view && <Notice profile={profile} hasFailed={hasFailed} onRetry={reload} />}</div>
+      <div role="status">
+        {view && (
+          <Notice profile={profile} hasFailed={hasFailed} isPartial={timeline?.isPartial ?? false} onRetry={reload} />
+        )}
+      </div>
       {view && (
         <div class="customer">
           <Panel view={view} profile={profile} name={name} onChanged={reload} onErased={() => onSelect(null)} />
@@ -81,13 +85,18 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   )
 }
 
-function Notice(props: { profile: CustomerProfile | undefined; hasFailed: boolean; onRetry(): void }) {
-  const { profile, hasFailed, onRetry } = props
+function Notice(props: {
+  profile: CustomerProfile | undefined
+  hasFailed: boolean
+  isPartial: boolean
+  onRetry(): void
+}) {
+  const { profile, hasFailed, isPartial, onRetry } = props
   const t = useCustomerWords()
-  if (hasFailed) {
+  if (hasFailed || isPartial) {
     return (
       <p class="banner warn">
-        {t('identity.load_failed')}
+        {t(hasFailed ? 'identity.load_failed' : 'identity.partial')}
         <button type="button" class="btn small" onClick={onRetry}>
           {t('identity.retry')}
         </button>

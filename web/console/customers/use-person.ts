@@ -10,16 +10,19 @@ const PAGE_SESSIONS = 10
 export interface Timeline {
   sessions: readonly (SiteResponse<'TimelineEntry'> & { ticket: Ticket | undefined })[]
   next: string | null
+  /** Whether some numbers and subjects could not be loaded. */
+  isPartial: boolean
 }
 
-async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, earlier?: Timeline): Promise<Timeline> {
+export async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, earlier?: Timeline): Promise<Timeline> {
   const query = new URLSearchParams({ limit: String(PAGE_SESSIONS), ...(earlier?.next && { after: earlier.next }) })
   const { sessions, next } = await api.get<SiteResponse<'CustomerTimeline'>>(`customers/${session}/timeline?${query}`)
   const ids = sessions.map(each => each.session).join(',')
   // The timeline is complete without numbers and subjects.
-  const found = ids ? await api.get<{ tickets: Ticket[] }>(`tickets?sessions=${ids}`).catch(() => null) : null
+  const found = ids ? await api.get<SiteResponse<'Tickets'>>(`tickets?sessions=${ids}`).catch(() => null) : null
   const page = sessions.map(each => ({ ...each, ticket: found?.tickets.find(one => one.session === each.session) }))
-  return { sessions: [...(earlier?.sessions ?? []), ...page], next }
+  const isPartial = (earlier?.isPartial ?? false) || (ids !== '' && (!found || found.partial))
+  return { sessions: [...(earlier?.sessions ?? []), ...page], next, isPartial }
 }
 
 /** Loads a customer's identities and timeline, and loads them again when `revision` changes. */

@@ -46,6 +46,7 @@ export const customersEn = {
   'identity.suggestions_hint':
     "They share an email address or phone number, which doesn't prove who they are. Linking never shows a visitor other conversations.",
   'identity.load_failed': "Couldn't load this customer's other identities and conversations.",
+  'identity.partial': 'Some conversation numbers and subjects are temporarily missing.',
   'identity.retry': 'Try again',
   'reach.no_mailbox': 'No channel reaches this customer. To email them, an admin must connect a mailbox.',
   'reach.no_address': 'No channel reaches this customer. Add an email address to write to them.',

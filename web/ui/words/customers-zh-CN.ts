@@ -44,6 +44,7 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'identity.suggestions': '可能是同一人',
   'identity.suggestions_hint': '邮箱或电话相同，但不足以证明是同一人。关联后，访客也看不到其他对话。',
   'identity.load_failed': '无法加载该客户的其他身份和对话',
+  'identity.partial': '部分对话的编号和主题暂时无法显示',
   'identity.retry': '重试',
   'reach.no_mailbox': '没有渠道可以联系到该客户。如需发送邮件，请管理员接入邮箱。',
   'reach.no_address': '没有渠道可以联系到该客户。添加邮箱后才能发送邮件。',
