@@ -32,10 +32,8 @@ pub fn split(events: &[Value], count: u64) -> Vec<Segment<'_>> {
             }
             "attribute" if event["whose"] == "conversation" => match (text(&event["name"]), event["value"].as_str()) {
                 (name, value) if name == "subject" => conversation.subject = value.unwrap_or_default().to_owned(),
-                (name, Some(value)) if !name.starts_with('$') => {
-                    _ = conversation.attributes.insert(name, value.to_owned())
-                }
-                (name, _) => _ = conversation.attributes.remove(&name),
+                (name, Some(value)) => _ = conversation.attributes.insert(name, value.to_owned()),
+                (name, None) => _ = conversation.attributes.remove(&name),
             },
             "rated" => {
                 let score = event["score"].as_u64().and_then(|score| u8::try_from(score).ok());

@@ -4,11 +4,12 @@
 mod events;
 
 use crate::api::{Api, items, text};
-use crate::check::DETAILS;
+use crate::check::{DETAILS, MARKS};
 use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, State};
 use crate::writer::Writer;
 use anyhow::ensure;
 use events::Segment;
+use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,16 +20,22 @@ const SOURCE: &str = "everdesk";
 struct Exporter<'a> {
     api: &'a Api,
     out: Writer,
+    /// How many conversations have a mark that the format lacks.
+    marked: u64,
 }
 
 pub fn run(api: &Api, dir: &Path) -> anyhow::Result<()> {
-    let mut exporter = Exporter { api, out: Writer::create(dir, SOURCE)? };
+    let mut exporter = Exporter { api, out: Writer::create(dir, SOURCE)?, marked: 0 };
     exporter.agents()?;
     exporter.settings()?;
     each_page(api, "/v1/conversations", |page| {
         let sessions = items(&page["conversations"]).iter().filter(|line| line["head"] != 0);
         sessions.map(|line| text(&line["session"])).try_for_each(|session| exporter.session(&session))
     })?;
+    if exporter.marked > 0 {
+        let count = exporter.marked;
+        eprintln!("{count} conversations are exported without their marks: spam, waiting, unread or undelivered");
+    }
     let warnings = exporter.out.finish()?;
     ensure!(warnings == 0, "the export is incomplete: see the {warnings} warnings above");
     Ok(())
@@ -108,8 +115,9 @@ impl Exporter<'_> {
             let tickets = complete(self.api.get(&format!("/v1/tickets?sessions={session}"))?)?;
             add_current_state(&mut last.conversation, &view, &tickets["tickets"][0]);
         }
-        for Segment { conversation, messages } in segments {
+        for Segment { mut conversation, messages } in segments {
             let Some((first, ..)) = messages.first() else { continue };
+            self.marked += u64::from(take_marks(&mut conversation));
             let (id, channel) = (format!("{session}-{first}"), text(&view["channel"]));
             self.former_agent(&conversation.agent)?;
             self.out.write(&Line::Conversation(Conversation {
@@ -219,7 +227,35 @@ fn add_current_state(conversation: &mut Conversation, view: &Value, ticket: &Val
     }
 }
 
+/// Removes the attributes that Everdesk sets itself. Returns whether that loses a mark that agents see.
+fn take_marks(conversation: &mut Conversation) -> bool {
+    if let Some(priority) = conversation.attributes.get(PRIORITY) {
+        conversation.priority = serde_json::from_value(priority.as_str().into()).unwrap_or_default();
+    }
+    let is_marked = [STATUS, UNDELIVERED, UNREAD].iter().any(|name| conversation.attributes.contains_key(*name));
+    conversation.attributes.retain(|name, _| !MARKS.contains(&name.as_str()));
+    is_marked
+}
+
 fn attributes(object: &Value) -> BTreeMap<String, String> {
-    let all = object.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('$'));
-    all.map(|(name, value)| (name.clone(), text(value))).collect()
+    object.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), text(value))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn attributes_with_a_dollar_sign_are_kept_and_lost_marks_are_counted() {
+        let values = json!({ "$total": "5", "$priority": "high", "$rule": "Tidy up", "$status": "spam" });
+        let set = |(name, value): (String, String)| json!({ "kind": "attribute", "whose": "conversation", "name": name, "value": value });
+        let events: Vec<Value> = attributes(&values).into_iter().map(set).collect();
+        let mut one = events::split(&events, 1).remove(0).conversation;
+        assert_eq!([take_marks(&mut one), take_marks(&mut one)], [true, false]);
+        assert_eq!((json!(one.attributes), json!(one.priority)), (json!({ "$total": "5" }), json!("high")));
+        let (id, name, attributes) = ("1".to_owned(), "Mia".to_owned(), one.attributes);
+        let customer = Customer { id, name, attributes, ..Customer::default() };
+        assert_eq!(crate::check::customer(&customer), Ok(()));
+    }
 }
