@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openAdminPage } from './browser.ts'
 import { avoidMidnight, PASSWORD, until } from './cluster.ts'
 import { SmtpServer, textOf } from './smtp.ts'
-import { openWidget, TestSite, WITHIN_MS } from './test-site.ts'
+import { openWidget, saveDialog, TestSite, WITHIN_MS } from './test-site.ts'
 
 const site = new TestSite()
 const smtp = new SmtpServer()
@@ -176,4 +176,16 @@ test('the audit log describes changes with names, and filters them', async () =>
   await sentence.waitFor()
   await field('Topic').selectOption('Developers')
   await sentence.waitFor({ state: 'hidden' })
+})
+
+test('a rule made from an example runs, and the console names it', async () => {
+  await admin.goto(admin.url().replace(/#.*/, '#automations'))
+  await click('Use the example “Label refund requests”')
+  await saveDialog(admin)
+  await admin.getByRole('switch', { name: 'Run Label refund requests' }).waitFor()
+  const { chat, session } = await site.customer('Rosa')
+  chat.send('I want a refund')
+  const page = await site.logIn()
+  await page.goto(`${site.base}console/#all/${session}`)
+  await page.getByText('The rule “Label refund requests” ran').first().waitFor()
 })

@@ -1,12 +1,13 @@
 //! Tests the triggers, conditions and runs of automation rules.
 
+use super::directory::on_channel;
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;
 use crate::limits::RULE_MESSAGES_PER_HOUR_MAX;
 use crate::{HistoryRange, Rejection, Reply, RuleCondition, RuleContext, Shard};
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, EventBody, Party};
-use proto::model::action::Act;
+use proto::model::action::{Act, Whose};
 use proto::model::automation::{AutomationTrigger as Trigger, RULE, RuleAction, RuleRun, SKIPPED};
 use proto::model::desk::{About, Channel, Condition, Predicate, SeatRules, TeamRules};
 use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
@@ -199,6 +200,37 @@ fn conditions_ignore_case_and_a_page_cannot_forge_facts() {
     };
     assert!(matches("text", "Refund") && matches("state", "queued") && matches("plan", "pro"));
     assert!(!matches("text", "invoice") && !matches("priority", "urgent") && !matches("label", "vip"));
+}
+
+#[test]
+fn conditions_match_the_team_the_mailbox_and_the_subject() {
+    let is = |world: &World, fact: &str, value: &str| {
+        let condition = Condition { fact: fact.into(), test: Predicate::Is(vec![value.into()]) };
+        context(world, None).unwrap().matches(&[RuleCondition::new(condition)])
+    };
+    let sales = SALES.to_string();
+    let facts = [("subject", "Late Parcel"), ("mailbox", "shop"), ("team", sales.as_str())];
+    let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+    let mut web = queued(About { facts, ..About::default() });
+    assert!(is(&web, "subject", "late parcel") && !is(&web, "subject", "invoice"));
+    assert!(!is(&web, "mailbox", "shop") && !is(&web, "team", &sales), "a page forged a fact");
+    run_rule(&mut web, Some(1), vec![RuleAction::Queue(Some(SALES))]);
+    assert!(is(&web, "team", &sales) && !is(&web, "team", &TeamId(3).to_string()));
+
+    let mut email = World::single_shard();
+    let act = Act::Attribute { whose: Whose::Conversation, name: "subject".into(), value: Some("Invoice".into()) };
+    let (device, cid) = ("d".into(), "subject".into());
+    for command in [
+        Command::SetShardVersion { version: 5 },
+        on_channel(1, "email", ("email", "mia@home.example")),
+        say(1, Party::Visitor, 1, "Hello"),
+        Command::Act { session: session(1), site: Some(SITE), from: Party::System, device, n: 0, cid, act },
+    ] {
+        let reply = run(&mut email, command);
+        assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
+    }
+    assert!(is(&email, "mailbox", "Shop") && !is(&email, "mailbox", "billing"));
+    assert!(is(&email, "subject", "INVOICE") && !is(&email, "subject", "late parcel"));
 }
 
 #[test]

@@ -178,6 +178,7 @@ fn messages(get: impl Fn(u64, u64) -> anyhow::Result<Value>) -> anyhow::Result<V
 mod tests {
     use super::*;
     use serde_json::json;
+    use std::io::{BufRead, BufReader, Write};
 
     fn page(ids: impl Iterator<Item = u64>) -> anyhow::Result<Value> {
         Ok(json!({ "payload": ids.map(|id| json!({ "id": id })).collect::<Vec<_>>() }))
@@ -193,6 +194,34 @@ mod tests {
             for found in [new.unwrap(), old.unwrap()] {
                 assert!(found.iter().map(|one| one["id"].as_u64().unwrap()).eq(1..=count), "{count}");
             }
+        }
+    }
+
+    /// Answers one request per connection with the next of these bodies.
+    fn serve(bodies: Vec<Value>) -> String {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for body in bodies {
+                let (mut socket, _) = listener.accept().unwrap();
+                BufReader::new(&socket).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+                write!(socket, "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{body}").unwrap();
+            }
+        });
+        url
+    }
+
+    #[test]
+    fn a_list_that_is_shorter_than_its_count_causes_a_warning() {
+        for (second, warnings) in [(2, 0), (1, 1)] {
+            // A contact that moves to the next page appears twice, and hides another.
+            let pages = [json!([{ "id": 1 }]), json!([{ "id": second }]), json!([])];
+            let url = serve(pages.iter().map(|list| json!({ "count": 2, "payload": list })).collect());
+            let agent = ureq::Agent::config_builder().proxy(None).build().into();
+            let (api, dir) = (Api::new(agent, &url, Vec::new()), tempfile::tempdir().unwrap());
+            let mut download = Download { api: &api, account: 1, out: Writer::create(dir.path(), "test").unwrap() };
+            download.list("contacts", "", ("/payload", "/count"), |_, _| Ok(())).unwrap();
+            assert_eq!(download.out.finish().unwrap(), warnings);
         }
     }
 }
