@@ -13,6 +13,7 @@ use proto::client::{EventKind, Party, SeatState};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
+use crate::bots::{add_administrator, request};
 use crate::everdesk::{EverdeskWire, connect, create_visitors};
 use crate::results::round;
 use crate::target::{Target, TargetArgs};
@@ -24,6 +25,9 @@ pub struct DeskArgs {
     /// Let this many visitors wait, and compare how fast they are assigned to agents with a queue of 6000.
     #[arg(long, value_name = "VISITORS")]
     desk_queue: Option<usize>,
+    /// Let this many visitors wait, and measure how a rule on elapsed time resolves their conversations.
+    #[arg(long, value_name = "VISITORS", conflicts_with = "desk_queue")]
+    desk_rule_scan: Option<usize>,
     /// Number of agents. Each closes a conversation as soon as it is assigned.
     #[arg(long, default_value_t = 20)]
     desk_agents: usize,
@@ -34,7 +38,7 @@ pub struct DeskArgs {
 
 impl DeskArgs {
     pub fn is_requested(&self) -> bool {
-        self.desk_queue.is_some()
+        self.desk_queue.is_some() || self.desk_rule_scan.is_some()
     }
 }
 
@@ -46,6 +50,9 @@ const MEASURED: u64 = 4_000;
 const WARMUP: u64 = 500;
 /// Visitors who arrive in parallel.
 const ARRIVAL_CONCURRENCY: usize = 64;
+/// Visitors who are created between two checks of a rule's progress.
+const SCAN_PROBES: usize = 50;
+const SCAN_PROBE_PAUSE: Duration = Duration::from_millis(10);
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs the measurement and prints the result.
@@ -53,6 +60,9 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 /// The cluster does not start, or the desk assigns nothing.
 pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let cluster = Target::own(target).await?;
+    if let Some(open) = args.desk_rule_scan {
+        return rule_scan(&cluster, open, as_json).await;
+    }
     let long = args.desk_queue.unwrap_or_default().max(SHORT_QUEUE_LEN);
     let assigned = Rc::new(Cell::new(0));
     let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &assigned).await?;
@@ -81,6 +91,34 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
         println!("{}", json!({ "queues": lines.collect::<Vec<_>>(), "long_to_short": ratio }));
     } else {
         println!("{} waiting against {}: {ratio} times as fast", rates[1].0, rates[0].0);
+    }
+    Ok(())
+}
+
+/// Measures how long a rule takes to resolve `open` conversations, and how long other writes wait in the meantime.
+async fn rule_scan(cluster: &Cluster, open: usize, as_json: bool) -> anyhow::Result<()> {
+    let (node, token) = (&cluster.node(1).client, add_administrator(cluster, SITE).await?);
+    enqueue_visitors(cluster, open).await?;
+    let is_queued = async |count: usize| desk(cluster).await.is_ok_and(|desk| desk["queued"] == count);
+    wait::until("all visitors are queued", TIMEOUT, async || is_queued(open).await.then_some(())).await?;
+    let rule =
+        json!({ "trigger": "agent_silent", "after_s": 1, "include_existing": true, "actions": [{ "close": "" }] });
+    request(node, &token, "PUT", "/v1/automations/scan", &rule).await?;
+    let (began, mut slowest) = (Instant::now(), Duration::ZERO);
+    while !is_queued(0).await {
+        anyhow::ensure!(began.elapsed() < TIMEOUT * 4, "the rule has not resolved all conversations");
+        for _ in 0..SCAN_PROBES {
+            let sent = Instant::now();
+            create_visitors(node, 1).await?;
+            slowest = slowest.max(sent.elapsed());
+            wait::pause(SCAN_PROBE_PAUSE).await;
+        }
+    }
+    let (seconds, slowest_ms) = (round(began.elapsed().as_secs_f64(), 1), round(slowest.as_secs_f64() * 1_000.0, 1));
+    if as_json {
+        println!("{}", json!({ "open": open, "resolved_after_s": seconds, "slowest_write_ms": slowest_ms }));
+    } else {
+        println!("a rule resolved {open} conversations in {seconds} s; the slowest other write took {slowest_ms} ms");
     }
     Ok(())
 }
