@@ -223,14 +223,16 @@ impl Editor<'_> {
         if self.read().node(root)?.parent.is_some() {
             return Ok(Some(Rejection::Changed));
         }
-        self.directory.put(Key::seal(root), Some(DirectoryRow::Seal(self.site)));
+        let sealed_ms = self.now_ms.max(self.directory.last_seal(self.rows, Key::LAST_SEAL)? + 1);
+        self.directory.put(Key::LAST_SEAL, Some(DirectoryRow::LastSeal(sealed_ms)));
+        self.directory.put(Key::seal(root), Some(DirectoryRow::Seal(self.site, sealed_ms)));
         Ok(None)
     }
 
     /// Removes the links of erased sessions. Their own reports remove their identifiers, so a visitor who has already
     /// come back keeps the new ones.
-    pub(super) fn erased(&mut self, root: SessionId, threads: &[SessionId]) -> Refusal {
-        if !self.read().is_sealed(root)? {
+    pub(super) fn erased(&mut self, root: SessionId, sealed_ms: u64, threads: &[SessionId]) -> Refusal {
+        if self.read().sealed_ms(root)? != Some(sealed_ms) {
             return Ok(None);
         }
         if !threads.is_empty() {

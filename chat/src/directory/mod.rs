@@ -42,7 +42,7 @@ impl Shard {
             DirectoryChange::Unlink { session } => editor.unlink(session),
             DirectoryChange::Block { session, until_ms } => editor.block(session, until_ms).map(|()| None),
             DirectoryChange::Seal { root } => editor.seal(root),
-            DirectoryChange::Erased { root, threads } => editor.erased(root, &threads),
+            DirectoryChange::Erased { root, sealed_ms, threads } => editor.erased(root, sealed_ms, &threads),
         })?;
         if let Some((session, number, number_max)) = numbered.filter(|_| refusal.is_none()) {
             self.keep_number(rows, (site, session), number, number_max)?;

@@ -60,7 +60,7 @@ impl Shard {
     pub fn sealed_customers(&self, rows: &dyn Rows) -> Result<Vec<(SiteId, SessionId)>, ApplyError> {
         let mut sealed = Vec::new();
         for root in self.directory.scan(rows, Key::seal(SessionId(0)), DIRECTORY_PAGE_MAX)? {
-            if let Some(DirectoryRow::Seal(site)) = self.directory.get(rows, Key::seal(root))? {
+            if let Some(DirectoryRow::Seal(site, _)) = self.directory.get(rows, Key::seal(root))? {
                 sealed.push((site, root));
             }
         }
@@ -75,7 +75,7 @@ impl Reader<'_> {
 
     fn describe(self, session: SessionId) -> Result<Tree, ApplyError> {
         let tree = self.tree(session)?;
-        let (is_sealed, blocked_until_ms) = (self.is_sealed(tree[0].session)?, tree[0].node.blocked_ms);
+        let (sealed_ms, blocked_until_ms) = (self.sealed_ms(tree[0].session)?, tree[0].node.blocked_ms);
         let member = |Placed { session, node, .. }| Member {
             session,
             parent: node.parent,
@@ -84,7 +84,7 @@ impl Reader<'_> {
             threads: node.threads,
         };
         let members = tree.into_iter().map(member).collect();
-        Ok(Tree { members, thread_of: self.node(session)?.thread_of(), blocked_until_ms, is_sealed })
+        Ok(Tree { members, thread_of: self.node(session)?.thread_of(), blocked_until_ms, sealed_ms })
     }
 
     fn holders(self, hash: u128, is_trusted_only: bool) -> Result<Vec<SessionId>, ApplyError> {

@@ -38,6 +38,8 @@ pub(crate) enum Section {
     Seal = 8,
     /// 0 and 0, under `NO_SITE`.
     Scan = 9,
+    /// 0 and a session, in the session's shard. Under `NO_SITE`, 0 and 0.
+    LastSeal = 10,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +52,14 @@ pub(crate) struct Key {
 
 impl Key {
     pub(crate) const SCAN: Key = Key { site: NO_SITE, section: Section::Scan, first: 0, last: 0 };
+
+    /// The newest seal that this shard has issued.
+    pub(crate) const LAST_SEAL: Key = Key { site: NO_SITE, section: Section::LastSeal, first: 0, last: 0 };
+
+    /// The newest seal under which the session was erased.
+    pub(crate) fn erased_under(site: SiteId, session: SessionId) -> Key {
+        Key { site, section: Section::LastSeal, first: 0, last: session.0 }
+    }
 
     pub(crate) fn seal(root: SessionId) -> Key {
         Key { site: NO_SITE, section: Section::Seal, first: 0, last: root.0 }
@@ -69,9 +79,12 @@ pub(crate) enum DirectoryRow {
     Mark,
     Pin(SessionId),
     Usage(Usage),
-    Seal(SiteId),
+    /// With the time of the seal.
+    Seal(SiteId, u64),
     /// How far the shard's sessions have reported their identifiers. `None`: all have.
     Scan(Option<SessionId>),
+    /// The time of a seal.
+    LastSeal(u64),
 }
 
 proto::frozen!(DirectoryRow = 163,);
@@ -137,6 +150,11 @@ impl Directory {
             Some(row) => Ok(row.0.clone()),
             None => rows::read(rows, "directory", &key.bytes()),
         }
+    }
+
+    /// The time in a `LastSeal` row, or 0.
+    pub(crate) fn last_seal(&self, rows: &dyn Rows, key: Key) -> Result<u64, ApplyError> {
+        Ok(if let Some(DirectoryRow::LastSeal(sealed_ms)) = self.get(rows, key)? { sealed_ms } else { 0 })
     }
 
     /// The sessions at the end of up to `limit` keys, from `from` on, that differ from it only in that part.
@@ -216,7 +234,14 @@ impl Reader<'_> {
     }
 
     pub(crate) fn is_sealed(self, root: SessionId) -> Result<bool, ApplyError> {
-        Ok(self.directory.get(self.rows, Key::seal(root))? == Some(DirectoryRow::Seal(self.site)))
+        Ok(self.sealed_ms(root)?.is_some())
+    }
+
+    pub(crate) fn sealed_ms(self, root: SessionId) -> Result<Option<u64>, ApplyError> {
+        Ok(match self.directory.get(self.rows, Key::seal(root))? {
+            Some(DirectoryRow::Seal(site, sealed_ms)) if site == self.site => Some(sealed_ms),
+            _ => None,
+        })
     }
 }
 

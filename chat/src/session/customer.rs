@@ -58,6 +58,7 @@ impl Shard {
         match change {
             CustomerChange::Set { by, create, values } => self.set_details(rows, (id, site), (by, create), values),
             CustomerChange::Merge { into } => self.merge_manually(rows, id, site, into),
+            CustomerChange::Erase { sealed_ms, reason } => self.erase_under_seal(rows, (id, site), sealed_ms, reason),
             CustomerChange::Tombstone => {
                 if self.with_session(rows, id, |_| ())?.is_none() {
                     let owner = Some((site, VisitorId(0)));

@@ -5,6 +5,7 @@
 use crate::apply::Shard;
 use crate::archive::files_of;
 use crate::attachments::erased::UPLOADS_ERASED_SINCE;
+use crate::directory::store::{DirectoryRow, Key};
 use crate::limits::ERASE_EVENTS_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session;
@@ -12,8 +13,8 @@ use crate::session::history::{self, HistoryRange};
 use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
-use proto::ids::{SessionId, ShardId};
-use proto::log::command::{EventBody, Mail};
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::{EventBody, Mail, Party};
 use proto::model::desk::About;
 use std::collections::BTreeMap;
 
@@ -53,6 +54,52 @@ impl Shard {
             self.mark_details_erased(rows, id, true)?;
         }
         Ok(reply)
+    }
+
+    /// Applies `CustomerChange::Erase`. A seal is lifted only after this is done for all its sessions, so a late
+    /// command cannot touch a visitor who has returned.
+    pub(super) fn erase_under_seal(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        sealed_ms: u64,
+        reason: String,
+    ) -> Result<Reply, ApplyError> {
+        let key = Key::erased_under(site, id);
+        if self.directory.last_seal(rows, key)? >= sealed_ms {
+            return Ok(Reply::Done);
+        }
+        let Some(view) = self.session(rows, id)?.filter(|view| view.site == site) else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        if view.open.is_some() {
+            return self.close(rows, id, Party::System, reason);
+        }
+        let reply = self.erase(rows, id, view.head, true)?;
+        if !matches!(reply, Reply::Sent { seq, .. } if seq >= view.head) {
+            return Ok(reply);
+        }
+        self.directory.put(key, Some(DirectoryRow::LastSeal(sealed_ms)));
+        Ok(Reply::Done)
+    }
+
+    /// Whether the session is gone, or what happened in it at `at_ms` is erased. The visitor may have returned since.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn is_erased_at(&self, rows: &dyn Rows, id: SessionId, at_ms: u64) -> Result<bool, ApplyError> {
+        let read = |session: &session::Session| -> Result<bool, ApplyError> {
+            if session.erased == 0 {
+                return Ok(false);
+            }
+            // Archived events cannot be read here, so they count as erased.
+            let range = HistoryRange::After(session.erased.max(session.log.archived.last()));
+            let page = history::read(rows, id, &session.log, range, 1, usize::MAX)?;
+            Ok(page.events.first().is_none_or(|next| match next.body {
+                EventBody::Erased { .. } => at_ms <= next.ts_ms,
+                _ => at_ms < next.ts_ms,
+            }))
+        };
+        self.with_session(rows, id, read)?.unwrap_or(Ok(true))
     }
 
     /// Has the old versions of a visitor's details scrubbed, in this shard and in the shard of the desk.

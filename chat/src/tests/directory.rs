@@ -36,7 +36,8 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("directory mark", DirectoryRow::Mark),
         ("directory pin", DirectoryRow::Pin(id)),
         ("directory usage", DirectoryRow::Usage(Usage { hour: 1, emails: 2, day: 3, bytes: 4 })),
-        ("directory seal", DirectoryRow::Seal(SiteId(7))),
+        ("directory seal", DirectoryRow::Seal(SiteId(7), 9)),
+        ("directory last seal", DirectoryRow::LastSeal(9)),
         ("directory scan", DirectoryRow::Scan(Some(id))),
     ];
     let rows = rows.map(|(name, row)| (name, proto::codec::encode(&row)));
@@ -225,11 +226,12 @@ fn a_block_reaches_members_that_join_later() {
 fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
     let mut world = world(5);
     let root = session(1);
-    let erased = |threads| change(DirectoryChange::Erased { root, threads });
     run(
         &mut world,
         [add(1, &[MIA]), on_channel(2, "email", MIA), pin(1, 11, 2), change(DirectoryChange::Seal { root })],
     );
+    let sealed_ms = tree(&world, 1).sealed_ms.unwrap();
+    let erased = |threads| change(DirectoryChange::Erased { root, sealed_ms, threads });
     for refused in [pin(2, 12, 2), link(3, 2), unlink(2), erased(Vec::new())] {
         assert_eq!(run(&mut world, [refused]), Reply::Rejected(Rejection::Changed));
     }
@@ -243,7 +245,7 @@ fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
     assert_eq!(run(&mut world, [erased(Vec::new())]), Reply::Done);
     world.checkpoint_and_evict();
     assert_eq!(run(&mut world, [on_channel(11, "email", MIA)]), Reply::Rejected(Rejection::NotYours));
-    assert_eq!(world.rows.count(b'r'), 3, "only the two pins and the sender's counters stay");
+    assert_eq!(world.rows.count(b'r'), 4, "only two pins, the sender's counters and the seal's time stay");
 }
 
 #[test]
@@ -258,6 +260,38 @@ fn a_late_copy_of_an_erasure_keeps_the_messages_that_followed_it() {
     let page = world.shard.history(&world.rows, session(1), crate::HistoryRange::After(0), 100, usize::MAX);
     let events = page.unwrap().unwrap().events;
     assert_eq!(events.iter().filter(|event| event.body.message_author() == Some(Party::Visitor)).count(), 1);
+}
+
+#[test]
+fn late_commands_of_a_seal_touch_neither_a_returning_visitor_nor_the_next_seal() {
+    let (mut world, root) = (world(5), session(1));
+    let seal = |world: &mut World| {
+        run(world, [change(DirectoryChange::Seal { root })]);
+        tree(world, 1).sealed_ms.unwrap()
+    };
+    let step = |sealed_ms| customer(1, CustomerChange::Erase { sealed_ms, reason: String::new() });
+    let lift = |sealed_ms| change(DirectoryChange::Erased { root, sealed_ms, threads: Vec::new() });
+    let details = |world: &World| world.shard.customer(&world.rows, SITE, root).unwrap().unwrap();
+    run(&mut world, [open(1), say(1, Party::Visitor, 1, "old")]);
+    let first = seal(&mut world);
+    assert!(matches!(run(&mut world, [step(first)]), Reply::Closed { seq: Some(_) }));
+    assert_eq!(run(&mut world, [step(first)]), Reply::Done);
+    assert!(details(&world).is_erased);
+    run(&mut world, [lift(first)]);
+    world.checkpoint_and_evict();
+
+    for back in [open(1), add(1, &[MIA]), say(1, Party::Visitor, 2, "new")] {
+        run(&mut world, [back]);
+        let before = details(&world);
+        assert_eq!(run(&mut world, [step(first)]), Reply::Done);
+        assert!(details(&world) == before && !before.is_erased);
+    }
+
+    let (replaced, last) = (seal(&mut world), seal(&mut world));
+    run(&mut world, [lift(first), lift(replaced)]);
+    assert_eq!(tree(&world, 1).sealed_ms, Some(last));
+    run(&mut world, [step(last), step(last), lift(last)]);
+    assert!(details(&world).is_erased && tree(&world, 1).sealed_ms.is_none());
 }
 
 fn scan(world: &mut World) -> usize {
@@ -368,7 +402,7 @@ fn any_command() -> impl Strategy<Value = Command> {
             9 => change(DirectoryChange::Seal { root: session(id) }),
             10 => pin(id, other + 10, other),
             11 => typed(ANONYMOUS, ("email", &email)),
-            _ => change(DirectoryChange::Erased { root: session(id), threads: Vec::new() }),
+            _ => change(DirectoryChange::Erased { root: session(id), sealed_ms: 0, threads: Vec::new() }),
         }
     })
 }
@@ -381,7 +415,12 @@ proptest! {
         let (mut cached, mut stored) = (world(5), world(5));
         assert_eq!(run(&mut cached, [open(ANONYMOUS)]), run(&mut stored, [open(ANONYMOUS)]));
         let mut pinned: Vec<Option<SessionId>> = vec![None; 6];
-        for (command, is_checkpoint) in steps {
+        for (mut command, is_checkpoint) in steps {
+            if let Command::Directory { change, .. } = &mut command
+                && let DirectoryChange::Erased { root, sealed_ms, .. } = &mut **change
+            {
+                *sealed_ms = tree(&cached, root.0).sealed_ms.unwrap_or(0);
+            }
             assert_eq!(run(&mut cached, [command.clone()]), run(&mut stored, [command]));
             if is_checkpoint {
                 stored.checkpoint_and_evict();
@@ -397,7 +436,7 @@ proptest! {
                 assert!(own.members.iter().all(|member| tree(&stored, member.session.0).root() == own.root()));
                 let users = own.members.iter().filter(|member| member.identifiers.source == Source::User).count();
                 // Only this test gives a user ID to an existing session, which cannot leave a sealed customer.
-                assert!(users <= 1 || own.is_sealed);
+                assert!(users <= 1 || own.sealed_ms.is_some());
             }
         }
     }

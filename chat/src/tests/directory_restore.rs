@@ -46,9 +46,17 @@ fn restore(backups: [&TestRows; 3], listed: [u128; 3]) -> Cluster {
     cluster.deliver_all();
     let desk = desk_of(&cluster);
     for (_, root) in desk.shard.sealed_customers(&desk.rows).unwrap() {
-        cluster.apply(change(DirectoryChange::Erased { root, threads: Vec::new() }));
+        lift_seal(&mut cluster, root);
     }
     cluster
+}
+
+fn lift_seal(cluster: &mut Cluster, root: proto::ids::SessionId) {
+    let World { shard, rows, .. } = desk_of(cluster);
+    let found = shard.query_directory(rows, SITE, &DirectoryQuery::Trees(vec![root])).unwrap();
+    let DirectoryAnswer::Trees(trees) = found else { panic!() };
+    let sealed_ms = trees[0].sealed_ms.unwrap();
+    cluster.apply(change(DirectoryChange::Erased { root, sealed_ms, threads: Vec::new() }));
 }
 
 fn desk_of(cluster: &Cluster) -> &World {
@@ -75,10 +83,14 @@ fn a_customer_erased_on_three_shards_leaves_no_marker_after_any_uneven_restore()
         vec![link(other, added)],
         vec![change(DirectoryChange::Seal { root }), erase(other)],
         vec![erase(sender)],
-        vec![erase(added), change(DirectoryChange::Erased { root, threads: Vec::new() })],
+        vec![erase(added)],
     ] {
+        let is_last = step == [erase(added)];
         for command in step {
             cluster.apply(command);
+        }
+        if is_last {
+            lift_seal(&mut cluster, root);
         }
         // The step's mails are still in the outboxes.
         moments.push(back_up(&mut cluster));

@@ -142,6 +142,24 @@ fn undo_subtracts_nothing_from_a_label_that_was_added_after_the_close() {
 }
 
 #[test]
+fn erased_conversations_are_not_listed_even_after_the_visitor_returns() {
+    for restarts in [false, true] {
+        let mut world = site(5);
+        let listed = |world: &World| -> Vec<(u128, u64)> {
+            let filter = figure(world, Opened, ReportKind::Site);
+            let page = world.shard.drilldown_reader(&filter).page(&world.rows, None, 9).unwrap();
+            let page = world.shard.without_erased(&world.rows, page).unwrap();
+            page.counts.iter().map(|(at, _)| (at.session.0, !at.ms / MINUTE_MS)).collect()
+        };
+        world.play(restarts, [(1, say(1, VISITOR, 1, "hello")), (2, say(2, VISITOR, 1, "hello"))]);
+        world.play(restarts, [(3, close(1, VISITOR)), (4, super::directory::erase(1))]);
+        assert_eq!(listed(&world), [(2, 2)]);
+        world.play(restarts, [(5, open(1)), (5, say(1, VISITOR, 2, "again"))]);
+        assert_eq!(listed(&world), [(1, 5), (2, 2)]);
+    }
+}
+
+#[test]
 fn nothing_is_recorded_before_version_5() {
     let mut world = site(4);
     world.play(true, [(1, say(1, VISITOR, 1, "hello")), (2, close(1, VISITOR))]);

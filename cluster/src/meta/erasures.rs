@@ -96,6 +96,18 @@ mod tests {
     }
 
     #[test]
+    fn a_late_record_of_a_sealed_erasure_keeps_the_first_time() {
+        let (mut state, session) = (MetaState::default(), SessionId(1));
+        // The last seal comes from a clock that is ahead.
+        for (now_ms, sealed_ms, at_ms) in
+            [(11, 10, 11), (20, 10, 11), (31, 30, 31), (40, 10, 31), (45, 50, 50), (60, 50, 50)]
+        {
+            state.record_for_restore(now_ms, RestoreRecord::Erased { sessions: vec![session], sealed_ms });
+            assert_eq!(state.erasures[&session].at_ms, at_ms);
+        }
+    }
+
+    #[test]
     fn closing_a_site_empties_its_stored_responses_from_version_5() {
         use proto::ids::SiteId;
         use proto::log::command::{IdempotencyState, IdempotentResponse};

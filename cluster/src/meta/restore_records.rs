@@ -70,6 +70,11 @@ impl MetaState {
                 self.change_visitor_access(now_ms, session, |row| row.blocked_until_ms = until_ms);
             }
             RestoreRecord::Amended { session, amendment } => self.put_amendment(now_ms, (session, amendment)),
+            RestoreRecord::Erased { mut sessions, sealed_ms } => {
+                // A later time would make a restore erase what the visitor wrote after the erasure.
+                sessions.retain(|session| self.erasures.get(session).is_none_or(|row| row.at_ms < sealed_ms));
+                return self.record_erasures(now_ms.max(sealed_ms), sessions);
+            }
         }
         MetaReply::Done
     }

@@ -299,7 +299,11 @@ impl Command {
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
-            Command::Customer { change, .. } if **change == CustomerChange::Tombstone => DIRECTORY_SINCE,
+            Command::Customer { change, .. }
+                if matches!(**change, CustomerChange::Tombstone | CustomerChange::Erase { .. }) =>
+            {
+                DIRECTORY_SINCE
+            }
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => CONTEXT_SINCE,
             Command::Notice { .. } => NOTICES_SINCE,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,

@@ -28,12 +28,15 @@ pub enum DirectoryChange {
         until_ms: Option<u64>,
     },
     /// Begins to erase the customer with this root. Until `Erased`, their links are fixed and they get no new pins.
+    /// It replaces an earlier seal, so that every member is erased after this command.
     Seal {
         root: SessionId,
     },
-    /// These threads of a sealed customer are erased. Without threads, the whole customer is.
+    /// These threads of a sealed customer are erased. Without threads, the whole customer is. Ignored unless
+    /// `sealed_ms` is that of the current seal.
     Erased {
         root: SessionId,
+        sealed_ms: u64,
         threads: Vec<SessionId>,
     },
     Import(ImportLink),
@@ -142,8 +145,9 @@ pub struct Tree {
     pub thread_of: Option<SessionId>,
     /// When the customer's block ends, in milliseconds since 1970.
     pub blocked_until_ms: Option<u64>,
-    /// Whether the customer is being erased.
-    pub is_sealed: bool,
+    /// If the customer is being erased: the time of the seal, in milliseconds since 1970. It identifies the seal, because
+    /// each seal of a site has a later time than the one before.
+    pub sealed_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

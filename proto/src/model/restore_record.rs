@@ -36,6 +36,11 @@ pub enum RestoreRecord {
         session: SessionId,
         amendment: Amendment,
     },
+    /// Like `MetaCommand::RecordErasures`, but skips the sessions that were recorded since their customer was sealed.
+    Erased {
+        sessions: Vec<SessionId>,
+        sealed_ms: u64,
+    },
 }
 
 /// A change to what a session already had. It holds no content. A restore reuses seqs, so a message or note is also

@@ -20,6 +20,7 @@ pub fn changes() -> Vec<(&'static str, CustomerChange)> {
         ("set customer", CustomerChange::Set { by: ADA, create: Some(VisitorId(9)), values }),
         ("merge customer", CustomerChange::Merge { into: SessionId(9) }),
         ("tombstone", CustomerChange::Tombstone),
+        ("erase under seal", CustomerChange::Erase { sealed_ms: 9, reason: "a".into() }),
     ]
 }
 

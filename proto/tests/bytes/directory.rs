@@ -27,7 +27,10 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ("unlink customer", command(DirectoryChange::Unlink { session: SESSION })),
         ("block customer", command(DirectoryChange::Block { session: SESSION, until_ms: Some(NOW_MS) })),
         ("seal customer", command(DirectoryChange::Seal { root: SESSION })),
-        ("customer erased", command(DirectoryChange::Erased { root: SESSION, threads: vec![OTHER] })),
+        (
+            "customer erased",
+            command(DirectoryChange::Erased { root: SESSION, sealed_ms: NOW_MS, threads: vec![OTHER] }),
+        ),
         ("report identifiers", Command::ReportIdentifiers { sessions: vec![SESSION], next: Some(OTHER) }),
     ]
 }
@@ -55,7 +58,7 @@ pub fn replies() -> Vec<(&'static str, ShardReply)> {
     let parent = Some((OTHER, LinkKind::Match));
     let members =
         vec![Member { session: SESSION, parent, identifiers: identifiers(), last_thread: Some(OTHER), threads: 2 }];
-    let tree = Tree { members, thread_of: Some(OTHER), blocked_until_ms: Some(NOW_MS), is_sealed: true };
+    let tree = Tree { members, thread_of: Some(OTHER), blocked_until_ms: Some(NOW_MS), sealed_ms: Some(NOW_MS) };
     vec![
         ("directory pins", ShardReply::Directory(DirectoryAnswer::Pins(vec![None, Some(SESSION)]))),
         ("directory trees", ShardReply::Directory(DirectoryAnswer::Trees(vec![tree]))),

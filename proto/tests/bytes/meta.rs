@@ -69,6 +69,7 @@ pub fn restore_samples() -> Vec<(&'static str, MetaCommand)> {
         ("site erased", RestoreRecord::SiteErased { site: SITE }),
         ("visitor signed out", RestoreRecord::SignedOut { session: SESSION }),
         ("visitor blocked", RestoreRecord::Blocked { session: SESSION, until_ms: NOW_MS }),
+        ("erased under seal", RestoreRecord::Erased { sessions: vec![SESSION], sealed_ms: NOW_MS }),
         ("message recalled", amended(Amendment::Recalled { seq: 7, sent_ms: NOW_MS })),
         ("message edited", amended(Amendment::Edited { seq: 7, sent_ms: NOW_MS })),
         ("visitor merged", amended(Amendment::Merged { into: SESSION })),

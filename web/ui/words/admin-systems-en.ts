@@ -238,7 +238,7 @@ export const adminSystemsEn = {
   'reports.list_gone': 'Merged or deleted customer',
   'reports.list_repeated': 'Counted {n} times',
   'reports.unlisted':
-    'Not listed: {n}. Conversations counted before the upgrade to 0.4.0, and changes to earlier ratings, have no rows.',
+    'Not listed: {n}. Erased conversations, those from before 0.4.0, and changes to earlier ratings have no rows.',
   'reports.conversation_list': 'List of conversations',
   'reports.exporting': 'Exporting: {n} KiB',
   'reports.export_failed': "Couldn't export the file. Try a shorter date range.",

@@ -26,6 +26,8 @@ use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
 use proto::model::channel::RATINGS_SINCE;
+use proto::model::customer::CustomerChange;
+use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -277,13 +279,19 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     }
     // Record the erasure first, so that restoring a backup does not bring the sessions back.
     let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
-    match propose(app, MetaCommand::RecordErasures { sessions }).await {
+    let record = match seal {
+        Some(Seal { sealed_ms, .. }) => {
+            MetaCommand::RecordForRestore { record: RestoreRecord::Erased { sessions, sealed_ms } }
+        }
+        None => MetaCommand::RecordErasures { sessions },
+    };
+    match propose(app, record).await {
         // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
         Err(problem) if problem.status != 422 => return Err(problem),
         Ok(_) | Err(_) => {}
     }
     for earlier in &earlier {
-        erase_session(app, earlier.session, earlier.head, seal).await?;
+        erase_session(app, earlier, seal).await?;
     }
     let account = view.link.as_ref().map(|link| link.account.as_str());
     let forget_status = || Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account));
@@ -291,23 +299,42 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     if account.is_some() {
         forget_status().await?;
     }
-    erase_session(app, view.session, view.head, seal).await?;
+    erase_session(app, view, seal).await?;
     forget_status().await
 }
 
-/// Erases a session up to its newest event, in as many steps as needed.
-async fn erase_session(app: &App, session: SessionId, head: u64, seal: Option<Seal>) -> Result<(), Problem> {
+/// Closes and erases a session, unless another node has already done so under this seal.
+async fn erase_once(app: &App, view: &SessionView, sealed_ms: u64) -> Result<(), Problem> {
+    let (session, site) = (view.session, view.site);
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    let (mut upto, mut tries) = (head, 0);
-    while !is_lifted(app, seal).await? {
+    // The reason keeps a channel from asking for a rating.
+    let reason = if view.link.is_some() { ERASURE_REASON } else { "" };
+    let mut closes = 0;
+    while closes <= CLOSE_TRIES {
+        let change = Box::new(CustomerChange::Erase { sealed_ms, reason: reason.to_owned() });
+        match done(call_shard(app, shard, ShardCall::Propose(Command::Customer { session, site, change })).await)? {
+            ShardReply::Done => return Ok(()),
+            ShardReply::Sent { .. } => {}
+            _ => closes += 1,
+        }
+    }
+    Err(Problem::conflict("the visitor keeps opening conversations: try again"))
+}
+
+/// Erases a session up to its newest event, in as many steps as needed.
+async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
+    if let Some(seal) = seal {
+        return Box::pin(erase_once(app, view, seal.sealed_ms)).await;
+    }
+    let session = view.session;
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    let (mut upto, mut tries) = (view.head, 0);
+    loop {
         let command = Command::Erase { session, upto, forget: true };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, of(app, session).await?);
-                if is_lifted(app, seal).await? {
-                    break;
-                }
                 // The reason keeps a channel from asking for a rating.
                 let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
@@ -323,5 +350,4 @@ async fn erase_session(app: &App, session: SessionId, head: u64, seal: Option<Se
             other => drop(done(other)?),
         }
     }
-    Ok(())
 }

@@ -70,7 +70,10 @@ pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<
     let (after, limit) = (request.after.map(|Place(after)| after), request.limit.clamp(1, LINES_MAX));
     let read = shard
         .read_detached(|state| state.drilldown_reader(&request.filter), |reader, rows| reader.page(rows, after, limit));
-    let page = read.await.map_err(|_| gone())?.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?;
+    let unreadable = |error: chat::ApplyError| Problem::fault(format!("{}: {error}", shard.id));
+    let page = read.await.map_err(|_| gone())?.map_err(unreadable)?;
+    let listed = shard.read(|state, rows| state.without_erased(rows, page));
+    let page = listed.await.map_err(|_| gone())?.map_err(unreadable)?;
     let lines =
         page.counts.into_iter().map(|(at, count)| (Place(at), Counted { session: at.session, at_ms: !at.ms, count }));
     Ok(PartialInboxPage { shards: vec![shard.id], lines: lines.collect(), next: page.next.map(Place), open: 0 })

@@ -54,7 +54,7 @@ async fn trees(app: &App, site: SiteId, sessions: &[SessionId]) -> Result<Vec<Tr
         let alone = |session: &SessionId| {
             let identifiers = Identifiers::default();
             let member = Member { session: *session, parent: None, identifiers, last_thread: None, threads: 0 };
-            Tree { members: vec![member], thread_of: None, blocked_until_ms: None, is_sealed: false }
+            Tree { members: vec![member], thread_of: None, blocked_until_ms: None, sealed_ms: None }
         };
         return Ok(sessions.iter().map(alone).collect());
     }

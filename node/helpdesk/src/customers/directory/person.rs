@@ -161,15 +161,21 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>
 
 /// Erases the threads and members of a sealed customer, then their links. Returns the members' visitors.
 pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Result<Vec<VisitorId>, Problem> {
-    let members: Vec<SessionId> = members_of(&tree(app, site, root).await?).into_iter().rev().collect();
-    erase_members(app, site, root, &members).await?;
+    let mut current = tree(app, site, root).await?;
+    let members = members_of(&current).into_iter().rev().collect();
+    // Another request may replace the seal. The erasure is complete only when none is left.
+    while let Some(seal) = Seal::of(site, root, &current) {
+        erase_members(app, seal, &members_of(&current)).await?;
+        current = tree(app, site, root).await?;
+    }
     let found = view::read_all(app, site, members).await?;
     Ok(found.into_iter().map(|(customer, _)| customer.visitor).collect())
 }
 
-async fn erase_members(app: &App, site: SiteId, root: SessionId, members: &[SessionId]) -> Result<(), Problem> {
-    for &member in members {
-        let seal = Some(Seal { site, root, member });
+async fn erase_members(app: &App, seal: Seal, members: &[SessionId]) -> Result<(), Problem> {
+    let Seal { site, root, sealed_ms } = seal;
+    let seal = Some(seal);
+    for &member in members.iter().rev() {
         loop {
             let threads = threads(app, site, member, None).await?;
             if is_lifted(app, seal).await? {
@@ -182,10 +188,10 @@ async fn erase_members(app: &App, site: SiteId, root: SessionId, members: &[Sess
             for &thread in &threads {
                 erase_thread(app, site, thread, seal).await?;
             }
-            change(app, site, DirectoryChange::Erased { root, threads }).await?;
+            change(app, site, DirectoryChange::Erased { root, sealed_ms, threads }).await?;
         }
     }
-    change(app, site, DirectoryChange::Erased { root, threads: Vec::new() }).await
+    change(app, site, DirectoryChange::Erased { root, sealed_ms, threads: Vec::new() }).await
 }
 
 async fn erase_thread(app: &App, site: SiteId, session: SessionId, seal: Option<Seal>) -> Result<(), Problem> {
@@ -201,26 +207,26 @@ async fn erase_member(app: &App, session: SessionId, seal: Option<Seal>) -> Resu
     Ok(Some(view.visitor))
 }
 
-/// The seal under which a member of a customer is erased.
-#[derive(Clone, Copy)]
+/// The seal under which a customer is erased. Several nodes may work under it at once, so every command names it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Seal {
     site: SiteId,
     root: SessionId,
-    member: SessionId,
+    pub sealed_ms: u64,
 }
 
 impl Seal {
-    /// A later erasure of the same root may have other members.
-    fn covers(self, tree: &Tree) -> bool {
-        tree.is_sealed && tree.root() == self.root && members_of(tree).contains(&self.member)
+    /// After its erasure, the root may have joined another customer.
+    fn of(site: SiteId, root: SessionId, tree: &Tree) -> Option<Seal> {
+        tree.sealed_ms.filter(|_| tree.root() == root).map(|sealed_ms| Seal { site, root, sealed_ms })
     }
 }
 
-/// Whether another node has completed the erasure. Call it between reading a session and erasing what was read: if the
-/// seal still holds, the read saw nothing that came after the erasure.
+/// Whether the seal was lifted or replaced. Call it between listing sessions and erasing them: if the seal still holds,
+/// the list has none that came after the erasure.
 pub(crate) async fn is_lifted(app: &App, seal: Option<Seal>) -> Result<bool, Problem> {
     match seal {
-        Some(seal) => Ok(!seal.covers(&Box::pin(tree(app, seal.site, seal.root)).await?)),
+        Some(Seal { site, root, .. }) => Ok(Seal::of(site, root, &Box::pin(tree(app, site, root)).await?) != seal),
         None => Ok(false),
     }
 }
@@ -231,17 +237,14 @@ mod tests {
     use proto::model::directory::{Identifiers, Member};
 
     #[test]
-    fn a_seal_ends_with_its_erasure_and_covers_only_members() {
-        let seal = Seal { site: SiteId(1), root: SessionId(1), member: SessionId(2) };
-        let covers = |ids: &[u128], is_sealed: bool| {
-            let member = |id: &u128| {
-                let identifiers = Identifiers::default();
-                Member { session: SessionId(*id), parent: None, identifiers, last_thread: None, threads: 0 }
-            };
-            let members = ids.iter().map(member).collect();
-            seal.covers(&Tree { members, thread_of: None, blocked_until_ms: None, is_sealed })
+    fn a_seal_belongs_to_one_root_and_one_erasure() {
+        let seal = |root: u128, sealed_ms: Option<u64>| {
+            let identifiers = Identifiers::default();
+            let member = Member { session: SessionId(root), parent: None, identifiers, last_thread: None, threads: 0 };
+            let tree = Tree { members: vec![member], thread_of: None, blocked_until_ms: None, sealed_ms };
+            Seal::of(SiteId(1), SessionId(1), &tree)
         };
-        assert!(covers(&[1, 2], true));
-        assert!(!covers(&[1, 2], false) && !covers(&[1], true) && !covers(&[3, 1, 2], true));
+        assert!(seal(1, Some(5)).is_some() && seal(1, Some(5)) != seal(1, Some(6)));
+        assert_eq!((seal(1, None), seal(3, Some(5))), (None, None));
     }
 }

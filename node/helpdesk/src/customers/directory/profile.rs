@@ -127,7 +127,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>)
     let roots = sessions(&app, site, DirectoryQuery::Suggestions(tree.root())).await?;
     let roots: Vec<Customer> = view::read_all(&app, site, roots).await?.into_iter().map(|(root, _)| root).collect();
     let suggestions = view::listed(&app, site, &roots, None).await?;
-    Ok(Json(CustomerProfile { customer, identities, suggestions, reach, erasing: tree.is_sealed }))
+    Ok(Json(CustomerProfile { customer, identities, suggestions, reach, erasing: tree.sealed_ms.is_some() }))
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
