@@ -131,6 +131,8 @@ pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
     let file_name = options.file_name.rsplit(['/', '\\']).next().unwrap_or_default();
     let (stem, extension) = file_name.rsplit_once('.').unwrap_or((file_name, ""));
     let mut out = Collector::new(options.clone());
+    // Some web servers send a byte order mark or a line break before a PDF file.
+    let trimmed = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).trim_ascii_start();
     match bytes {
         [b'P', b'K', 3, 4, ..] => match zip::Archive::open(bytes)? {
             archive if archive.contains(docx::BODY) => docx::read(archive, stem, &mut out)?,
@@ -142,7 +144,7 @@ pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
                 "save the file without a password as .xlsx or .docx",
             ));
         }
-        [b'%', b'P', b'D', b'F', b'-', ..] => pdf::read(bytes, stem, &mut out)?,
+        _ if trimmed.starts_with(b"%PDF-") => pdf::read(trimmed, stem, &mut out)?,
         [b'{', b'\\', b'r', b't', b'f', ..] => {
             return Err(unsupported("RTF files", "save the file as .docx or as plain text"));
         }

@@ -19,7 +19,10 @@ pub fn decode(bytes: &[u8], out: &mut Collector) -> Result<String> {
     let (decoded, _, has_errors) = encoding.decode(bytes);
     let controls = decoded.bytes().filter(|byte| matches!(byte, 0..=8 | 14..=25)).count();
     if controls > 4 && controls * 100 > decoded.len() {
-        return Err(unsupported("files of this type", "use CSV, xlsx, JSON, Markdown or HTML, with text in UTF-8"));
+        return Err(unsupported(
+            "files of this type",
+            "use CSV, xlsx, docx, PDF, JSON, Markdown or HTML, with text in UTF-8",
+        ));
     }
     if known.is_none() {
         let name = encoding.name();

@@ -1,9 +1,11 @@
 //! Reads a Word document by converting its headings, bold text, lists, tables and links to HTML.
 //! Deleted and hidden text is skipped.
 
+use super::document::{Part, Parts, marked_question};
+use super::text::{ends_with_question_mark, without_number};
 use super::xml::{Node, attribute, check_items, relationships, walk};
 use super::zip::Archive;
-use super::{Collector, EXPANDED_BYTES_MAX, Result, document, html, too_large};
+use super::{Collector, EXPANDED_BYTES_MAX, Result, document, html, too_large, unsupported};
 use quick_xml::escape::escape;
 use quick_xml::events::BytesStart;
 use std::collections::HashMap;
@@ -12,6 +14,8 @@ use std::rc::Rc;
 pub const BODY: &str = "word/document.xml";
 /// Elements that hold tracked deletions, earlier formatting, or a second rendering of a text box.
 const SKIPPED: [&str; 6] = ["del", "moveFrom", "pPrChange", "rPrChange", "Fallback", "rt"];
+/// The longest bold line that counts as a heading, in bytes.
+const BOLD_HEADING_BYTES_MAX: usize = 150;
 
 /// What a paragraph or its style says about its role.
 #[derive(Clone, Default)]
@@ -53,7 +57,44 @@ pub fn read(mut archive: Archive<'_>, stem: &str, out: &mut Collector) -> Result
         if is_too_large { Err(too_large(EXPANDED_BYTES_MAX >> 20, "MiB of text")) } else { Ok(()) }
     })?;
     out.unit = Some("paragraph");
-    document::read(html::parts(&writer.html, out)?, stem, out)
+    let mut parts = html::parts(&writer.html, out)?;
+    if parts.is_empty() {
+        return Err(unsupported("Word files without text", "run text recognition (OCR) on scanned pages"));
+    }
+    infer_headings(&mut parts);
+    document::read(parts, stem, out)
+}
+
+/// Turns bold lines into headings, if the document has at most one heading and no marked questions.
+fn infer_headings(parts: &mut Parts) {
+    let is_question = |line: &str| {
+        marked_question(&line.replace("**", "")).is_some()
+            || line.strip_suffix("**").is_some_and(ends_with_question_mark)
+    };
+    if parts.iter().filter(|(_, part)| matches!(part, Part::Heading(..))).count() > 1
+        || parts.iter().any(|(_, part)| matches!(part, Part::Line(line) if is_question(line)))
+    {
+        return;
+    }
+    let mut filled = parts.iter_mut().map(|(_, part)| part).filter(|part| !matches!(part, Part::Blank)).peekable();
+    let mut follows_title = false;
+    while let Some(part) = filled.next() {
+        let title = bold_title(part);
+        let is_first = !std::mem::replace(&mut follows_title, title.is_some());
+        // A heading without a body would be dropped, so such a line stays text.
+        let has_body = filled.peek().is_some_and(|next| !matches!(next, Part::Heading(..)));
+        if let Some(title) = title.filter(|_| is_first && has_body) {
+            *part = Part::Heading(6, title);
+        }
+    }
+}
+
+/// Returns the text of a short line that is bold, apart from its number, and is not a sentence.
+fn bold_title(part: &Part) -> Option<String> {
+    let Part::Line(line) = part else { return None };
+    let title = without_number(line).strip_prefix("**")?.strip_suffix("**")?;
+    let is_sentence = title.ends_with(['.', ':', '!', '。', '：', '！']);
+    (title.len() <= BOLD_HEADING_BYTES_MAX && !is_sentence && !title.contains("**")).then(|| title.to_owned())
 }
 
 impl Writer {

@@ -27,7 +27,10 @@ struct Workbook {
 
 pub fn read(mut archive: Archive<'_>, out: &mut Collector) -> Result {
     if !archive.contains("xl/workbook.xml") {
-        return Err(unsupported("archives and files of this type", "unpack the file, or save it as .xlsx or CSV"));
+        return Err(unsupported(
+            "archives and files of this type",
+            "unpack the file, or save it as .xlsx, .docx, PDF or CSV",
+        ));
     }
     let mut book = Workbook { strings: strings(&archive.read("xl/sharedStrings.xml")?)?, ..Workbook::default() };
     book.formats = formats(&archive.read("xl/styles.xml")?)?;

@@ -26,6 +26,8 @@ pub struct Interpreter {
     pub unknown: usize,
     /// Whether the content of a page is missing or cannot be unpacked.
     pub is_damaged: bool,
+    /// Whether a page draws an image or a form.
+    pub has_graphics: bool,
     page: usize,
     /// Fonts by the address of their dictionary.
     fonts: HashMap<usize, Rc<Font>>,
@@ -87,6 +89,7 @@ impl Interpreter {
                     state.size = numbers.first().copied().unwrap_or_default();
                 }
                 (b"Do", Some(Object::Name(name))) if depth < FORM_DEPTH_MAX => {
+                    self.has_graphics = true;
                     self.run_form(name, resources, state.clone(), depth + 1, out)?;
                 }
                 (b"TJ", Some(Object::Array(items))) => {

@@ -1,10 +1,11 @@
 //! Infers headings, paragraphs and lists from the positions and sizes of a PDF file's lines.
 
+use super::margins;
 use crate::import::PIECE_BYTES_MAX;
 use crate::import::document::{Part, Parts, marked_question};
 use crate::import::text::{self, without_number};
 use icu_normalizer::ComposingNormalizerBorrowed;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// A heading's font is at least this much larger than that of the body.
 const HEADING_SCALE_MIN: f32 = 1.12;
@@ -15,8 +16,9 @@ const WRAP_DISTANCE_MAX: f32 = 2.5;
 const PARAGRAPH_DISTANCE_MIN: f32 = 1.7;
 /// A line that wraps is at least this wide, in font sizes.
 const WRAPPED_WIDTH_MIN: f32 = 16.0;
-/// The last two are Word's bullets in the fonts Symbol and Wingdings.
-const BULLETS: [char; 6] = ['•', '●', '▪', '◦', '\u{f0b7}', '\u{f0a7}'];
+/// The escaped ones are Word's bullets in the fonts Symbol and Wingdings.
+const BULLETS: [char; 11] =
+    ['•', '●', '▪', '◦', '\u{f0b7}', '\u{f0a7}', '\u{f06c}', '\u{f06e}', '\u{f075}', '\u{f0d8}', '\u{f0fc}'];
 
 /// Lengths are in points, and `y` grows upwards.
 pub struct Line {
@@ -31,7 +33,7 @@ pub struct Line {
 
 pub fn parts(mut lines: Vec<Line>) -> Parts {
     lines.iter_mut().for_each(|line| line.text = normalize(&line.text));
-    let paragraphs = join_wrapped(without_margins(lines));
+    let paragraphs = join_wrapped(margins::remove(lines));
     let mut sizes = BTreeMap::<u32, usize>::new();
     paragraphs.iter().for_each(|(line, _)| *sizes.entry(half_points(line)).or_default() += line.text.len());
     let body = sizes.iter().max_by_key(|(_, bytes)| **bytes).map_or(0, |(size, _)| *size);
@@ -41,7 +43,8 @@ pub fn parts(mut lines: Vec<Line>) -> Parts {
         let mut text = String::new();
         line.text.chars().for_each(|c| text.extend("\\`*[]".contains(c).then_some('\\').into_iter().chain([c])));
         let rank = larger.iter().position(|size| *size == half_points(&line));
-        let is_title = text.len() <= HEADING_BYTES_MAX;
+        let is_code = text.starts_with(['+', '-', '/', '@']) || text.ends_with([';', '{', '}']);
+        let is_title = text.len() <= HEADING_BYTES_MAX && !is_code;
         parts.extend(is_apart.then_some((line.page, Part::Blank)));
         let part = match (text.strip_prefix(BULLETS), rank) {
             (Some(item), _) => Part::Line(format!("- {}", item.trim_start())),
@@ -77,27 +80,6 @@ fn normalize(line: &str) -> String {
     normal
 }
 
-/// Removes page numbers, and headers and footers: top or bottom lines that most pages repeat, apart from digits.
-fn without_margins(lines: Vec<Line>) -> Vec<Line> {
-    let key = |line: &Line| text::key(&line.text).replace(|c: char| c.is_ascii_digit(), "");
-    let (mut edges, mut start, mut pages) = (BTreeSet::new(), 0, 0);
-    for page in lines.chunk_by(|one, next| one.page == next.page) {
-        let heights = || (start..).zip(page).map(|(at, line)| (at, line.y));
-        let (top, bottom) =
-            (heights().max_by(|a, b| a.1.total_cmp(&b.1)), heights().min_by(|a, b| a.1.total_cmp(&b.1)));
-        edges.extend([top, bottom].into_iter().flatten().map(|(at, _): (usize, f32)| at));
-        (start, pages) = (start + page.len(), pages + 1);
-    }
-    let mut counts = HashMap::<String, usize>::new();
-    edges.iter().for_each(|at| *counts.entry(key(&lines[*at])).or_default() += 1);
-    let is_margin = |line: &Line| {
-        let count = counts.get(&key(line)).copied().unwrap_or(0);
-        count >= 2 && 2 * count > pages && !text::ends_with_question_mark(&line.text)
-    };
-    let kept = lines.into_iter().enumerate().filter(|(at, line)| !(edges.contains(at) && is_margin(line)));
-    kept.map(|(_, line)| line).collect()
-}
-
 /// Joins the lines of a sentence. Returns each result with whether a gap precedes it.
 fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
     let mut widest = HashMap::<usize, f32>::new();
@@ -105,6 +87,8 @@ fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
         let width = widest.entry(line.page).or_default();
         *width = width.max(line.right - line.left);
     }
+    let words: HashSet<String> =
+        lines.iter().flat_map(|line| line.text.split(is_separator)).map(str::to_lowercase).collect();
     let mut joined: Vec<(Line, bool)> = Vec::new();
     for line in lines {
         let Some((last, _)) = joined.last_mut() else {
@@ -126,6 +110,9 @@ fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
             && last.text.len() < PIECE_BYTES_MAX;
         if is_wrapped {
             let is_unbroken = last.text.ends_with(|c| c == '-' || is_unspaced(c)) || line.text.starts_with(is_unspaced);
+            if is_hyphenated(&last.text, &line.text, &words) {
+                last.text.pop();
+            }
             let text = std::mem::take(&mut last.text) + if is_unbroken { "" } else { " " } + &line.text;
             *last = Line { text, ..line };
         } else {
@@ -133,4 +120,15 @@ fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
         }
     }
     joined
+}
+
+/// Whether a hyphen only breaks a word between two lines, which shows in the whole word being used elsewhere.
+fn is_hyphenated(line: &str, next: &str, words: &HashSet<String>) -> bool {
+    let start = line.strip_suffix('-').and_then(|rest| rest.rsplit(is_separator).next()).unwrap_or_default();
+    let end = next.split(is_separator).next().unwrap_or_default();
+    !start.is_empty() && !end.is_empty() && words.contains(&format!("{start}{end}").to_lowercase())
+}
+
+fn is_separator(c: char) -> bool {
+    !c.is_alphabetic()
 }
