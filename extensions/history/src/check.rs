@@ -16,6 +16,8 @@ const SOURCE_BYTES_MAX: usize = 64;
 pub const HEADER_BYTES_MAX: usize = 998;
 const HEADERS_BYTES_MAX: usize = 24 << 10;
 const FILES_MAX: usize = 100;
+/// As seconds, these are the years 2001 to 2286. As milliseconds, they are in 1970, which retention would erase.
+const TIMES_IN_SECONDS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// A conversation needs two more, for its subject and its priority.
 pub const CONVERSATION_ATTRIBUTES_MAX: usize = chat::limits::ATTRIBUTES_MAX - 2;
 pub const DETAILS: [&str; 4] = ["user", "name", "email", "phone"];
@@ -84,6 +86,7 @@ pub fn conversation(one: &Conversation) -> Checked {
 fn message(one: &Message) -> Checked {
     text("id", &one.id, ID_BYTES_MAX)?;
     require(one.at_ms > 0, "at_ms: must be milliseconds since 1970")?;
+    require(!TIMES_IN_SECONDS.contains(&one.at_ms), "at_ms: must be in milliseconds, not seconds")?;
     let is_author = matches!(one.from.as_str(), "customer" | "system") || one.agent().is_some();
     require(is_author, "from: must be customer, system or agent:ID")?;
     require(!one.private || one.from != "customer", "private: a customer cannot write notes")?;

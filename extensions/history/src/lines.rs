@@ -133,6 +133,7 @@ mod tests {
             (br#"{"type":"label"}"#.to_vec(), "missing field `name`"),
             (message("type", json!("secret")), "expected one of"),
             (message("at_ms", json!("secret")), "expected u64"),
+            (message("at_ms", json!(1_700_000_000)), "not seconds"),
             (message("txet", json!("secret")), "unknown field `txet`"),
             (message("from", json!("secret")), "from: must be"),
             (message("private", json!(true)), "private:"),

@@ -124,6 +124,11 @@ pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message
         _ => "system".to_owned(),
     };
     let texts = [&one["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
+    let content = texts.into_iter().map(text).find(|text| !text.is_empty());
+    // Chatwoot keeps the replies that a channel refused. They must not read as if the customer got them.
+    let failure = (one["status"] == "failed").then(|| "[not delivered]".to_owned());
+    let lines: Vec<String> =
+        failure.into_iter().chain(content).chain(interactive(&one["content_attributes"])).collect();
     Some(Message {
         id: one["id"].to_string(),
         conversation: conversation.to_string(),
@@ -131,12 +136,28 @@ pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message
         at_ms: one["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000),
         from,
         private,
-        text: texts.into_iter().map(text).find(|text| !text.is_empty()).unwrap_or_default(),
+        text: lines.join("\n"),
         files: Vec::new(),
         headers: (is_email && !private)
             .then(|| Box::new(headers(one)))
             .filter(|headers| **headers != Headers::default()),
     })
+}
+
+/// Returns a line for each card, option or form field of a message, and for each answer that the customer gave to it.
+fn interactive(attributes: &Value) -> Vec<String> {
+    let line = |mark: &str, item: &Value, fields: &[&str]| {
+        let values = fields.iter().map(|field| &item[*field]).filter(|value| !value.is_null());
+        let values: Vec<String> =
+            values.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).collect();
+        format!("{mark} {}", values.join(": "))
+    };
+    let offered =
+        items(&attributes["items"]).iter().map(|item| line("-", item, &["title", "label", "description", "link"]));
+    let answers =
+        items(&attributes["submitted_values"]).iter().map(|item| line("[answer]", item, &["name", "title", "value"]));
+    let email = attributes["submitted_email"].as_str().map(|email| format!("[answer] {email}"));
+    offered.chain(answers).chain(email).collect()
 }
 
 fn headers(one: &Value) -> Headers {
@@ -192,6 +213,19 @@ fn attributes(object: &Value, reserved: &[&str], count_max: usize) -> (BTreeMap<
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn forms_cards_and_failed_deliveries_stay_visible() {
+        let form = json!({ "items": [{ "label": "Order" }], "submitted_values": [{ "name": "order", "value": 77 }] });
+        let cards = json!({ "items": [{ "title": "Boot", "description": "Red" }] });
+        for (one, expected) in [
+            (json!({ "content": "Which?", "content_attributes": form }), "Which?\n- Order\n[answer] order: 77"),
+            (json!({ "content": null, "content_attributes": cards }), "- Boot: Red"),
+            (json!({ "content": "Hi", "status": "failed" }), "[not delivered]\nHi"),
+        ] {
+            assert_eq!(message(&one, 1, false).unwrap().text, expected);
+        }
+    }
 
     #[test]
     fn odd_attributes_become_valid_lines() {

@@ -116,9 +116,10 @@ impl Download<'_> {
                 self.agent(&raw["sender"])?;
             }
             items(&raw["attachments"]).iter().try_for_each(|file| self.attach(&mut message, file))?;
-            if !message.text.is_empty() || !message.files.is_empty() {
-                lines.push(Line::Message(message));
+            if message.text.is_empty() && message.files.is_empty() {
+                message.text = "[message without text]".to_owned();
             }
+            lines.push(Line::Message(message));
         }
         let (mut conversation, is_shortened) = convert::conversation(one, number, &all);
         conversation.customer = self.customer(&one["meta"]["sender"])?;
