@@ -3,8 +3,9 @@
 //! Invariant: time and memory are linear in the input. An attached email is one part and is never parsed. Source: RFC
 //! 2045, RFC 2046.
 
+use super::charset;
 use mail_parser::parsers::MessageStream;
-use mail_parser::{Message, MessageParser, MimeHeaders};
+use mail_parser::{HeaderName, HeaderValue, Message, MessageParser, MimeHeaders};
 use std::borrow::Cow;
 
 /// Size of the header of an email, in bytes. Mail servers accept about 100 KiB.
@@ -17,6 +18,10 @@ pub const PARTS_MAX: usize = 256;
 const DEPTH_MAX: usize = 16;
 /// Length of a boundary, in bytes. The standard allows 70.
 const BOUNDARY_BYTES_MAX: usize = 256;
+/// Size of a header field whose charset is detected, in bytes.
+const DETECTED_BYTES_MAX: usize = 2 << 10;
+/// Names of the transfer encoding uuencode.
+const UUENCODE_NAMES: [&str; 3] = ["x-uuencode", "uuencode", "x-uue"];
 
 /// The limit that an email or a form exceeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -59,7 +64,9 @@ impl<'a> Part<'a> {
         let (header, body) = raw.split_at(header_bytes);
         let parser = MessageParser::new().with_minimal_headers().with_message_ids().default_header_ignore();
         let empty = || Message { parts: vec![Default::default()], ..Message::default() };
-        Ok(Part { headers: parser.parse_headers(header).unwrap_or_else(empty), body, is_alternative: false })
+        let mut headers = parser.parse_headers(header).unwrap_or_else(empty);
+        decode_legacy_fields(&mut headers, header);
+        Ok(Part { headers, body, is_alternative: false })
     }
 
     /// The names and undecoded values of all header fields.
@@ -106,6 +113,9 @@ impl<'a> Part<'a> {
             // A body that is not valid is kept as it is.
             return if end == usize::MAX { Cow::Borrowed(self.body) } else { bytes };
         }
+        if UUENCODE_NAMES.iter().any(|name| encoding.eq_ignore_ascii_case(name)) {
+            return uudecode(self.body).map_or(Cow::Borrowed(self.body), Cow::Owned);
+        }
         Cow::Borrowed(self.body)
     }
 
@@ -138,6 +148,61 @@ impl<'a> Part<'a> {
         }
         Ok(())
     }
+}
+
+/// Decodes a subject, a sender's name or a file name that is neither encoded nor UTF-8, as older scripts send them.
+/// Addresses never change, because the mail server has verified the raw ones.
+fn decode_legacy_fields(headers: &mut Message<'_>, raw: &[u8]) {
+    use HeaderName::{ContentDisposition, ContentType, From, ReplyTo, Subject};
+    // A body can be UTF-16 or UTF-7, but a header cannot.
+    let label = headers.content_type().and_then(|kind| kind.attribute("charset")).map(str::to_ascii_lowercase);
+    let label = label.filter(|label| !label.starts_with("utf"));
+    let Some(root) = headers.parts.first_mut() else { return };
+    for name in [Subject, From, ReplyTo, ContentType, ContentDisposition] {
+        let Some(field) = root.headers.iter_mut().rfind(|field| field.name == name) else { continue };
+        let bytes = raw.get(field.offset_start as usize..field.offset_end as usize).unwrap_or_default();
+        if bytes.len() > DETECTED_BYTES_MAX || std::str::from_utf8(bytes).is_ok() {
+            continue;
+        }
+        let text = charset::decode(bytes, label.as_deref()).0 + "\n";
+        let mut stream = MessageStream::new(text.as_bytes());
+        let value = match name {
+            Subject => stream.parse_unstructured(),
+            From | ReplyTo => stream.parse_address(),
+            _ => stream.parse_content_type(),
+        };
+        if addresses(&value) == addresses(&field.value) {
+            field.value = value.into_owned();
+        }
+    }
+}
+
+fn addresses(value: &HeaderValue<'_>) -> Vec<Option<String>> {
+    let Some(all) = value.as_address() else { return Vec::new() };
+    all.iter().map(|one| one.address().map(str::to_owned)).collect()
+}
+
+/// `None`: the body is not valid. Its `begin` and `end` lines are optional. Source: POSIX, uuencode.
+fn uudecode(body: &[u8]) -> Option<Vec<u8>> {
+    let digit = |byte: &u8| (b' '..=b'`').contains(byte).then(|| (byte - b' ') & 63);
+    let lines =
+        body.split(|byte| b"\r\n".contains(byte)).filter(|line| !line.starts_with(b"begin ") && *line != b"end");
+    let mut bytes = Vec::new();
+    for (count, digits) in lines.filter_map(<[u8]>::split_first) {
+        let end = bytes.len() + usize::from(digit(count)?);
+        for group in digits.chunks(4) {
+            let mut bits = 0_u32;
+            for at in 0..4 {
+                bits = (bits << 6) | u32::from(group.get(at).map_or(Some(0), digit)?);
+            }
+            bytes.extend_from_slice(&bits.to_be_bytes()[1..]);
+        }
+        if bytes.len() < end {
+            return None;
+        }
+        bytes.truncate(end);
+    }
+    Some(bytes)
 }
 
 /// The parts of a multipart body. If the closing boundary is missing, the last part ends with the body.

@@ -150,6 +150,25 @@ fn chinese_text_labeled_as_latin_1_is_decoded() {
 }
 
 #[test]
+fn unencoded_headers_are_read_in_the_charset_of_the_body() {
+    let raw = b"From: \xc0\xee\xc4\xc8 <li@example.org>\r\nSubject: \xcd\xcb\xbf\xee\r\n\
+        Content-Type: text/csv; charset=gbk; name=\"\xb7\xa2\xc6\xb1.csv\"\r\n\r\n1";
+    let headers = Part::parse_email_header(raw).unwrap().headers;
+    let from = headers.from().unwrap().first().unwrap();
+    assert_eq!((from.name(), from.address()), (Some("李娜"), Some("li@example.org")));
+    assert_eq!((headers.subject(), headers.attachment_name()), (Some("退款"), Some("发票.csv")));
+}
+
+#[test]
+fn uuencoded_files_are_decoded() {
+    let header = "Content-Type: application/pdf; name=a.pdf\nContent-Transfer-Encoding: X-UUencode\n\n";
+    let file = |body: &str| content(format!("{header}{body}")).files.remove(0).bytes;
+    assert_eq!(file("begin 644 a.pdf\r\n$0V%T<P``\r\n`\r\nend\r\n"), b"Cats");
+    assert_eq!(file("#0V%T\n"), b"Cat");
+    assert_eq!(file("Not encoded"), b"Not encoded");
+}
+
+#[test]
 fn empty_attachment_is_reported() {
     let found = content(
         "Content-Type: multipart/mixed; boundary=b\n\n--b\n\nHere\n--b\nContent-Type: application/pdf; name=bill.pdf\n\n\n--b--\n",
