@@ -68,9 +68,6 @@ test.each([
 
 test('a logout stays pending while the browser cannot open its database', async () => {
   const page = await startChat('Before the database failed')
-  // If the page is closed immediately, it may not have saved the visitor to IndexedDB yet.
-  await page.reload()
-  await (await openWidget(page)).getByRole('log').getByText('Before the database failed').waitFor()
   await page.addInitScript(() => {
     if (top?.location.search === '?no-database') indexedDB.open = () => new EventTarget() as IDBOpenDBRequest
   })

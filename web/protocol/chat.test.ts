@@ -53,6 +53,24 @@ test('the visitor is not created until the first message', async () => {
   chat.stop()
 })
 
+test('a visitor who connected early is stored before their first message is sent', async () => {
+  setup(1)
+  const chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect, isProactive: true })
+  await chat.start()
+  await vi.advanceTimersByTimeAsync(1000)
+  const { write } = store
+  vi.spyOn(store, 'write').mockImplementation(entries =>
+    new Promise(done => setTimeout(done, 2000)).then(() => write(entries)),
+  )
+  chat.send('Hello')
+  await vi.advanceTimersByTimeAsync(1900)
+  expect([cluster.sessions.size, texts()]).toEqual([1, []])
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(await store.get(['account', 'demo'])).toBeDefined()
+  expect(texts()).toEqual(['Hello'])
+  chat.stop()
+})
+
 test.each([
   ['text that is typed while the saved draft loads is kept', 'Typed', 'Typed'],
   ['the saved draft is restored when nothing is typed', '', 'Saved'],

@@ -84,6 +84,7 @@ export class Online {
   #isEnding = false
   #wantsHandoff = false
   #isUnavailable = false
+  #isSavingAccount = false
   /** The last `identify` call, until it settles. Never rejects. */
   #identifying: Promise<void> | null = null
   /** Counts logouts. A response to a request from before a logout must not log the visitor in again. */
@@ -188,7 +189,7 @@ export class Online {
   request: SendRequest = (verb, body, onResponse) => this.#connection.request(verb, body, onResponse)
 
   send: OutboxEvents['request'] = (body, onResponse) =>
-    this.#connection.isReady && this.#encryption.gate.request(body, onResponse)
+    this.#connection.isReady && !this.#isSavingAccount && this.#encryption.gate.request(body, onResponse)
 
   /** Agents see the draft, unless the chat may be encrypted. */
   sendTyping(text: string): void {
@@ -209,9 +210,17 @@ export class Online {
       this.profile.isPersistent = true
       this.profile.save()
       this.#fallback.store()
-      if (this.account) void this.#accounts.save(this.account)
+      if (this.account) void this.#saveEarlyAccount(this.account)
     }
     void this.ensureVisitor()
+  }
+
+  /** Messages wait for this write. Otherwise a page that unloads right after sending would lose its conversation. */
+  async #saveEarlyAccount(account: Account): Promise<void> {
+    this.#isSavingAccount = true
+    await this.#accounts.save(account)
+    this.#isSavingAccount = false
+    this.#options.outbox.flush()
   }
 
   /**
