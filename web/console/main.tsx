@@ -2,6 +2,7 @@
 import { render } from 'preact'
 import { takeSsoReturn } from '../api/sso-flow.ts'
 import { nodesFromUrl, ownNode } from '../protocol/nodes.ts'
+import { guardDoubleClicks } from '../ui/double-click.ts'
 import { preferredLocale } from '../ui/language.ts'
 import { App } from './app.tsx'
 
@@ -9,4 +10,5 @@ import { App } from './app.tsx'
 const sso = takeSsoReturn()
 const nodes = [ownNode('console'), ...nodesFromUrl()]
 
+guardDoubleClicks()
 render(<App nodes={nodes} locale={preferredLocale()} sso={sso} />, document.body)
