@@ -49,7 +49,11 @@ test('WeChat replies count against the quota, and a failed one is resent', async
   const token = await tokenField.inputValue()
   await sheet.getByText('Advanced').click()
   await sheet.getByLabel('Base URL').fill(wechat.url)
+  // The second click must not reach Done, which replaces Save.
   await sheet.getByRole('button', { name: 'Save' }).click()
+  await sheet.getByRole('button', { name: 'Done' }).hover()
+  await admin.mouse.down({ clickCount: 2 })
+  await admin.mouse.up({ clickCount: 2 })
   await sheet.getByRole('button', { name: 'Test connection' }).click()
   await sheet.getByText('The connection works').waitFor()
   await expect.poll(() => tokenField.inputValue()).toBe('')
@@ -106,6 +110,16 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByRole('button', { name: 'Undo' }).click()
   await agent.getByRole('button', { name: 'Remove wrong@example.org' }).click()
   expect(await replyField(agent).inputValue()).toBe('Dear Ada,')
+  await replyField(agent).fill('The receipt is attached.')
+  await replyField(agent).evaluate(field => {
+    const clipboardData = new DataTransfer()
+    clipboardData.items.add(new File([new Uint8Array(18 << 20)], 'receipt.pdf'))
+    field.dispatchEvent(new ClipboardEvent('paste', { bubbles: true, cancelable: true, clipboardData }))
+  })
+  await agent.getByText("A file wasn't attached.").waitFor()
+  await replyField(agent).press('Control+Enter')
+  expect(await replyField(agent).inputValue()).toBe('The receipt is attached.')
+  await agent.getByRole('button', { name: /receipt\.pdf/ }).click()
   await replyField(agent).fill('We have refunded you.')
   await replyField(agent).press('Control+Enter')
   // Replies are collected for 30 s.

@@ -5,6 +5,7 @@ import { splitAddresses } from './addresses.ts'
 it('splits pasted recipients, and keeps what is not an address', () => {
   const pasted = '"Park, Dee" <Dee@Example.org>; a@b.example c@d.example，noa'
   expect(splitAddresses(pasted)).toEqual(['dee@example.org', 'a@b.example', 'c@d.example', 'noa'])
+  expect(splitAddresses('a@b.example、c@d.example')).toEqual(['a@b.example', 'c@d.example'])
   expect(splitAddresses(' , ')).toEqual([])
 })
 

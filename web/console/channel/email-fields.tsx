@@ -29,7 +29,7 @@ export function EmailFields({ conversation, composer }: { conversation: Conversa
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
   const verified = loaded.emails.flatMap(email => (email.verified ? [email.author] : []))
   const shown = RECIPIENT_FIELDS.filter(field => field === 'to' || showsCopies || envelope[field].length > 0)
-  const problem = envelopeProblem(envelope)
+  const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
   const signature = loaded.thread?.signature
   return (
     <div class="envelope">

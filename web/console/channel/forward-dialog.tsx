@@ -6,6 +6,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
+import { splitAddresses } from './addresses.ts'
 import { download } from './email-drafts.ts'
 import { useChannelWords } from './words.ts'
 
@@ -28,7 +29,8 @@ export function ForwardDialog({ conversation, subject, onClose }: ForwardProps) 
     const { desk } = screen
     const copies = await Promise.all(files.map(file => download(file)))
     const path = `mailboxes/${encodeURIComponent(view?.link?.account ?? '')}/sessions`
-    const body = { to: data.get('to'), subject: data.get('subject'), forward_of: conversation.session }
+    const to = splitAddresses(String(data.get('to'))).join(', ')
+    const body = { to, subject: data.get('subject'), forward_of: conversation.session }
     const { session } = await desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
     const texts = chosen.map(
       ({ at, text }) => `${t('email.forwarded', { date: new Date(at).toLocaleString(t.locale) })}\n${text}`,

@@ -5,6 +5,7 @@ import { withWords } from '../../ui/page-words.ts'
 import { templatesEn } from '../../ui/words/templates-en.ts'
 import { templatesZhCN } from '../../ui/words/templates-zh-CN.ts'
 import { useScreen } from '../use-screen.ts'
+import { normalizeContact } from '../visitor/contact.ts'
 import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { type Problem, toProblem } from '../visitor/use-action.ts'
 import { fillTemplate } from './fill-template.ts'
@@ -39,8 +40,8 @@ export function TemplateDialog({ numbers, session, onClose }: Props) {
   const attempt = useRef({ request: '', key: '' })
   const send = async (data: FormData) => {
     if (!template) return
-    const open = () =>
-      api.write<SiteResponse<'WhatsappSession'>>('POST', `${numberPath(number)}/sessions`, { phone: data.get('phone') })
+    const phone = normalizeContact('phone', String(data.get('phone')))
+    const open = () => api.write<SiteResponse<'WhatsappSession'>>('POST', `${numberPath(number)}/sessions`, { phone })
     const to = session ?? (await open()).session
     const variables = Object.fromEntries(template.variables.map(name => [name, values[name] ?? '']))
     const body = { name: template.name, language: template.language, variables }

@@ -83,6 +83,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     (text.trim() !== '' || hasFile) &&
     bytes <= TEXT_BYTES_MAX &&
     !unfilled &&
+    !(isEmail && uploads.some(upload => upload.failure)) &&
     (isNote || (!state.unacceptedKey && composer.isAddressed))
   useComposerFocus(composer, assist, field)
 

@@ -30,6 +30,7 @@ export const channelsEn = {
   'email.invalid_tag': 'Invalid',
   'email.invalid_tag_hint': 'Enter a valid email address.',
   'email.invalid': 'Remove the invalid address before sending.',
+  'email.failed_file': "A file wasn't attached. Remove it before you send.",
   'email.no_recipient': 'Add a recipient to To.',
   'email.too_many': 'An email can have up to 50 recipients.',
   'email.undo': 'Undo',

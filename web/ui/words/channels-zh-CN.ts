@@ -29,6 +29,7 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'email.invalid_tag': '无效',
   'email.invalid_tag_hint': '请输入有效的邮箱地址。',
   'email.invalid': '请先移除无效的地址再发送。',
+  'email.failed_file': '有附件未能添加，请先移除再发送。',
   'email.no_recipient': '请填写收件人。',
   'email.too_many': '一封邮件最多可有 50 位收件人。',
   'email.undo': '撤销',
