@@ -9,6 +9,7 @@ mod contact;
 mod context;
 mod delivery;
 mod envelope;
+mod erased_recipients;
 mod filtered;
 mod headers;
 mod html_text;
@@ -31,6 +32,7 @@ mod shard_host;
 mod thread;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
+pub use erased_recipients::take_erased;
 pub use headers::{address, one_line, subject_line};
 pub use incoming::Incoming;
 pub use intake::{Arrival, accept};

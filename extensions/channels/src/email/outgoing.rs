@@ -2,12 +2,14 @@
 //! Invariant: the same messages always give the same Message-ID, so mail systems can drop the duplicate after a
 //! failover.
 
+use super::erased_recipients::take_erased;
 use super::headers::{address, one_line};
 use super::safe_html::escape;
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
 use chat::{ChannelWork, ReplyHeaders};
+use host::{Error, Host};
 use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use lettre::message::header::ContentTransferEncoding::Base64;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
@@ -103,6 +105,29 @@ impl Batch {
             }
             _ => Ok(Some(batch)),
         }
+    }
+
+    /// Removes the erased people after the first recipient. Returns those whom the author had chosen, each as
+    /// `address: reason`.
+    /// # Errors
+    /// A shard has no leader.
+    pub async fn remove_erased(
+        &mut self,
+        host: &impl Host,
+        account: &Account,
+        work: &ChannelWork,
+    ) -> Result<Vec<String>, Error> {
+        let Some(headers) = &mut self.headers else { return Ok(Vec::new()) };
+        let chosen_ms = work.messages[0].1.as_ref().filter(|_| headers.signature.is_some()).map(|event| event.ts_ms);
+        let (mut others, mut erased) = (headers.to.split_off(headers.to.len().min(1)), Vec::new());
+        for list in [&mut others, &mut headers.cc, &mut headers.bcc] {
+            erased.extend(take_erased(host, account, list, chosen_ms.unwrap_or(work.link.inbound_ms)).await?);
+        }
+        headers.to.append(&mut others);
+        if chosen_ms.is_none() {
+            erased.clear();
+        }
+        Ok(erased.iter().map(|address| format!("{address}: this person was erased")).collect())
     }
 
     pub fn is_empty(&self) -> bool {

@@ -203,3 +203,24 @@ fn choices_are_numbered_lines_and_a_number_selects_one() {
     assert_eq!(desk.receive(email(MIA, 2, &answering(1), "2\r\n")), session);
     assert_eq!(desk.texts(session), ["Hello", "Large"]);
 }
+
+#[test]
+fn erased_person_gets_no_copy_until_they_return_or_are_named_again() {
+    let desk = Desk::new();
+    let (plain, composed) = (desk.receive(email(MIA, 1, WITH_NOA, "Hi")), desk.receive(email(MIA, 2, "", "Hi")));
+    desk.write(plain, "Our answer", None);
+    desk.compose(composed, "Our answer");
+    // The number of recipients, and of those who are reported as left out.
+    let counts = |session: SessionId, erased_ms: u64| {
+        desk.host.fake.state().takeover.erased_ms = erased_ms;
+        let (work, from) = (desk.work(session), address(MAILBOX).unwrap());
+        let mut batch = Batch::next(&desk.account, &work, 60_000).unwrap().unwrap();
+        let reported = ready(batch.remove_erased(&desk.host, &desk.account, &work)).unwrap();
+        let (message, _) = batch.compose(&desk.account, (session, &work.link.to), ("Shop", &from), vec![]).unwrap();
+        (message.envelope().to().len(), reported.len())
+    };
+    assert_eq!([counts(plain, 500), counts(composed, 500)], [(2, 0), (3, 0)]);
+    assert_eq!([counts(plain, 50_000), counts(composed, 50_000)], [(1, 0), (1, 2)]);
+    desk.receive(email(NOA, 3, "", "I am back"));
+    assert_eq!([counts(plain, 50_000), counts(composed, 50_000)], [(2, 0), (2, 1)]);
+}

@@ -135,7 +135,7 @@ impl Host for ShardHost {
         self.fake.version()
     }
 
-    fn takeover(&self, _: SessionId) -> Takeover {
-        Takeover::default()
+    fn takeover(&self, session: SessionId) -> Takeover {
+        self.fake.takeover(session)
     }
 }

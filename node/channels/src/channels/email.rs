@@ -197,11 +197,14 @@ pub async fn send(
     if let Some(agent) = batch.signer {
         batch.signature = signature(app, account, agent);
     }
+    let host = NodeHost(app.clone());
+    let erased =
+        Box::pin(batch.remove_erased(&host, account, work)).await.map_err(|error| Failure::retry(error.detail))?;
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
     let choices = batch.choices;
-    let sent = move |refused: Vec<String>| match refused.is_empty() {
-        true => ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices },
-        false => {
+    let sent = move |refused: Vec<String>| match [refused, erased].concat() {
+        refused if refused.is_empty() => ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices },
+        refused => {
             let mut detail = refused.iter().map(|one| printable(one)).collect::<Vec<_>>().join("; ");
             detail.truncate(detail.floor_char_boundary(REFUSED_BYTES_MAX));
             let addresses: Vec<&str> = refused.iter().filter_map(|one| one.split(':').next()).take(4).collect();

@@ -66,7 +66,11 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
     ensure!(started["thread"]["parent"] == emails["thread"]["parent"], "{started}");
     let sender =
         mail.call_ok("GET", &format!("/v1/conversations/{}", text(&started["thread"]["parent"])?), None).await?;
+    let copied = receive(email(6, "Cc: mia@example.org\r\n", "Hello").replacen("mia@", "noa@", 1)).await?;
+    let copied = format!("/v1/conversations/{}/emails", text(&copied["session"])?);
+    ensure!(mail.call_ok("GET", &copied, None).await?["thread"]["cc"] == json!(["mia@example.org"]));
     mail.call_ok("DELETE", &format!("/v1/visitors/{}", text(&sender["visitor"])?), None).await?;
+    ensure!(mail.call_ok("GET", &copied, None).await?["thread"]["cc"] == json!([]));
     ensure!(mail.call_ok("GET", "/v1/filtered-emails", None).await?["emails"] == json!([]));
     ensure!(mail.call("", "GET", url, None).await?.status == 401);
 

@@ -4,7 +4,7 @@
 use super::store;
 use crate::channels::accounts;
 use actix_web::web::Data;
-use channels::email::{Arrival, Incoming};
+use channels::email::{Arrival, Incoming, take_erased};
 use cluster::shard::now_ms;
 use host::Host;
 use node_base::http::problem::Problem;
@@ -24,11 +24,19 @@ const FILTERED_DAYS: u64 = 30;
 const ORIGINALS_BYTES_MAX: u64 = 1 << 30;
 
 /// What a session of the site knows about its mailbox. `None`: it has none, or belongs to another site.
+/// Erased people are not among the recipients of its next reply.
 /// # Errors
 /// The shard has no leader.
 pub async fn email_state(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Option<EmailState>, Problem> {
-    let state = NodeHost(app.clone()).find_message(session, "").await?;
-    Ok(state.email.map(|email| *email).filter(|email| email.site == site))
+    let host = NodeHost(app.clone());
+    let state = host.find_message(session, "").await?;
+    let Some(mut email) = state.email.filter(|email| email.site == site) else { return Ok(None) };
+    if let Some(account) = accounts::find(app, site, &email.account)
+        && let Some(thread) = &mut email.thread
+    {
+        Box::pin(take_erased(&host, &account, &mut thread.cc, state.inbound_ms)).await?;
+    }
+    Ok(Some(*email))
 }
 
 /// Stores a filtered email in a conversation, and returns its session.
