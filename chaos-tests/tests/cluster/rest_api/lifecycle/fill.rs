@@ -62,6 +62,7 @@ impl Filled {
         Box::pin(filled.channel_user()).await?;
         Box::pin(filled.email_sender()).await?;
         Box::pin(filled.oauth_mailbox()).await?;
+        Box::pin(filled.imported_customer()).await?;
         Box::pin(filled.import()).await?;
         Box::pin(filled.bot()).await?;
         Box::pin(filled.accounts()).await?;
@@ -245,7 +246,32 @@ impl Filled {
         self.add_visitor(&session).await?;
         self.show("/v1/filtered-emails".to_owned());
         self.left_out = session;
-        Ok(())
+        Box::pin(self.email_thread(&headers)).await
+    }
+
+    /// A thread with a colleague in Cc, and a marker that only its HTML has.
+    async fn email_thread(&mut self, headers: &[(&str, &str)]) -> anyhow::Result<()> {
+        let fields = json!({ "address": "orders@shop.example", "threading": "threads" });
+        self.shop.put("/v1/channel-accounts/orders", json!({ "platform": "email", "fields": fields })).await?;
+        let email = b"From: mia@example.org\r\nTo: orders@shop.example\r\nCc: zqccx@example.org\r\nSubject: Lamp\r\n\
+            Message-ID: <3@example.org>\r\nContent-Type: text/html\r\n\r\n<p title=\"zqhtmlx\">Hello</p>\r\n";
+        let mut connection = Connection::open(&self.address()).await?;
+        let received = json_of(&connection.request("POST", "/v1/mail/inbound/mime", headers, email).await?)?;
+        let session = text(&received["session"])?;
+        let path = format!("/v1/conversations/{session}/emails");
+        let html_url = text(&self.shop.get(&path).await?["emails"][0]["html_url"])?;
+        self.reads.push((String::new(), html_url));
+        self.show(path);
+        self.add_visitor(&session).await
+    }
+
+    /// A row of a CSV file, as the console imports it.
+    async fn imported_customer(&mut self) -> anyhow::Result<()> {
+        let row = json!({ "name": "zqcsvx", "email": "imogen@example.org" });
+        self.shop.put("/v1/customers", json!({ "customers": [row] })).await?;
+        let found = self.shop.wait_for("/v1/customers?q=imogen@example.org", |page| page["customers"][0].is_object());
+        let session = text(&found.await?["customers"][0]["session"])?;
+        self.add_visitor(&session).await
     }
 
     /// A mailbox with a refresh token. The webhook's receiver is its provider.

@@ -37,7 +37,7 @@ enum Column {
 }
 
 /// For each marker and column: `+` it is there, `-` it is not.
-const MATRIX: [(&str, &str); 39] = [
+const MATRIX: [(&str, &str); 42] = [
     // Messages, notes and files.
     ("zqmessagex", "+ - + - + - + + +"),
     ("zqnotex", "+ - + - + - + + +"),
@@ -48,6 +48,8 @@ const MATRIX: [(&str, &str); 39] = [
     ("zqcustomerx", "+ - + + + - + + +"),
     ("zqidentityx", "+ - + + + - + + +"),
     ("zqmergedx", "+ - + - + - + + +"),
+    // An imported customer, whose session is too small for the archive.
+    ("zqcsvx", "+ - + + - - + + +"),
     // Channel identities and emails.
     ("zqchannelx", "+ - + - + - + + +"),
     ("zqhandlex", "+ - + + - - + + +"),
@@ -56,6 +58,9 @@ const MATRIX: [(&str, &str); 39] = [
     ("zqsubjectx", "+ - + + + - + + +"),
     ("zqrecipientx", "+ - + + + - + + +"),
     ("zqheaderx", "+ - + - + - + + +"),
+    // A thread's Cc, and its HTML, which an export has only as a URL.
+    ("zqccx", "+ - + + + - + + +"),
+    ("zqhtmlx", "+ - - - + - + + +"),
     // An imported message, and the report of its import.
     ("zqimportedx", "+ - + - + - + + +"),
     ("zqreportx", "+ + - + - - + + +"),
@@ -266,7 +271,7 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
     check(&site, &site.shop.cluster, Some(&archive), Column::ReplacedNode).await?;
 
     site.shop.post("/v1/visitors/erase", json!({ "visitors": site.visitors })).await?;
-    // The signed URLs of the sent file and of the unsent one stop working at once.
+    // The signed URLs of the files and of an email's HTML stop working at once.
     for (_, url) in site.reads.iter().filter(|(token, _)| token.is_empty()) {
         let file = call_any(&site.shop.cluster, "", "GET", url, None).await?;
         ensure!([401, 404].contains(&file.status), "{url}: {}", file.status);
