@@ -82,7 +82,7 @@ fn acknowledgments_get_one_short_reply_and_are_no_miss() {
         [("在吗", "您好"), ("自行车停哪里", "停在院子里"), ("ok", "好的"), ("谢谢", "")],
     ] {
         let last = play(&shop, &rows);
-        assert_eq!((last.answer.record.step, last.answer.record.handoff, last.is_miss), (None, None, false));
+        assert_eq!((last.answer.record.step, last.answer.record.handoff, last.can_wait), (None, None, false));
     }
 }
 
@@ -91,8 +91,15 @@ fn split_questions_are_answered() {
     let shop = with_miss_text(shop());
     let last = play(&shop, &[("Hi, I have a question|I came by bike|Where can I park my bike?", "In the yard.")]);
     assert_eq!(last.answer.record.question_seq, 3);
-    assert!(play(&shop, &[("My bike", "Miss")]).is_miss);
+    assert!(play(&shop, &[("My bike", "Miss")]).can_wait);
     play(&shop, &[("My bike", "Miss"), ("needs a space", "In the yard.")]);
+}
+
+#[test]
+fn only_a_repeated_greeting_waits_for_the_question() {
+    let shop = shop();
+    assert!(!play(&shop, &[("在吗", "您好")]).can_wait);
+    assert!(play(&shop, &[("在吗", "您好"), ("你好", "您好")]).can_wait);
 }
 
 #[test]

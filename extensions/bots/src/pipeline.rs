@@ -67,8 +67,8 @@ pub struct Question {
 pub struct Response {
     pub answer: BotAnswer,
     pub dialog: DialogRecord,
-    /// The bot found no answer to a question, which further lines may complete.
-    pub is_miss: bool,
+    /// It is a miss or a repeated greeting, which the visitor's next line may make unnecessary.
+    pub can_wait: bool,
     /// It is part of a flow, so no other visitor may get it.
     pub is_personal: bool,
 }
@@ -289,7 +289,7 @@ impl<S: Services> Turn<'_, S> {
                 LlmOutcome::Skipped => {}
             }
         }
-        Response { is_miss: true, ..self.miss(&ranking, response) }
+        Response { can_wait: true, ..self.miss(&ranking, response) }
     }
 
     /// What a follow-up question refers to.

@@ -54,7 +54,7 @@ impl<S: Services> Turn<'_, S> {
         let is_closed = self.dialog.step() == Some(&DialogStep::Closed);
         match class {
             LineClass::Person => self.pass_to_person(response),
-            LineClass::Opener => self.greet(response),
+            LineClass::Opener => Response { can_wait: is_greeted, ..self.greet(response) },
             LineClass::Yes if is_open && suggested == 1 => self.follow(&choices[0].1, response).await,
             LineClass::Yes if is_open && suggested > 1 => {
                 for (label, target) in choices {

@@ -121,9 +121,9 @@ impl Bots {
             recalled.answer.record.question_seq = state.asked_seq;
             let response =
                 if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
-            let Some(Response { answer, dialog, is_miss, .. }) = response else { return };
+            let Some(Response { answer, dialog, can_wait, .. }) = response else { return };
             let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
-            if is_miss && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
+            if can_wait && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
                 let held = Instant::now();
                 self.hold_miss(session, Duration::from_millis(state.due_ms.saturating_sub(now_ms()))).await;
                 // The metric measures the bot's work, not its wait for the visitor.
