@@ -4,7 +4,7 @@ import { Sheet } from '../components/sheet.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { CategoryField } from './category-field.tsx'
-import { changeEntries, type EntryChange } from './change-entries.ts'
+import { changeEntries, type EntryChange, type Skipped } from './change-entries.ts'
 import type { EntryPage } from './types.ts'
 
 interface Props {
@@ -22,18 +22,22 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
   const { act, problem, state } = useAction()
   const loading = useAction()
   const [category, setCategory] = useState<string | null>(null)
-  const [missing, setMissing] = useState(0)
+  const [{ missing, flows }, setSkipped] = useState<Skipped>({ missing: 0, flows: 0 })
   const box = useRef<HTMLInputElement>(null)
   const names = page.entries.map(entry => entry.name)
   const hasPage = names.every(name => selected.has(name))
   const n = selected.size
+  const skipped = [
+    missing && t('knowledge.missing', { n: missing }),
+    flows && t('knowledge.flows_private', { n: flows }),
+  ]
   const select = (next: Iterable<string>) => {
     onSelect(next)
     // The clicked button disappears.
     box.current?.focus()
   }
   const apply = async (change: EntryChange) => {
-    setMissing(await changeEntries(site, [...selected], change))
+    setSkipped(await changeEntries(site, [...selected], change))
     select([])
   }
   const button = (label: string, change: EntryChange, question?: { title: string; text: string }) => {
@@ -62,7 +66,7 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
           {t('knowledge.select_page')}
         </label>
         <span class="muted numeric" aria-live="polite">
-          {n > 0 ? t('knowledge.selected', { n }) : missing > 0 && t('knowledge.missing', { n: missing })}
+          {n > 0 ? t('knowledge.selected', { n }) : skipped.filter(Boolean).join(' ')}
         </span>
         {n > 0 && n < page.total && (
           <button

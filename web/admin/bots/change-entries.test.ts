@@ -11,7 +11,17 @@ it('changes a long selection in batches, and counts entries that are gone', asyn
   vi.stubGlobal('fetch', api.fetch)
   const site = new Site({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' }, ['http://node/'], () => {})
   const gone = Array.from({ length: 200 }, (_, index) => `Gone ${index}`)
-  expect(await changeEntries(site, ['Returns', ...gone, '发票'], { public: true })).toBe(200)
+  expect(await changeEntries(site, ['Returns', ...gone, '发票'], { public: true })).toEqual({ missing: 200, flows: 0 })
   expect(api.writeRequests).toHaveLength(3)
   expect((await allEntries(site.api, '', { public: 'true' })).map(entry => entry.name)).toEqual(['Returns', '发票'])
+})
+
+it('skips guided flows when it makes a selection public', async () => {
+  const api = new FakeApi()
+  vi.stubGlobal('fetch', api.fetch)
+  const site = new Site({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' }, ['http://node/'], () => {})
+  await site.api.write('PUT', 'knowledge/Returns', { questions: ['Return it'], answer: 'Done.', call: 'returns' })
+  expect(await changeEntries(site, ['Returns', '发票'], { public: true })).toEqual({ missing: 0, flows: 1 })
+  expect((await allEntries(site.api, '', { public: 'true' })).map(entry => entry.name)).toEqual(['发票'])
+  expect(await changeEntries(site, ['Returns'], { on: false })).toEqual({ missing: 0, flows: 0 })
 })

@@ -230,6 +230,7 @@ export const adminBotsEn = {
   'knowledge.remove_many': { one: 'Remove {n} entry?', other: 'Remove {n} entries?' },
   'knowledge.remove_many_warning': 'Bots and the help center stop using them. You cannot undo this.',
   'knowledge.missing': { one: '{n} entry no longer existed.', other: '{n} entries no longer existed.' },
+  'knowledge.flows_private': { one: '{n} guided flow stays private.', other: '{n} guided flows stay private.' },
   'knowledge.llm_only': 'LLM only',
   'knowledge.phrasings_count': { one: '{n} phrasing', other: '{n} phrasings' },
   'knowledge.stats': 'Last 30 days: {n} answered, {handed_off} handed off',

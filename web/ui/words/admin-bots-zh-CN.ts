@@ -218,6 +218,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'knowledge.remove_many': '删除 {n} 个条目？',
   'knowledge.remove_many_warning': '机器人和帮助中心将不再使用这些条目，此操作无法撤销',
   'knowledge.missing': '有 {n} 个条目已不存在',
+  'knowledge.flows_private': '有 {n} 个引导流程不能公开，已跳过',
   'knowledge.llm_only': '仅供大模型参考',
   'knowledge.phrasings_count': '{n} 个问法',
   'knowledge.stats': '近 30 天：回答 {n} 次，转人工 {handed_off} 次',
