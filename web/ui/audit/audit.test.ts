@@ -17,6 +17,10 @@ it.each([
   ['POST /v1/agents/login', {}, 'Fern signed in to the site', 'Fern 登录了站点'],
   ['PUT /admin/v1/sites/s/teams/t9', {}, 'Fern saved the team “t9” on the site s', 'Fern 保存了团队“t9”（站点 s）'],
   ['POST /v1/agents/login/code?setup=totp', {}, 'Fern set up an authenticator app', 'Fern 设置了身份验证器'],
+  ['PUT /v1/knowledge?file=a&dry_run=true', {}, 'Fern previewed knowledge base entries', 'Fern 预览了知识库条目'],
+  ['PUT /v1/knowledge-sources/a?dry_run=true', {}, 'Fern previewed the knowledge source “a”', 'Fern 预览了知识来源“a”'],
+  ['POST /v1/knowledge?dry_run=true', {}, 'Fern changed knowledge base entries', 'Fern 修改了知识库条目'],
+  ['PUT /v1/bots/b?dry_run=true', {}, 'Fern saved the bot “b”', 'Fern 保存了机器人“b”'],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {
   const [method, target] = request.split(' ')

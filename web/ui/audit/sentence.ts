@@ -60,6 +60,12 @@ export function actorName(who: string, nameOf: NameOf, t: Words): string {
   return name || who
 }
 
+/** Only these routes have a dry run. On any other, the parameter must not make a change look like a preview. */
+function isPreview({ method, target }: Entry): boolean {
+  const query = /^\/v1\/knowledge(?:-sources\/[^/?]+)?\?([^# ]*)$/.exec(target)?.[1]
+  return method === 'PUT' && query?.split('&').includes('dry_run=true') === true
+}
+
 /** Only an action that is known to have succeeded is described as done. */
 export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   const who = actorName(entry.who, nameOf, t)
@@ -68,7 +74,8 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   const [en, zhCN, verbs] = route.subject
   // An unknown route below a known one does not delete or save the whole subject.
   const fallback = entry.method === 'GET' ? 'view' : 'change'
-  const verb = (route.isExact && (verbs?.[entry.method] ?? DEFAULT_VERBS[entry.method])) || fallback
+  const usual = (route.isExact && (verbs?.[entry.method] ?? DEFAULT_VERBS[entry.method])) || fallback
+  const verb = isPreview(entry) ? 'preview' : usual
   const id = route.kind === 'session' ? route.id.slice(0, 8) : route.id
   const name = `“${sanitizeName(nameOf(route.kind, route.id) ?? id)}”`
   const [isChinese, isDone] = [t.language === 'zh-CN', outcomeOf(entry) === 'done']

@@ -9,6 +9,7 @@ export const VERBS = {
   remove: ['removed', '移除'],
   create: ['created', '创建'],
   revoke: ['revoked', '撤销'],
+  preview: ['previewed', '预览'],
   test: ['tested', '测试'],
   reset: ['reset', '重置'],
   send: ['sent', '发送'],
