@@ -50,7 +50,7 @@ export function Layout() {
         <Onboarding section={sectionId} />
         <section.View key={section.id} />
       </main>
-      <ConfirmDialog />
+      <ConfirmDialog page={sectionId} />
     </div>
   )
 }

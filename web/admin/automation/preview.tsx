@@ -7,6 +7,10 @@ import { useRuleWords } from './words.ts'
 
 type Result = SiteResponse<'AutomationPreview'>
 
+/** Shows the error of the rule's time, if it has one. A preview needs no name and no steps. */
+const isTimeValid = (form: HTMLFormElement | null) =>
+  form?.querySelector<HTMLInputElement>('.duration input')?.reportValidity() ?? true
+
 /** Lists the conversations that the draft matches. The list disappears when the draft changes. */
 export function Preview({ draft, isNew }: { draft: Draft; isNew: boolean }) {
   const t = useRuleWords()
@@ -32,7 +36,7 @@ export function Preview({ draft, isNew }: { draft: Draft; isNew: boolean }) {
         type="button"
         class="btn small align-start"
         aria-disabled={state === 'busy'}
-        onClick={() => void act(run)}
+        onClick={event => isTimeValid(event.currentTarget.form) && void act(run)}
       >
         {t('automation.preview')}
       </button>

@@ -79,6 +79,7 @@ export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
           label={t('automation.after')}
           hint={t('automation.after_hint')}
           placeholder=""
+          required
           seconds={draft.seconds}
           onChange={seconds => change({ seconds })}
         />

@@ -5,7 +5,7 @@ import { Sheet } from '../components/sheet.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { isTaken } from './bot.ts'
+import { isTaken, suggestName } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
 import type { Source, SourcePreview } from './types.ts'
 
@@ -33,6 +33,9 @@ export function SourceSheet({ source, taken, onClose }: Props) {
   const { act, problem, state } = useAction()
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
   const { url, headings, on } = draft
+  const host = /\/\/(?:www\.)?([^/:?#]+)/.exec(url)?.[1] ?? ''
+  const defaultName = suggestName(/[a-z0-9]/i.test(host) ? host : 'website', taken)
+  const name = draft.name || defaultName
   const prefixes = draft.prefixes.split(/\s+/).filter(Boolean)
   // A preview applies only to the settings with which it was read.
   const key = JSON.stringify([url, prefixes, headings])
@@ -48,9 +51,7 @@ export function SourceSheet({ source, taken, onClose }: Props) {
       isWide
       onClose={onClose}
       isChanged={draft !== initial}
-      save={() =>
-        site.write('PUT', sourcePath(draft.name), { url, prefixes, refresh_h: Number(draft.hours), headings, on })
-      }
+      save={() => site.write('PUT', sourcePath(name), { url, prefixes, refresh_h: Number(draft.hours), headings, on })}
     >
       <TextField
         label={t('sources.url')}
@@ -76,7 +77,7 @@ export function SourceSheet({ source, taken, onClose }: Props) {
           label={t('common.name')}
           hint={t('common.invalid_name')}
           error={!source && isTaken(draft.name, taken) ? t('common.name_taken') : undefined}
-          required
+          placeholder={defaultName}
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
           disabled={source !== null}

@@ -4,7 +4,7 @@ import type { Confirmation } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 
 /** Confirms a removal or a discard. Escape cancels, and a double click that opens it does not answer. */
-export function ConfirmDialog() {
+export function ConfirmDialog({ page }: { page?: string }) {
   const site = useSite()
   const [question, setQuestion] = useState<Confirmation | null>(null)
   const resolvePending = useRef<(isConfirmed: boolean) => void>(() => {})
@@ -17,6 +17,14 @@ export function ConfirmDialog() {
       })
     })
   }, [site])
+  // The Back button can close the page that asked.
+  useEffect(
+    () => () => {
+      resolvePending.current(false)
+      setQuestion(null)
+    },
+    [page],
+  )
   if (!question) return null
   const respond = (isConfirmed: boolean) => {
     setQuestion(null)

@@ -36,7 +36,7 @@ export function Imports() {
         {({ imports }) => imports.map(run => <Run key={run.source} run={run} />)}
       </AsyncContent>
       {commands.map(([key, command]) => (
-        <section key={key}>
+        <section key={key} class="import-command">
           <SectionTitle level={2} text={t(key)} />
           <p class="description">{t(`${key}_hint`)}</p>
           <Code label={t(key)} text={`EVERDESK_API_KEY=KEY ${command}`} />

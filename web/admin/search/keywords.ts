@@ -26,7 +26,7 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
   macros: { en: 'macro, one-click actions', zh: '宏, 快捷操作, 一键操作' },
   'sign-in': {
     en: 'second factor, two-factor, two-step, 2FA, MFA, TOTP, passkey, password, SSO, single sign-on, OIDC, login, session',
-    zh: '两步验证, 双因素, 双重验证, 二次验证, 通行密钥, 密码, 单点登录, 登录',
+    zh: '两步验证, 双因素, 双重验证, 双重认证, 二次验证, 通行密钥, 密码, 单点登录, 登录',
   },
   visitors: {
     en: 'erase, delete customer, delete a customer, remove a customer, delete a visitor, forget, GDPR, PIPL, privacy, personal data',

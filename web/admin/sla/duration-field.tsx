@@ -10,13 +10,14 @@ interface Props {
   label: string
   hint?: string
   placeholder: string
+  required?: boolean
   /** Null if the field is empty. */
   seconds: number | null
   onChange: (seconds: number | null) => void
 }
 
 /** A number with a unit of time. */
-export function DurationField({ label, hint, placeholder, seconds, onChange }: Props) {
+export function DurationField({ label, hint, placeholder, required = false, seconds, onChange }: Props) {
   const t = useWords()
   const [unit, setUnit] = useState<Unit>(
     !seconds ? 'minutes' : seconds % 3600 === 0 ? 'hours' : seconds % 60 === 0 ? 'minutes' : 'seconds',
@@ -36,6 +37,7 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
         error={isValid ? undefined : t('sla_targets.invalid_target')}
         type="number"
         step="any"
+        required={required}
         placeholder={placeholder}
         value={amount}
         onText={text => change(text, unit)}
