@@ -48,7 +48,7 @@ const MATRIX: [(&str, &str); 42] = [
     ("zqcustomerx", "+ - + + + - + + +"),
     ("zqidentityx", "+ - + + + - + + +"),
     ("zqmergedx", "+ - + - + - + + +"),
-    // An imported customer, whose session is too small for the archive.
+    // An imported customer, whose session has no message and is never archived.
     ("zqcsvx", "+ - + + - - + + +"),
     // Channel identities and emails.
     ("zqchannelx", "+ - + - + - + + +"),
