@@ -27,6 +27,8 @@ pub struct Dialog {
     pub last_turn: Option<BotMessage>,
     /// The bot's latest answer to a question.
     pub last_answer: Option<LastAnswer>,
+    /// The question that started the flow, while the bot's latest message is one of its prompts.
+    pub flow_question: Option<Message>,
     /// The lines that the bot missed since then, oldest first.
     pub unanswered: Vec<Message>,
     /// Whether the bot has missed a question since its last answer.
@@ -53,7 +55,7 @@ pub struct BotMessage {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LastAnswer {
-    /// For a chosen suggestion, this is the question that led to the suggestions.
+    /// For a chosen suggestion, this is the question that led to the suggestions. For a flow, it is the first line.
     pub question: Message,
     /// The entries that were sent verbatim.
     pub entries: Vec<String>,
@@ -163,9 +165,16 @@ impl Dialog {
     /// `lines` are the visitor's lines that the turn responds to.
     fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
         self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
-        if is_answer(record, &stored.step) {
+        let is_same_flow = self.last_turn.as_ref().is_some_and(|last| last.record.entries == record.entries);
+        let flow_question = self.flow_question.take().filter(|_| is_same_flow);
+        if is_prompt(&stored.step) {
+            self.flow_question = flow_question.or_else(|| lines.last().cloned());
+        } else if is_answer(record, &stored.step) {
             let missed = self.unanswered.pop().filter(|_| stored.step == DialogStep::Chosen);
-            let question = missed.or_else(|| lines.pop()).unwrap_or_else(|| Message::new(record.question_seq, ""));
+            let question = missed
+                .or(flow_question)
+                .or_else(|| lines.pop())
+                .unwrap_or_else(|| Message::new(record.question_seq, ""));
             let entries = if record.step == Some(Step::Knowledge) { record.entries.clone() } else { Vec::new() };
             let count = self.last_answer.as_ref().filter(|last| last.entries == entries).map_or(0, |last| last.count);
             self.last_answer =

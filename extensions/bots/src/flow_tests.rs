@@ -41,6 +41,15 @@ fn flow_asks_for_missing_values_and_fills_in_its_answer() {
 }
 
 #[test]
+fn rejected_flow_sends_its_question_to_review_and_not_a_value() {
+    let (shop, rejection) = (Shop { feedback: true, ..shop("POST") }, ("That didn't help", "Sorry that"));
+    let last = play(&shop, &[START, NUMBER, ("Large", "Please check"), ("Confirm", RESULT), rejection]);
+    assert_eq!(last.dialog.missed_seq, Some(1));
+    let last = play(&shop, &[START, ("Can I bring a dog?", "On a leash."), rejection]);
+    assert!(last.dialog.missed_seq > Some(1), "{last:?}");
+}
+
+#[test]
 fn visitor_can_leave_a_flow() {
     let shop = shop("GET");
     let last = play(&shop, &[START, ("12", "Sorry, that"), ("no", "Sorry, that"), ("1", "Sorry, that")]);
