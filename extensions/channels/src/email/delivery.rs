@@ -3,6 +3,7 @@
 //! is stored once.
 
 use super::headers::{address, one_line};
+use super::identity::{Candidate, identify, short_hash};
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
@@ -13,7 +14,7 @@ use host::{Error, File, Host, Visitor};
 use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, Party, Target};
+use proto::log::command::{Command, Event, Party, Target};
 use proto::model::channel::{DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::model::thread::{EmailPart, EmailSend};
@@ -22,7 +23,7 @@ use proto::peer::{ShardCall, ShardReply};
 /// The device name of replies by email.
 pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
-const ORIGINAL_NAME: &str = "original-email.eml";
+pub(super) const ORIGINAL_NAME: &str = "original-email.eml";
 const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
@@ -60,9 +61,12 @@ pub async fn deliver(
     let from = one_line(&reply.from);
     let stored = async {
         check_still_valid(to, &reply, &recipient, host.now_ms())?;
-        let (id, sent) = (reply.id.clone(), sent.await?);
-        let mut content = host.parse(move || reply.content(&sent)).await??;
         let visitor = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
+        let (key, sent) = (short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()), sent.await?);
+        let (id, raw) = (reply.id.clone(), reply.raw.clone());
+        let candidate = Candidate { sender: visitor, key, id, original: raw.clone(), raw };
+        let id = Box::pin(identify(host, candidate, |_: &[Event]| sent.clone())).await?;
+        let mut content = host.parse(move || reply.content(&sent)).await??;
         let state = host.find_message(to.session, &message_cid(&id, 0)).await?;
         if !Box::pin(admit_email(host, visitor, &state, "", &mut content)).await? {
             return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });

@@ -15,6 +15,8 @@ fn deliver_from(host: &FakeHost, sender: &str) -> Result<Stored, Error> {
 }
 
 fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
+    // The fake host has no directory.
+    host.state().version = Some(4);
     let zero = "a".repeat(26);
     let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };

@@ -10,9 +10,10 @@ use super::context::{
 use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
 use super::filtered;
 use super::headers::subject_line;
+use super::identity::{Candidate, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
-use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, relink};
+use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, pin_of, relink};
 use super::reply_body::Content;
 use super::thread::Thread;
 use crate::admission::{leave_out, remember_left_out, visitor_of};
@@ -43,10 +44,24 @@ pub enum Arrival {
 /// Stores an email. `sent_from` is the address in `From` of the account's replies, by which quotations are recognized.
 /// # Errors
 /// A temporary failure: deliver the email again.
-pub async fn accept(host: &impl Host, account: &Account, email: Incoming, sent_from: &str) -> Result<Arrival, Error> {
+pub async fn accept(
+    host: &impl Host,
+    account: &Account,
+    mut email: Incoming,
+    sent_from: &str,
+) -> Result<Arrival, Error> {
     let (has_headers, own) = (host.version() >= THREADS_SINCE, [account.get("address"), sent_from]);
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
-    let (contact, copy) = (email.contact(own).or_else(forwarder), Box::new(email.clone()));
+    let contact = email.contact(own).or_else(forwarder);
+    if email.report.is_none() {
+        let author = contact.as_ref().map_or("", |contact| contact.address.as_str());
+        let (sender, key) =
+            (visitor_of(account, author), pin_of(account, "content", &format!("{author}\n{}", email.id)));
+        let (id, raw, original) = (email.id.clone(), email.raw.clone(), email.original.clone());
+        let sent = |events: &[Event]| sent_text(account, sender.session, events, sent_from);
+        email.id = Box::pin(identify(host, Candidate { sender, key, id, raw, original }, sent)).await?;
+    }
+    let copy = Box::new(email.clone());
     let intake = Intake { host, account, sent_from, has_headers };
     let arrival = Box::pin(intake.sort(email, contact.clone())).await?;
     let contact = contact.unwrap_or_default();

@@ -13,6 +13,7 @@ mod erased_recipients;
 mod filtered;
 mod headers;
 mod html_text;
+mod identity;
 mod incoming;
 mod intake;
 mod mailbox;

@@ -10,7 +10,7 @@ use crate::admission::visitor_of;
 use crate::inbound::propose;
 use crate::{Account, Reference};
 use host::{Error, Host, Visitor};
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::channel::InboundState;
 use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota};
@@ -207,7 +207,11 @@ pub(super) fn thread_visitor(account: &Account, pin: u128) -> Visitor {
 /// # Errors
 /// All are temporary.
 pub(super) async fn put_pin(host: &impl Host, account: &Account, pin: Pin) -> Result<(), Error> {
-    let (site, change) = (account.site, Box::new(DirectoryChange::Pin(pin)));
+    put_site_pin(host, account.site, pin).await
+}
+
+pub(super) async fn put_site_pin(host: &impl Host, site: SiteId, pin: Pin) -> Result<(), Error> {
+    let change = Box::new(DirectoryChange::Pin(pin));
     let pinned = host.call(Target::Desk(site), ShardCall::Propose(Command::Directory { site, change })).await;
     pinned.map(drop).map_err(|error| match error.status {
         _ if error.is_temporary() => error,
@@ -224,7 +228,15 @@ pub(super) async fn read_pins(
     account: &Account,
     hashes: Vec<u128>,
 ) -> Result<Vec<Option<SessionId>>, Error> {
-    let (site, query) = (account.site, DirectoryQuery::Pins(hashes));
+    read_site_pins(host, account.site, hashes).await
+}
+
+pub(super) async fn read_site_pins(
+    host: &impl Host,
+    site: SiteId,
+    hashes: Vec<u128>,
+) -> Result<Vec<Option<SessionId>>, Error> {
+    let query = DirectoryQuery::Pins(hashes);
     match host.call(Target::Desk(site), ShardCall::Directory { site, query }).await? {
         ShardReply::Directory(DirectoryAnswer::Pins(found)) => Ok(found),
         _ => Err(Error::new(500, "the shard returned an unexpected reply")),

@@ -33,7 +33,7 @@ const MOBILE_SIGNATURES: [&str; 7] = [
 ];
 
 /// What our emails to a visitor contain.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct SentText {
     /// The address in `From`, in lower case.
     pub address: String,

@@ -14,6 +14,8 @@ use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
 
+#[path = "identity_tests.rs"]
+mod identity_tests;
 #[path = "send_tests.rs"]
 mod send_tests;
 
