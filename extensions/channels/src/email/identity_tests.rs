@@ -20,8 +20,10 @@ impl Desk {
     }
 
     fn erase(&self, session: SessionId) {
-        let (site, change) = (self.account.site, Box::new(CustomerChange::Tombstone));
-        self.host.apply(Command::Customer { session, site, change }).unwrap();
+        self.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        let upto = self.host.events(session).len() as u64;
+        self.host.apply(Command::Erase { session, upto, forget: true }).unwrap();
+        assert!(self.texts(session).is_empty());
     }
 }
 
@@ -78,4 +80,12 @@ fn recalled_email_from_version_4_does_not_come_back_and_a_later_one_is_stored() 
     desk.host.apply(Command::Act { session, site, from, device, n: 0, cid, act }).unwrap();
     assert!(desk.stores(LATER, "Two"));
     assert!(!desk.stores(RELAYED, "One") && !desk.stores(LATER, "Two"));
+}
+
+#[test]
+fn erased_email_from_version_4_does_not_come_back() {
+    let desk = Desk::upgraded("One");
+    desk.erase(desk.sender(MIA));
+    assert!(!desk.stores(RELAYED, "One") && desk.texts(desk.sender(MIA)).is_empty());
+    assert!(desk.stores("", "Two"));
 }
