@@ -10,13 +10,18 @@ use serde_json::{Value, json};
 const RECORDING: &str = include_str!("../recorded/setup.json");
 const WECHAT: &str = include_str!("../recorded/wechat.json");
 
-/// An account whose first request gets the token `T1`, if its platform has tokens.
-pub fn fixture(platform: &str) -> Fixture {
+fn account_without_responses(platform: &str) -> Fixture {
     let spec = crate::platforms::by_name(platform).unwrap().spec();
     let values: Vec<_> =
         spec.fields.iter().map(|field| (field.name, if field.is_secret { "s3cret" } else { "1001" })).collect();
     let mut fixture = Fixture::new(platform, &values);
     fixture.account.settings.base_url = "http://127.0.0.1:9".into();
+    fixture
+}
+
+/// An account whose first request gets the token `T1`, if its platform has tokens.
+pub fn fixture(platform: &str) -> Fixture {
+    let fixture = account_without_responses(platform);
     if matches!(platform, "wechat" | "wecom" | "feishu") {
         let token = json!({ "code": 0, "access_token": "T1", "tenant_access_token": "T1", "expires_in": 7_200, "expire": 7_200 });
         fixture.respond_json(200, token);
@@ -44,6 +49,15 @@ fn test(fixture: &Fixture, responses: &[Value]) -> Result<Findings, Failure> {
 fn codes(fixture: &Fixture, responses: &[Value]) -> (Vec<&'static str>, bool) {
     let findings = test(fixture, responses).unwrap();
     (findings.missing.iter().map(|finding| finding.code).collect(), findings.error().is_none())
+}
+
+#[test]
+fn no_platform_passes_with_empty_responses() {
+    for platform in ["wechat", "wecom", "feishu", "telegram", "whatsapp"] {
+        let mut fixture = account_without_responses(platform);
+        fixture.account.settings.fields.remove("waba_id");
+        assert!(test(&fixture, &[json!({}), json!({})]).is_err(), "{platform}");
+    }
 }
 
 #[test]
@@ -93,7 +107,8 @@ fn feishu_names_each_missing_permission() {
 #[test]
 fn whatsapp_checks_both_permissions_and_subscribes_the_app() {
     let error = |code: u32| json!({ "error": { "code": code } });
-    let (numbers, ok) = (json!({ "data": [{ "id": "1001" }] }), json!({}));
+    let numbers = json!({ "data": [{ "id": "1001" }] });
+    let ok = json!({ "success": true, "display_phone_number": "+1 555-0100" });
     let working = fixture("whatsapp");
     assert_eq!(codes(&working, &[error(100), numbers.clone(), ok.clone(), ok.clone(), ok.clone()]), (vec![], true));
     assert_calls(&working, "test");
@@ -103,6 +118,7 @@ fn whatsapp_checks_both_permissions_and_subscribes_the_app() {
     );
     assert_eq!(codes(&fixture("whatsapp"), &[error(100), error(100)]), (vec!["whatsapp_account"], false));
     assert!(test(&fixture("whatsapp"), &[error(190)]).is_err());
+    assert!(test(&fixture("whatsapp"), &[error(100), numbers.clone(), ok.clone(), json!({}), ok.clone()]).is_err());
 
     let (overridden, apps) =
         (fixture("whatsapp"), json!({ "data": [{ "override_callback_uri": "https://a.example" }] }));

@@ -147,7 +147,9 @@ impl Platform for Whatsapp {
     fn connect<'a>(&'a self, client: &'a Client<'_>, _: &'a str) -> Call<'a, ()> {
         Box::pin(async move {
             let request = wire::get(&number_url(client, "?fields=display_phone_number"), bearer(client))?;
-            parse_response(&client.fetch(request).await?).map(drop)
+            let number = parse_response(&client.fetch(request).await?)?;
+            let detail = "the response has no phone number: check phone_number_id and base_url";
+            number["display_phone_number"].as_str().map(drop).ok_or_else(|| Failure::Setup(detail.into()))
         })
     }
 }

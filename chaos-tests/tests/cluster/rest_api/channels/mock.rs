@@ -216,6 +216,7 @@ impl Shared {
             "media_id": "7", "id": "7", "url": format!("{}/file", self.url), "messages": [{ "id": "wamid.7" }],
             "result": { "message_id": 7, "file_path": "a.png" }, "data": { "message_id": "om_7", "image_key": "7" },
             "account_list": [{ "open_kfid": APP, "name": "售后" }], "bot": { "open_id": "ou_bot" },
+            "display_phone_number": "+1 555-0100",
         });
         state.stalled += usize::from(fault == Some(Fault::Stall));
         Some((200, body.to_string().into_bytes(), fault == Some(Fault::Stall)))

@@ -53,7 +53,8 @@ async fn subscribe(client: &Client<'_>, findings: &mut Findings) -> Result<(), F
     let mut request = wire::get(&url, bearer(client))?;
     *request.method_mut() = http::Method::POST;
     request.headers_mut().insert("content-length", http::HeaderValue::from_static("0"));
-    parse_response(&client.fetch(request).await?).map(drop)
+    let response = client.fetch(request).await?;
+    if parse_response(&response)?["success"] == true { Ok(()) } else { Err(wire::unexpected(&response)) }
 }
 
 /// The first problem in a callback's statuses that an admin must fix, such as a failed payment.

@@ -178,7 +178,7 @@ fn error_classification_matches_pywa() {
 #[test]
 fn the_connection_test_reports_a_wrong_number_and_retries_a_gateway_error() {
     let fixture = recording().fixture();
-    fixture.respond_json(200, json!({ "id": "1001" }));
+    fixture.respond_json(200, json!({ "id": "1001", "display_phone_number": "+1 555-0100" }));
     fixture.respond_json(400, json!({ "error": { "code": 100, "error_subcode": 33 } }));
     fixture.respond(502, &[], "<html>");
     let results = [(); 3].map(|()| ready(fixture.client().connect("")));
