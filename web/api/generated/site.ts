@@ -790,6 +790,7 @@ export interface components {
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
             readonly cc: readonly components["schemas"]["EmailAddressView"][];
             readonly from?: components["schemas"]["EmailAddressView"] | null;
+            readonly has_signature: boolean;
             readonly html_url?: string | null;
             readonly last?: number | null;
             readonly message_id: string;

@@ -20,6 +20,7 @@ export interface ThreadEmails {
     to: Addresses
     cc: Addresses
     bcc: Addresses
+    has_signature: boolean
   }[]
   thread: { subject: string; to: string; cc: readonly string[]; signature: string | null } | null
 }
@@ -50,6 +51,7 @@ export async function undoEmail(desk: Desk, conversation: Conversation, item: Me
       cc: list(email.cc),
       bcc: list(email.bcc),
       subject: email.subject,
+      signature: email.has_signature,
     })
   drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n\n'))
   // The composer reports the names that have no file.

@@ -13,8 +13,15 @@ import { useChannelWords } from './words.ts'
 const RETRY_MS = 3000
 const SUBJECT_MAX = 250
 
+interface EmailFieldsProps {
+  conversation: Conversation
+  composer: ComposerState
+  /** Cancels a send that waits for an upload, which could otherwise use half of an address. */
+  onType: () => void
+}
+
 /** The recipients, subject and signature of a reply. It is outside the composer's form, so Enter never sends. */
-export function EmailFields({ conversation, composer }: { conversation: Conversation; composer: ComposerState }) {
+export function EmailFields({ conversation, composer, onType }: EmailFieldsProps) {
   const t = useChannelWords()
   const { drafts } = useScreen().desk
   const { session } = conversation
@@ -32,13 +39,14 @@ export function EmailFields({ conversation, composer }: { conversation: Conversa
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
   const signature = loaded.thread?.signature
   return (
-    <div class="envelope">
+    <div class="envelope" onInput={onType}>
       {shown.map(field => (
         <Recipients
           key={field}
           label={t(`email.${field}`)}
           addresses={envelope[field]}
           verified={verified}
+          adders={composer.addressAdders}
           onChange={addresses => {
             if (field !== 'to') setShowsCopies(true)
             change({ [field]: addresses })
@@ -60,7 +68,10 @@ export function EmailFields({ conversation, composer }: { conversation: Conversa
           type="button"
           class="btn small"
           aria-expanded={showsCopies}
-          onClick={() => setShowsCopies(!showsCopies)}
+          onClick={() => {
+            composer.addTypedAddresses()
+            setShowsCopies(!showsCopies)
+          }}
         >
           {t('email.copies')}
         </button>

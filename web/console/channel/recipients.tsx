@@ -1,4 +1,4 @@
-import { useId, useRef } from 'preact/hooks'
+import { useId, useLayoutEffect, useRef } from 'preact/hooks'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { isComposing } from '../../ui/keys.ts'
@@ -12,10 +12,12 @@ interface RecipientsProps {
   /** The addresses from which this thread has an email that passed DMARC. */
   verified: readonly string[]
   onChange: (addresses: readonly string[]) => void
+  /** Gets a function that adds what was typed, because Safari keeps the focus here when a button is tapped. */
+  adders: Set<() => void>
 }
 
-/** A list of addresses as chips. Enter, a comma or leaving the field adds what was typed. */
-export function Recipients({ label, addresses, verified, onChange }: RecipientsProps) {
+/** A list of addresses as chips. Enter, a comma, leaving the field or sending adds what was typed. */
+export function Recipients({ label, addresses, verified, onChange, adders }: RecipientsProps) {
   const t = useChannelWords()
   const id = useId()
   const field = useRef<HTMLInputElement>(null)
@@ -24,6 +26,11 @@ export function Recipients({ label, addresses, verified, onChange }: RecipientsP
     input.value = ''
     if (added.length) onChange([...new Set([...addresses, ...added])])
   }
+  useLayoutEffect(() => {
+    const addTyped = () => field.current && add(field.current)
+    adders.add(addTyped)
+    return () => void adders.delete(addTyped)
+  })
   return (
     <div class="envelope-row">
       <label for={id}>{label}</label>

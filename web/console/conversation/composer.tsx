@@ -79,12 +79,13 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > COUNTER_FROM_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
-  const canSend =
+  const isComplete =
     (text.trim() !== '' || hasFile) &&
     bytes <= TEXT_BYTES_MAX &&
     !unfilled &&
     !(isEmail && uploads.some(upload => upload.failure)) &&
-    (isNote || (!state.unacceptedKey && composer.isAddressed))
+    (isNote || !state.unacceptedKey)
+  const canSend = isComplete && (isNote || composer.isAddressed)
   useComposerFocus(composer, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, composer.field])
@@ -104,7 +105,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
     }
-    if ((!canSend && !isUploading) || isBlocked) return
+    // Sending checks the recipients, because an address may still be in its field.
+    if ((!(canInvite ? canSend : isComplete) && !isUploading) || isBlocked) return
     failedBeforeSend.current = failedKeys
     if (isUploading) setPendingSend(composer.field)
     else composer.send()
@@ -212,6 +214,11 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       </div>
       <TargetBar composer={composer} name={name} />
       <Uploads uploads={uploads} conversation={conversation} previews={files.previews} />
+      {pendingSend && (
+        <p class="hint" role="status">
+          {t('composer.waiting_for_upload')}
+        </p>
+      )}
       <ComposerProblems
         composer={composer}
         hasTooManyFiles={files.isTooMany && uploads.length > 0}
@@ -328,7 +335,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           hasFields={isEmail && composer.hasEmailDefaults}
         />
       )}
-      {isEmail && <EmailFields conversation={conversation} composer={composer} />}
+      {isEmail && <EmailFields conversation={conversation} composer={composer} onType={() => setPendingSend(null)} />}
       {form}
       {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>

@@ -6,7 +6,7 @@ import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { type Draft, FILE_NAMES, type Mode } from '../desk/drafts.ts'
-import { type Envelope, envelopeProblem } from '../desk/envelope.ts'
+import { type Envelope, envelopeOf, envelopeProblem } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
@@ -29,8 +29,8 @@ export function useComposerState(conversation: Conversation) {
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   const [emailDefaults, setEmailDefaults] = useState<Envelope | null>(null)
-  // Without either, the reply is a plain message, for which the node uses the thread's defaults.
-  const envelope = emailDefaults || draft.envelope ? { ...emailDefaults, ...draft.envelope } : undefined
+  const [addressAdders] = useState(() => new Set<() => void>())
+  const envelope = envelopeOf(emailDefaults, draft.envelope)
   const isAddressed = !envelope || !envelopeProblem(envelope)
   const canInvite = screen.can('invite')
   const canReply = conversation.isMine || canInvite
@@ -77,13 +77,19 @@ export function useComposerState(conversation: Conversation) {
     setProblem('composer.cannot_invite')
     drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
   }
+  const addTypedAddresses = () => {
+    for (const add of addressAdders) add()
+  }
   const sendReply = () => {
+    addTypedAddresses()
+    const changes = drafts.get(session).envelope
+    const email = envelopeOf(emailDefaults, changes)
     const text = drafts.get(session).reply.trim()
     const files = uploaded('reply')
-    const options = { files, replyTo: target?.item.seq ?? undefined, email: envelope }
-    if (!conversation.isMine || !isAddressed || !conversation.sendMessage(text, options)) return
+    const options = { files, replyTo: target?.item.seq ?? undefined, email }
+    if (!conversation.isMine || (email && envelopeProblem(email)) || !conversation.sendMessage(text, options)) return
     clear('reply')
-    if (draft.envelope) drafts.setEnvelope(session, undefined)
+    if (changes) drafts.setEnvelope(session, undefined)
     setTarget(previous => (previous === target ? null : previous))
   }
 
@@ -97,6 +103,8 @@ export function useComposerState(conversation: Conversation) {
     hasReply,
     envelope,
     isAddressed,
+    addressAdders,
+    addTypedAddresses,
     hasEmailDefaults: emailDefaults !== null,
     setEmailDefaults,
     /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */

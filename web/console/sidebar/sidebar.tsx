@@ -3,7 +3,20 @@ import { useRef } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
 import { bubble, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
-import { chart, eye, filter, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
+import {
+  chart,
+  eye,
+  filter,
+  globe,
+  inbox,
+  layers,
+  note,
+  person,
+  search,
+  shield,
+  star,
+  users,
+} from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
@@ -11,7 +24,7 @@ import { useStore } from '../../ui/store.ts'
 import { type Count, siteCount } from '../desk/counts.ts'
 import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
-import { isSupervisor } from '../permissions.ts'
+import { isAdmin, isSupervisor } from '../permissions.ts'
 import { isPage, type Page } from '../route.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { StatusMenu } from './status-menu.tsx'
@@ -108,6 +121,12 @@ export function Sidebar() {
         <a class="nav-item" href={`../admin/${location.search}#reports`}>
           <Icon path={chart} size={16} />
           <span class="truncate">{t('inbox.reports')}</span>
+        </a>
+      )}
+      {isAdmin(me.role) && (
+        <a class="nav-item" href={`../admin/${location.search}`}>
+          <Icon path={shield} size={16} />
+          <span class="truncate">{t('action.admin')}</span>
         </a>
       )}
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}

@@ -277,6 +277,7 @@ export const consoleEn = {
   'composer.note_placeholder': 'Add a private note…',
   'composer.team_only': 'Only visible to your team',
   'composer.send': 'Send',
+  'composer.waiting_for_upload': 'This will be sent when the upload finishes.',
   'composer.add_note': 'Add note',
   'composer.save': 'Save',
   'composer.canned': 'Canned replies',

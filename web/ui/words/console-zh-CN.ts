@@ -269,6 +269,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'composer.note_placeholder': '添加内部备注…',
   'composer.team_only': '仅内部可见',
   'composer.send': '发送',
+  'composer.waiting_for_upload': '上传完成后将自动发送。',
   'composer.add_note': '添加备注',
   'composer.save': '保存',
   'composer.canned': '快捷回复',

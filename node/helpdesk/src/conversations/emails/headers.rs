@@ -79,6 +79,8 @@ pub struct EmailHeadersView {
     cc: Vec<EmailAddressView>,
     bcc: Vec<EmailAddressView>,
     subject: String,
+    /// Whether the mailbox's signature was added to it.
+    has_signature: bool,
     /// Without brackets. Empty if the email has none.
     message_id: String,
     references: Vec<String>,
@@ -188,6 +190,7 @@ impl EmailHeadersView {
             cc: list(&headers.cc),
             bcc: list(&headers.bcc),
             subject: headers.subject.clone(),
+            has_signature: !headers.signature.is_empty(),
             message_id: headers.message_id.clone(),
             references: headers.references.clone(),
             html_url: files.first().filter(|_| *of > 0).map(|file| attachment_urls::for_html(session, file, now_ms())),
