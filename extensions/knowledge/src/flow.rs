@@ -169,6 +169,17 @@ mod tests {
     }
 
     #[test]
+    fn the_demo_accepts_days_in_chinese() {
+        let flows: serde_json::Value = serde_json::from_str(include_str!("../demo-flows.json")).unwrap();
+        let days: Prompt = from_value(flows["装备租赁"]["ask"][1].clone()).unwrap();
+        assert_eq!(days.validate(), Ok(()));
+        for (reply, value) in [("3天", Some("3")), ("租三天吧", Some("三天")), ("十五", Some("十五")), ("等一下", None)]
+        {
+            assert_eq!(days.value_in_reply(reply).as_deref(), value, "{reply}");
+        }
+    }
+
+    #[test]
     fn only_the_action_values_and_answer_change_a_call() {
         let stored = Entry { answer: "Sent.".into(), call: "orders".into(), ..Entry::default() };
         assert!(stored.changes_call(None));

@@ -40,7 +40,7 @@ export function Preview({ draft, isNew }: { draft: Draft; isNew: boolean }) {
       >
         {t('automation.preview')}
       </button>
-      <ErrorMessage problem={problem} />
+      <ErrorMessage problem={problem} text="error.preview_failed" />
       <p class="hint" role="status">
         {result &&
           [

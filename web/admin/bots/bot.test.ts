@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { DEFAULT_SETTINGS, draftOf, settingsFrom, suggestName, withText } from './bot.ts'
+import { DEFAULT_SETTINGS, draftOf, settingsFrom, suggestName, withScheme, withText } from './bot.ts'
 import type { BotSettings } from './types.ts'
 
 it('derives an API name from any display name', () => {
@@ -47,4 +47,13 @@ it('replaces a text in one language, and restores it when it is cleared', () => 
   const both = withText([german], { ...german, language: 'en', text: 'Hi' })
   expect(withText(both, { ...german, text: 'Moin' }).map(({ text }) => text)).toEqual(['Hi', 'Moin'])
   expect(withText(both, { ...german, language: 'en', text: '' })).toEqual([german])
+})
+
+it('adds https:// only to an address without a scheme', () => {
+  expect([' a.example/?b=http://c ', 'a.example:8443', 'http://a.example', ''].map(withScheme)).toEqual([
+    'https://a.example/?b=http://c',
+    'https://a.example:8443',
+    'http://a.example',
+    '',
+  ])
 })

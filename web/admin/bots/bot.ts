@@ -128,3 +128,9 @@ export const formatConfidence = (confidence: number, t: AdminTranslator) =>
 
 const minutesOf = (seconds: number) => String(Math.round((seconds / 60) * 100) / 100)
 const secondsOf = (minutes: string) => Math.round(Number(minutes) * 60)
+
+/** Adds `https://` to an address that was typed without a scheme. */
+export function withScheme(typed: string): string {
+  const url = typed.trim()
+  return !url || /^[a-z][a-z\d+.-]*:\//i.test(url) ? url : `https://${url.replace(/^\/\//, '')}`
+}

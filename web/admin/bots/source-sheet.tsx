@@ -5,7 +5,7 @@ import { Sheet } from '../components/sheet.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { isTaken, suggestName } from './bot.ts'
+import { isTaken, suggestName, withScheme } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
 import type { Source, SourcePreview } from './types.ts'
 
@@ -32,7 +32,8 @@ export function SourceSheet({ source, taken, onClose }: Props) {
   const [read, setRead] = useState<{ key: string; preview: SourcePreview | null } | null>(null)
   const { act, problem, state } = useAction()
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
-  const { url, headings, on } = draft
+  const { headings, on } = draft
+  const url = withScheme(draft.url)
   const host = /\/\/(?:www\.)?([^/:?#]+)/.exec(url)?.[1] ?? ''
   const defaultName = suggestName(/[a-z0-9]/i.test(host) ? host : 'website', taken)
   const name = draft.name || defaultName
@@ -56,11 +57,11 @@ export function SourceSheet({ source, taken, onClose }: Props) {
       <TextField
         label={t('sources.url')}
         hint={t('sources.url_hint')}
-        type="url"
+        inputMode="url"
         required
         maxLength={512}
         placeholder="https://shop.example/sitemap.xml"
-        value={url}
+        value={draft.url}
         onText={url => change({ url })}
       />
       <TextField
@@ -109,7 +110,7 @@ export function SourceSheet({ source, taken, onClose }: Props) {
           {state === 'busy' ? t('sources.starting') : preview && t('sources.found', { n: preview.pages })}
         </span>
       </p>
-      <ErrorMessage problem={problem} />
+      <ErrorMessage problem={problem} text="error.preview_failed" />
       {messages.length > 0 && <Warnings warnings={messages} />}
       {preview && <Preview preview={preview.entries} entries={preview.entries.length} />}
     </Sheet>

@@ -15,6 +15,7 @@ interface FieldProps {
 /** Other attributes of the input element. */
 interface Attributes {
   type?: 'text' | 'number' | 'email' | 'url' | 'date' | 'time' | 'password' | 'search'
+  inputMode?: 'url'
   required?: boolean
   pattern?: string
   maxLength?: number

@@ -77,6 +77,7 @@ export const adminEn = {
     "Your changes weren't saved because someone else edited this. Load the latest version and try again.",
   'error.too_large': 'This exceeds the size limit. Make it smaller and try again.',
   'error.invalid': "Couldn't save your changes. Check the values and try again.",
+  'error.preview_failed': "Couldn't show a preview. Check the values and try again.",
   'error.rate_limited': 'Too many requests. Try again in a minute.',
   'error.unavailable': 'The server is busy, so nothing was changed. Try again in a moment.',
   'error.load_failed': "Couldn't load this content.",

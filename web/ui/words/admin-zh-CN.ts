@@ -74,6 +74,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'error.edit_conflict': '保存失败，内容已被其他人修改。请加载最新版本后重新编辑',
   'error.too_large': '内容超出大小限制，请缩减后重试',
   'error.invalid': '保存失败，请检查填写的内容后重试',
+  'error.preview_failed': '无法预览。请检查填写的内容后重试。',
   'error.rate_limited': '操作过于频繁，请一分钟后重试',
   'error.unavailable': '服务器繁忙，更改未生效，请稍后重试',
   'error.load_failed': '加载失败',

@@ -198,7 +198,13 @@ impl Crawl {
             etag.into_iter().fold(http::Request::get(url.as_str()), |it, etag| it.header(IF_NONE_MATCH, etag));
         let request = request.body(Vec::new()).map_err(|_| host::FetchError::Refused("the URL is invalid".into()))?;
         let attempt = self.bots.source_outbound.admit(&self.bots.site_name(self.site), request)?;
-        egress::read_body(attempt.send(RESPONSE_TIMEOUT).await?, FILE_BYTES_MAX).await
+        egress::read_body(attempt.send(RESPONSE_TIMEOUT).await?, FILE_BYTES_MAX).await.map_err(|error| match error {
+            host::FetchError::Refused(_) => host::FetchError::Refused(format!(
+                "the file exceeds {} MiB: split it into smaller files, or remove its images",
+                FILE_BYTES_MAX >> 20
+            )),
+            error => error,
+        })
     }
 
     async fn parse(&self, url: &Url, response: &host::Response) -> Fetched {
