@@ -94,6 +94,7 @@ pub(super) fn start_watchers(app: &Data<App>, day: Duration) {
     node_channels::channels::start(app, day);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(node_backup::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
+    app.runtime.spawn(node_backup::encryption::member_keys::watch(Arc::downgrade(&app.cluster), app.archive.clone()));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));

@@ -880,6 +880,9 @@ export interface components {
             names: string[];
         } | {
             about: "copied_directory";
+        } | {
+            about: "archive_key_missing";
+            nodes: string[];
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -3,6 +3,7 @@
 
 use super::mover::{ArchivePass, CHECK_INTERVAL, MoveError, Rules, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
+use crate::encryption::member_keys;
 use actix_web::web::Bytes;
 use chat::LocalFile;
 use cluster::shard::{Shard, now_ms};
@@ -66,7 +67,9 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
         let Some(handle) = handle.upgrade() else { return };
-        let Some(node) = handle.node().filter(|_| !isolation::is_active()) else { continue };
+        let Some(node) = handle.node().filter(|node| !isolation::is_active() && member_keys::can_all_read(node)) else {
+            continue;
+        };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         progress.retain(|id, _| led.iter().any(|shard| shard.id == *id));

@@ -9,6 +9,7 @@ use super::round::{ROUNDS_PER_DAY, Round, SLICE, TIME_PER_TURN};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
+use crate::encryption::member_keys;
 use chat::{ApplyError, ArchivableRange, SessionSummary};
 use cluster::meta::{MetaState, SiteConfigRow};
 use cluster::node::ClusterNode;
@@ -84,7 +85,9 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
             pass.clear(shard, &mut round.deletions).await;
             if !rules.values().any(Rules::applies_to_events) {
                 round.sessions = Round::default();
-            } else if let Err(error) = Box::pin(pass.take_turn(shard, &rules, &mut round.sessions, day)).await {
+            } else if member_keys::can_all_read(&node)
+                && let Err(error) = Box::pin(pass.take_turn(shard, &rules, &mut round.sessions, day)).await
+            {
                 tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving");
             }
         }

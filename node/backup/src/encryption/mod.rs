@@ -3,6 +3,7 @@
 //! Invariant: a missing or wrong key aborts startup before any file changes.
 
 mod maintenance;
+pub mod member_keys;
 pub mod requests;
 pub mod source;
 pub mod status;
@@ -30,6 +31,7 @@ pub struct Encryption {
     source: KeySource,
     masters: Mutex<MasterKeys>,
     work: Mutex<maintenance::MaintenanceState>,
+    member_keys: Mutex<member_keys::MemberKeys>,
 }
 
 impl Encryption {
@@ -106,7 +108,13 @@ pub fn start(settings: &EncryptionSettings, dir: &Path, masters: MasterKeys) -> 
                 "the key file is in the data directory, so it protects no copy of it: move it to another disk"
             );
         }
-        ENCRYPTION.get_or_init(|| Encryption { keyring, source, masters: Mutex::new(masters), work: Mutex::default() });
+        ENCRYPTION.get_or_init(|| Encryption {
+            keyring,
+            source,
+            masters: Mutex::new(masters),
+            work: Mutex::default(),
+            member_keys: Mutex::default(),
+        });
     }
     Ok(())
 }

@@ -149,6 +149,11 @@ pub enum Warning {
     },
     /// The node started from a copy of its data directory, and has not caught up yet.
     CopiedDirectory,
+    /// The node archives nothing until these nodes report that they have its master key.
+    ArchiveKeyMissing {
+        #[schema(value_type = Vec<String>, example = json!(["n2"]))]
+        nodes: Vec<NodeId>,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -206,9 +211,8 @@ impl fmt::Display for Warning {
             }
             Warning::ErasureLists { locations } => write_erasure_lists(out, locations),
             Warning::ErasureOverdue { age_ms } => write_erasure_overdue(out, *age_ms),
-            Warning::EncryptionStalled { why } => {
-                write!(out, "encryption at rest cannot finish its work and will try again: {why}")
-            }
+            Warning::EncryptionStalled { why } => write!(out, "{ENCRYPTION_STALLED}: {why}"),
+            Warning::ArchiveKeyMissing { nodes } => write!(out, "{ARCHIVE_KEY_MISSING}: {}", names(nodes)),
             Warning::AlertTargets { names } => write!(
                 out,
                 "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
@@ -229,6 +233,9 @@ impl fmt::Display for Warning {
     }
 }
 
+const ENCRYPTION_STALLED: &str = "encryption at rest cannot finish its work and will try again";
+const ARCHIVE_KEY_MISSING: &str =
+    "archiving is paused until these nodes run with this node's master key, which they need to read encrypted objects";
 const HTTPS_MISSING: &str =
     "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority";
 const WEBHOOKS_BEHIND: &str =
