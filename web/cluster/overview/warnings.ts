@@ -72,7 +72,7 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
     case 'erasure_overdue':
       return t('warning.erasure_overdue', { node, time: formatSpan(t, cause.age_ms) })
     case 'archive_key_missing':
-      return t('warning.archive_key_missing', { node, nodes: cause.nodes.join(', ') })
+      return t('warning.archive_key_missing', { node, nodes: joinWithAnd(t, cause.nodes) })
     case 'encryption_stalled':
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':
