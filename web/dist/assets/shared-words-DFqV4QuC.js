@@ -1,1 +1,0 @@
-import{tt as e}from"./admin-Dkit7Vcj.js";var t=()=>e();export{t};
