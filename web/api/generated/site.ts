@@ -757,7 +757,7 @@ export interface components {
         readonly DrilldownEntry: {
             readonly at_ms: number;
             readonly count: number;
-            readonly line?: null | components["schemas"]["InboxLine"];
+            readonly line?: components["schemas"]["InboxLine"] | null;
             readonly session: string;
         };
         readonly DrilldownView: {
