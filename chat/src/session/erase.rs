@@ -72,11 +72,12 @@ impl Shard {
         let Some(view) = self.session(rows, id)?.filter(|view| view.site == site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        if view.open.is_some() {
-            return self.close(rows, id, Party::System, reason);
-        }
-        let reply = self.erase(rows, id, view.head, true)?;
-        if !matches!(reply, Reply::Sent { seq, .. } if seq >= view.head) {
+        let head = match self.close(rows, id, Party::System, reason)? {
+            Reply::Closed { seq } => seq.unwrap_or(view.head),
+            refused => return Ok(refused),
+        };
+        let reply = self.erase(rows, id, head, true)?;
+        if !matches!(reply, Reply::Sent { seq, .. } if seq >= head) {
             return Ok(reply);
         }
         self.directory.put(key, Some(DirectoryRow::LastSeal(sealed_ms)));

@@ -274,7 +274,6 @@ fn late_commands_of_a_seal_touch_neither_a_returning_visitor_nor_the_next_seal()
     let details = |world: &World| world.shard.customer(&world.rows, SITE, root).unwrap().unwrap();
     run(&mut world, [open(1), say(1, Party::Visitor, 1, "old")]);
     let first = seal(&mut world);
-    assert!(matches!(run(&mut world, [step(first)]), Reply::Closed { seq: Some(_) }));
     assert_eq!(run(&mut world, [step(first)]), Reply::Done);
     assert!(details(&world).is_erased);
     run(&mut world, [lift(first)]);
@@ -290,7 +289,7 @@ fn late_commands_of_a_seal_touch_neither_a_returning_visitor_nor_the_next_seal()
     let (replaced, last) = (seal(&mut world), seal(&mut world));
     run(&mut world, [lift(first), lift(replaced)]);
     assert_eq!(tree(&world, 1).sealed_ms, Some(last));
-    run(&mut world, [step(last), step(last), lift(last)]);
+    run(&mut world, [step(last), lift(last)]);
     assert!(details(&world).is_erased && tree(&world, 1).sealed_ms.is_none());
 }
 

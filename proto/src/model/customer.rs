@@ -16,7 +16,7 @@ pub enum CustomerChange {
     /// Creates the session, if it is missing, for a visitor who cannot open it. An email that is on its way to an erased
     /// thread is then refused. Version 5.
     Tombstone,
-    /// One step of the erasure under a seal: closes the open conversation with `reason`, or else erases like
+    /// One step of the erasure under a seal: closes any open conversation with `reason`, and erases like
     /// `Command::Erase`. Repeat it until the reply is `Done`. After that, only a later seal changes the session. Version 5.
     Erase { sealed_ms: u64, reason: String },
 }

@@ -309,16 +309,13 @@ async fn erase_once(app: &App, view: &SessionView, sealed_ms: u64) -> Result<(),
     let shard = app.cluster.router.shard_of(Target::Session(session));
     // The reason keeps a channel from asking for a rating.
     let reason = if view.link.is_some() { ERASURE_REASON } else { "" };
-    let mut closes = 0;
-    while closes <= CLOSE_TRIES {
+    loop {
         let change = Box::new(CustomerChange::Erase { sealed_ms, reason: reason.to_owned() });
-        match done(call_shard(app, shard, ShardCall::Propose(Command::Customer { session, site, change })).await)? {
-            ShardReply::Done => return Ok(()),
-            ShardReply::Sent { .. } => {}
-            _ => closes += 1,
+        let step = ShardCall::Propose(Command::Customer { session, site, change });
+        if matches!(done(call_shard(app, shard, step).await)?, ShardReply::Done) {
+            return Ok(());
         }
     }
-    Err(Problem::conflict("the visitor keeps opening conversations: try again"))
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.
