@@ -48,7 +48,7 @@ use node_sockets::reads::customers::{self, CustomerRequest, DirectoryScanRequest
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
-use node_sockets::reads::reports::{self, ConversationTimesRequest, DrilldownRequest};
+use node_sockets::reads::reports::{self, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::reads::tickets::{self, TicketsRequest};
 use node_sockets::site::desk::{self, DeskRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
@@ -153,6 +153,7 @@ handlers! {
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
     ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
     DrilldownRequest => |request| reports::drilldown(node, request).await,
+    ErasedCountsRequest => |request| reports::erased_counts(node, request).await,
     NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::local_recipients(node))).await,
     EnableNoticesRequest => |request| {
         hub.notices.want([request.agent]);

@@ -165,19 +165,6 @@ impl Shard {
         Ok(old.len() == ROLLUP_SWEEP_MAX)
     }
 
-    /// Removes what was erased from a page. The figure still counts it.
-    /// # Errors
-    /// `ApplyError` when rows cannot be read.
-    pub fn without_erased(&self, rows: &dyn Rows, page: DrilldownPage) -> Result<DrilldownPage, ApplyError> {
-        let mut counts = Vec::new();
-        for (at, count) in page.counts {
-            if !self.is_erased_at(rows, at.session, !at.ms)? {
-                counts.push((at, count));
-            }
-        }
-        Ok(DrilldownPage { counts, next: page.next })
-    }
-
     /// Copies the changes since the last checkpoint that affect a list. It reads no rows.
     pub fn drilldown_reader<'a>(&self, filter: &'a DrilldownFilter) -> DrilldownReader<'a> {
         let unwritten = self.drilldowns.unwritten((filter.site, Reverse(u64::MAX), SessionId(0)));

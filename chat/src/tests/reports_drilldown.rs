@@ -148,8 +148,12 @@ fn erased_conversations_are_not_listed_even_after_the_visitor_returns() {
         let listed = |world: &World| -> Vec<(u128, u64)> {
             let filter = figure(world, Opened, ReportKind::Site);
             let page = world.shard.drilldown_reader(&filter).page(&world.rows, None, 9).unwrap();
-            let page = world.shard.without_erased(&world.rows, page).unwrap();
-            page.counts.iter().map(|(at, _)| (at.session.0, !at.ms / MINUTE_MS)).collect()
+            let is_erased = |session, at_ms| world.shard.is_erased_at(&world.rows, session, at_ms).unwrap();
+            page.counts
+                .iter()
+                .filter(|(at, _)| !is_erased(at.session, !at.ms))
+                .map(|(at, _)| (at.session.0, !at.ms / MINUTE_MS))
+                .collect()
         };
         world.play(restarts, [(1, say(1, VISITOR, 1, "hello")), (2, say(2, VISITOR, 1, "hello"))]);
         world.play(restarts, [(3, close(1, VISITOR)), (4, super::directory::erase(1))]);

@@ -14,10 +14,11 @@ use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
-use node_sockets::reads::reports::{Counted, DrilldownRequest};
+use node_sockets::reads::reports::{Counted, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::Target;
 use proto::peer::drilldown::{DRILLDOWN_SINCE, DrilldownFilter, DrilldownMetric};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,6 +99,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
         async move { ask(app, leader_of(app, shard)?, &request).await }
     });
     let (counted, next) = merge(try_join_all(pages).await?, limit);
+    let counted = without_erased(&app, counted).await?;
     let lines = lines_of(&app, site, &counted).await?;
     let entry = |Counted { session, at_ms, count }: Counted| DrilldownEntry {
         session,
@@ -114,6 +116,21 @@ fn filter_of(plan: Plan, metric: DrilldownMetric) -> Result<DrilldownFilter, Pro
     let kind = kind.ok_or_else(|| Problem::bad_request("this metric is not counted by label or channel"))?;
     let (from_ms, to_ms) = (checked.unit.start_ms(starts[0]), checked.unit.start_ms(end));
     Ok(DrilldownFilter { site, metric, kind, id: checked.id, label: checked.label, from_ms, to_ms, now_ms })
+}
+
+/// Removes what was erased. The figure still counts it.
+async fn without_erased(app: &App, mut counted: Vec<Counted>) -> Result<Vec<Counted>, Problem> {
+    let mut by_shard: BTreeMap<ShardId, Vec<(SessionId, u64)>> = BTreeMap::new();
+    for one in &counted {
+        let shard = app.cluster.router.shard_of(Target::Session(one.session));
+        by_shard.entry(shard).or_default().push((one.session, one.at_ms));
+    }
+    let requests = by_shard.into_iter().map(|(shard, counts)| async move {
+        ask(app, leader_of(app, shard)?, &ErasedCountsRequest { shard, counts }).await
+    });
+    let erased = try_join_all(requests).await?.concat();
+    counted.retain(|one| !erased.contains(&(one.session, one.at_ms)));
+    Ok(counted)
 }
 
 async fn lines_of(app: &App, site: SiteId, counted: &[Counted]) -> Result<BTreeMap<SessionId, InboxLine>, Problem> {

@@ -65,18 +65,52 @@ impl PeerRequest for DrilldownRequest {
 /// # Errors
 /// This node does not lead the shard, or rows cannot be read.
 pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<PartialInboxPage<Counted>, Problem> {
-    let gone = || Problem::unavailable("that node no longer leads the shard: try again");
-    let shard = node.router.local(request.shard).ok_or_else(gone)?;
+    let shard = node.router.local(request.shard).ok_or_else(not_leader)?;
     let (after, limit) = (request.after.map(|Place(after)| after), request.limit.clamp(1, LINES_MAX));
     let read = shard
         .read_detached(|state| state.drilldown_reader(&request.filter), |reader, rows| reader.page(rows, after, limit));
-    let unreadable = |error: chat::ApplyError| Problem::fault(format!("{}: {error}", shard.id));
-    let page = read.await.map_err(|_| gone())?.map_err(unreadable)?;
-    let listed = shard.read(|state, rows| state.without_erased(rows, page));
-    let page = listed.await.map_err(|_| gone())?.map_err(unreadable)?;
+    let page = read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(shard.id, &error))?;
     let lines =
         page.counts.into_iter().map(|(at, count)| (Place(at), Counted { session: at.session, at_ms: !at.ms, count }));
     Ok(PartialInboxPage { shards: vec![shard.id], lines: lines.collect(), next: page.next.map(Place), open: 0 })
+}
+
+/// Asks the shard of these sessions which counts belong to erased conversations. The shard that has a count may not
+/// know, because a team's counts are in the shard of the desk.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ErasedCountsRequest {
+    pub shard: ShardId,
+    /// Each session with the time of its count.
+    pub counts: Vec<(SessionId, u64)>,
+}
+
+impl PeerRequest for ErasedCountsRequest {
+    const NAME: &str = "erased_counts";
+    type Response = Vec<(SessionId, u64)>;
+}
+
+/// # Errors
+/// This node does not lead the shard, or rows cannot be read.
+pub async fn erased_counts(node: &ClusterNode, request: ErasedCountsRequest) -> Result<Vec<(SessionId, u64)>, Problem> {
+    let shard = node.router.local(request.shard).ok_or_else(not_leader)?;
+    let read = shard.read(|state, rows| {
+        let mut erased = Vec::new();
+        for (session, at_ms) in request.counts.into_iter().take(LINES_MAX) {
+            if state.is_erased_at(rows, session, at_ms)? {
+                erased.push((session, at_ms));
+            }
+        }
+        Ok(erased)
+    });
+    read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(shard.id, &error))
+}
+
+fn not_leader() -> Problem {
+    Problem::unavailable("that node no longer leads the shard: try again")
+}
+
+fn unreadable(shard: ShardId, error: &chat::ApplyError) -> Problem {
+    Problem::fault(format!("{shard}: {error}"))
 }
 
 /// Sessions, and the times of their last conversations if those are known.
