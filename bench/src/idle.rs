@@ -85,7 +85,7 @@ async fn cpu_percent(cluster: &Cluster, time: Duration) -> Vec<f64> {
 #[derive(Clone, Copy)]
 struct Memory {
     resident: u64,
-    /// Used to compute differences, because evicted code pages would distort those of the resident memory.
+    /// Used to compute differences, because evicted code pages would distort differences in resident memory.
     anonymous: u64,
 }
 

@@ -94,7 +94,7 @@ impl Shard {
             // The directory trusts the attributes of a session only if it has no facts.
             session.about.facts = vec![(UNVERIFIED_FACT.0.to_owned(), UNVERIFIED_FACT.1.to_owned())];
         }
-        // The events date the customer for expiry, and make an erasure leave a trace.
+        // Expiry uses the times of these events. They also let a later import detect an erasure.
         let now_ms = work.clock_ms;
         for (name, value) in details {
             session.set_attribute(Whose::Visitor, name.clone(), Some(value.clone()));

@@ -209,7 +209,7 @@ fn conditions_match_the_team_the_mailbox_and_the_subject() {
         context(world, None).unwrap().matches(&[RuleCondition::new(condition)])
     };
     let sales = SALES.to_string();
-    let facts = [("subject", "Late Parcel"), ("mailbox", "shop"), ("team", sales.as_str())];
+    let facts = [("mailbox", "shop"), ("subject", "Late Parcel"), ("team", sales.as_str())];
     let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
     let mut web = queued(About { facts, ..About::default() });
     assert!(is(&web, "subject", "late parcel") && !is(&web, "subject", "invoice"));

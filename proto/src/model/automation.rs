@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The first format version with automation rules.
 pub const AUTOMATION_SINCE: u16 = 5;
-/// A shard stores how far rules have read its feed like a webhook's progress. Webhooks and plug-ins are numbered from 1.
+/// A shard stores the rules' position in its feed under this ID. Webhooks and plug-ins are numbered from 1.
 pub const RULES_CURSOR: WebhookId = WebhookId(0);
 /// The attribute event that begins a run. Its value is the rule's name.
 pub const RULE: &str = "$rule";
@@ -66,7 +66,7 @@ pub enum RuleAction {
     },
     /// `None`: the agent has left the site, so the action is skipped.
     Assign(Option<AgentId>),
-    /// Without a team, the conversation returns to the queue of its own.
+    /// Without a team, the conversation returns to its current team's queue.
     Queue(Option<TeamId>),
     Wait,
     Spam,

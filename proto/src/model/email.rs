@@ -93,7 +93,7 @@ pub struct EmailCandidate {
 /// What the leader of a shard found in a part of the feed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct EmailStep {
-    /// The number of the last step when this one began.
+    /// The number of the previous step, as the leader read it before this one.
     pub version: u64,
     /// The feed was read up to this position.
     pub after: u64,

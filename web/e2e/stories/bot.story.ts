@@ -168,7 +168,7 @@ test("a visitor gets their order's status while the leader is killed, and no age
   await widget.getByRole('log').getByText(STATUS).waitFor()
 
   await say('ok', 'OK. Let me know')
-  // A bot never sends two short texts in a row, so the line itself is the last one.
+  // The bot has just answered "ok", so it ignores "bye", which stays the last message.
   await say('bye', 'bye')
   await expect(rows.waitFor({ state: 'detached', timeout: HANDOFF_WITHIN_MS })).rejects.toThrow('Timeout')
   expect((await widget.locator('.markdown:not(.text)').allTextContents()).map(text => text.trim())).toEqual([

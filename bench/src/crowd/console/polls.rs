@@ -64,7 +64,7 @@ impl Console {
 
     async fn load_counts(&self) -> anyhow::Result<()> {
         if !self.team.is_older {
-            // The lowest age that the console asks for.
+            // This is the smallest `max_age_ms` that the console sends.
             return self.api.get("/v1/inbox/counts?summary=true&max_age_ms=300").await.map(drop);
         }
         self.api.get("/v1/inbox/counts").await?;

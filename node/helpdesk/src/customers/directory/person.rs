@@ -223,7 +223,7 @@ impl Seal {
 }
 
 /// Whether the seal was lifted or replaced. Call it between listing sessions and erasing them: if the seal still holds,
-/// the list has none that came after the erasure.
+/// no listed session was created after the erasure finished.
 pub(crate) async fn is_lifted(app: &App, seal: Option<Seal>) -> Result<bool, Problem> {
     match seal {
         Some(Seal { site, root, .. }) => Ok(Seal::of(site, root, &Box::pin(tree(app, site, root)).await?) != seal),
