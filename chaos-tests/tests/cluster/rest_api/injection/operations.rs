@@ -50,7 +50,7 @@ pub const OPEN: [&str; 36] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 17] = [
+const QUERIES: [&str; 18] = [
     "knowledge_list query category",
     "conversations_transcript query language",
     "conversations_transcript query zone",
@@ -73,7 +73,7 @@ const QUERIES: [&str; 17] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 65] = [
+const CLOSED: [&str; 67] = [
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
