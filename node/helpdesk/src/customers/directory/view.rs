@@ -10,7 +10,7 @@ use node_services::app::App;
 use node_sockets::reads::customers::{Customer, MatchesRequest};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::{Source, Tree};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many sessions one request compares with a search.
 const SESSIONS_PER_MATCH: usize = 1_000;
@@ -44,7 +44,7 @@ pub(super) async fn completed(app: &App, site: SiteId, root: Customer, tree: &Tr
     if is_alone(tree) {
         return Ok(root);
     }
-    Ok(combine(root, &members(app, site, tree).await?, tree))
+    Ok(combine(root, &read_unmerged(app, site, members_and_threads(tree)).await?, tree))
 }
 
 fn is_alone(tree: &Tree) -> bool {
@@ -68,9 +68,15 @@ fn members_and_threads(tree: &Tree) -> Vec<SessionId> {
     tree.members.iter().map(|member| member.session).chain(threads).collect()
 }
 
-/// Reads the members and their latest threads. Merged sessions are left out, because they have passed on their details.
-async fn members(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Customer>, Problem> {
-    let found = read_all(app, site, members_and_threads(tree)).await?;
+/// The members and latest threads of linked customers. Each is listed once, however many rows its customer has.
+fn linked_sessions(trees: &[Tree]) -> Vec<SessionId> {
+    let all: BTreeSet<SessionId> = trees.iter().filter(|tree| !is_alone(tree)).flat_map(members_and_threads).collect();
+    Vec::from_iter(all)
+}
+
+/// Merged sessions are left out, because they have passed on their details.
+async fn read_unmerged(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<Customer>, Problem> {
+    let found = read_all(app, site, sessions).await?;
     Ok(found.into_iter().filter(|(_, into)| into.is_none()).map(|(customer, _)| customer).collect())
 }
 
@@ -109,23 +115,29 @@ pub async fn listed(
 ) -> Result<Vec<Customer>, Problem> {
     let sessions: Vec<SessionId> = rows.iter().map(|row| row.session).collect();
     let trees = trees(app, site, &sessions).await?;
+    let linked = linked_sessions(&trees);
     let in_list = match words {
-        Some(words) => matching(app, site, &trees, words).await?,
+        Some(words) => matching(app, site, &linked, words).await?,
         None => BTreeSet::new(),
     };
-    let shown = rows.iter().zip(&trees).map(|(row, tree)| shown(app, site, row, tree, &in_list));
-    let shown: Vec<_> = stream::iter(shown).buffered(READS_IN_FLIGHT).try_collect().await?;
+    let details = read_unmerged(app, site, linked).await?;
+    let details: BTreeMap<SessionId, Customer> = details.into_iter().map(|one| (one.session, one)).collect();
+    let shown = rows.iter().zip(&trees).filter_map(|(row, tree)| shown(row, tree, &details, &in_list));
     let mut seen = BTreeSet::new();
-    Ok(shown.into_iter().flatten().filter(|customer| seen.insert(customer.session)).collect())
+    Ok(shown.filter(|customer| seen.insert(customer.session)).collect())
 }
 
-/// The members and latest threads of linked customers that match the words.
-async fn matching(app: &App, site: SiteId, trees: &[Tree], words: &[String]) -> Result<BTreeSet<SessionId>, Problem> {
-    let all: BTreeSet<SessionId> = trees.iter().filter(|tree| !is_alone(tree)).flat_map(members_and_threads).collect();
+/// The sessions that match the words.
+async fn matching(
+    app: &App,
+    site: SiteId,
+    all: &[SessionId],
+    words: &[String],
+) -> Result<BTreeSet<SessionId>, Problem> {
     if words.is_empty() {
-        return Ok(all);
+        return Ok(all.iter().copied().collect());
     }
-    let (all, mut found) = (Vec::from_iter(all), BTreeSet::new());
+    let mut found = BTreeSet::new();
     for sessions in all.chunks(SESSIONS_PER_MATCH) {
         let request = MatchesRequest { site, words: words.to_vec(), sessions: sessions.to_vec() };
         let parts: Vec<Vec<SessionId>> = ask_leaders(app, &request).await?;
@@ -134,21 +146,44 @@ async fn matching(app: &App, site: SiteId, trees: &[Tree], words: &[String]) -> 
     Ok(found)
 }
 
-async fn shown(
-    app: &App,
-    site: SiteId,
+fn shown(
     row: &Customer,
     tree: &Tree,
+    details: &BTreeMap<SessionId, Customer>,
     in_list: &BTreeSet<SessionId>,
-) -> Result<Option<Customer>, Problem> {
+) -> Option<Customer> {
     if is_alone(tree) {
-        return Ok(Some(row.clone()));
+        return Some(row.clone());
     }
-    let members = members(app, site, tree).await?;
+    let members: Vec<Customer> = members_and_threads(tree).iter().filter_map(|one| details.get(one)).cloned().collect();
     let root = members.iter().find(|one| one.session == tree.root());
     let contact =
         root.filter(|one| in_list.contains(&one.session) && tree.members[0].identifiers.source <= Source::Added);
     let matches: Vec<Customer> = members.iter().filter(|one| in_list.contains(&one.session)).cloned().collect();
     let is_shown = latest(&matches).or(contact).is_none_or(|one| one.session == row.session);
-    Ok(is_shown.then(|| combine(root.unwrap_or(row).clone(), &members, tree)))
+    is_shown.then(|| combine(root.unwrap_or(row).clone(), &members, tree))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::model::directory::{Identifiers, Member};
+
+    fn tree_of(members: &[(u128, Option<u128>)]) -> Tree {
+        let member = |&(session, thread): &(u128, Option<u128>)| Member {
+            session: SessionId(session),
+            parent: None,
+            identifiers: Identifiers::default(),
+            last_thread: thread.map(SessionId),
+            threads: u64::from(thread.is_some()),
+        };
+        Tree { members: members.iter().map(member).collect(), thread_of: None, blocked_until_ms: None, sealed_ms: None }
+    }
+
+    #[test]
+    fn a_list_reads_each_linked_session_once() {
+        let linked = || tree_of(&[(1, Some(3)), (2, None)]);
+        let trees = [linked(), tree_of(&[(4, None)]), linked(), linked()];
+        assert_eq!(linked_sessions(&trees), [1, 2, 3].map(SessionId));
+    }
 }
