@@ -23,7 +23,7 @@ use proto::peer::ShardCall;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// Maximum number of sessions in a customer's timeline or export. An erasure has no limit.
+/// Maximum number of sessions in a customer's timeline or export. An erasure and its preview have no limit.
 const SESSIONS_MAX: usize = 10_000;
 
 /// What erasing a customer would remove.
@@ -48,12 +48,27 @@ async fn threads(
     sessions(app, site, DirectoryQuery::Threads { parent, after }).await
 }
 
-/// The sessions of these members: the threads and merged sessions of each, then the member. The first member is last.
+/// The sessions in a timeline or export.
 pub(super) async fn sessions_of(app: &App, site: SiteId, members: &[SessionId]) -> Result<Vec<SessionId>, Problem> {
+    let all = list_sessions(app, site, members, SESSIONS_MAX).await?;
+    match all.len() > SESSIONS_MAX {
+        true => Err(Problem::refused("the customer has more than 10000 sessions: read them one by one")),
+        false => Ok(all),
+    }
+}
+
+/// The sessions of these members: the threads and merged sessions of each, then the member. The first member is last.
+/// No further threads are listed once there are more than `limit` sessions.
+async fn list_sessions(
+    app: &App,
+    site: SiteId,
+    members: &[SessionId],
+    limit: usize,
+) -> Result<Vec<SessionId>, Problem> {
     let mut all: Vec<SessionId> = Vec::new();
     for &member in members.iter().rev() {
         let mut after = None;
-        while all.len() <= SESSIONS_MAX {
+        while all.len() <= limit {
             let page = threads(app, site, member, after).await?;
             all.extend(&page);
             after = page.get(DIRECTORY_PAGE_MAX - 1).copied();
@@ -68,10 +83,7 @@ pub(super) async fn sessions_of(app: &App, site: SiteId, members: &[SessionId]) 
             all.extend(new.into_iter().chain([member]));
         }
     }
-    match all.len() > SESSIONS_MAX {
-        true => Err(Problem::refused("the customer has more than 10000 sessions: read them one by one")),
-        false => Ok(all),
-    }
+    Ok(all)
 }
 
 pub(super) fn members_of(tree: &Tree) -> Vec<SessionId> {
@@ -136,7 +148,8 @@ pub async fn export(
 pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
     wait_for_links(&app).await?;
     let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
-    let found = view::read_all(&app, site, sessions_of(&app, site, &members_of(&tree)).await?).await?;
+    let listed = list_sessions(&app, site, &members_of(&tree), usize::MAX).await?;
+    let found = view::read_all(&app, site, listed).await?;
     let all = || found.iter().map(|(one, _)| one);
     Ok(Json(ErasurePreview {
         sessions: all().map(|one| one.session).collect(),
