@@ -11,7 +11,7 @@
 
 use std::path::Path;
 
-use rocksdb::{BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, Options};
+use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, Options};
 
 use crate::blobs::{BLOB_BYTES_MIN, GARBAGE_SHARE_MAX};
 use crate::compression::Compression;
@@ -155,6 +155,9 @@ pub(crate) fn family_options(family: Family, options: &RocksOptions, cache: &Cac
             table.set_block_size(8 << 10);
             table.set_bloom_filter(10.0, false);
             table.set_whole_key_filtering(true);
+            // The whole filter of a file with many small rows exceeds a shard of the cache, so each `get` would read it.
+            table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+            table.set_partition_filters(true);
             family_options.set_write_buffer_size(options.state_buffer_bytes);
             // Flushes do not compress: writes wait for them, and the next compaction reads their files again.
             family_options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
