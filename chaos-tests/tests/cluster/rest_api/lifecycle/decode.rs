@@ -60,8 +60,8 @@ fn table(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
     let mut handles = &footer[1..];
     let meta_index = block(bytes, &mut handles, &[])?;
     let index = block(bytes, &mut handles, &[])?;
-    let (mut dictionary, mut content) = (Vec::new(), Vec::new());
-    // No entry of these two blocks shares a prefix with the previous one.
+    let (mut dictionary, mut is_partitioned) = (Vec::new(), false);
+    // No entry of an index shares a prefix with the previous one.
     let mut rest = entries(&meta_index)?;
     while !rest.is_empty() {
         let (_shared, key_len, value_len) = (varint(&mut rest)?, varint(&mut rest)?, varint(&mut rest)?);
@@ -69,14 +69,24 @@ fn table(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
         if key == b"rocksdb.compression_dict" {
             dictionary = block(bytes, &mut value, &[])?;
         }
+        is_partitioned |= key.starts_with(b"partitionedfilter.");
     }
-    let mut rest = entries(&index)?;
+    let mut content = Vec::new();
+    for index in if is_partitioned { indexed_blocks(bytes, &index, &[])? } else { vec![index] } {
+        content.extend(indexed_blocks(bytes, &index, &dictionary)?.concat());
+    }
+    Ok(content)
+}
+
+/// The blocks that an index points to. For the top level of a partitioned index, these are indexes again.
+fn indexed_blocks(table: &[u8], index: &[u8], dictionary: &[u8]) -> anyhow::Result<Vec<Vec<u8>>> {
+    let (mut rest, mut blocks) = (entries(index)?, Vec::new());
     while !rest.is_empty() {
         let (_shared, key_len) = (varint(&mut rest)?, varint(&mut rest)?);
         take(&mut rest, key_len)?;
-        content.extend(block(bytes, &mut rest, &dictionary)?);
+        blocks.push(block(table, &mut rest, dictionary)?);
     }
-    Ok(content)
+    Ok(blocks)
 }
 
 /// Reads an offset and a length from `handle`, and returns that block. The byte after it names its compression.
