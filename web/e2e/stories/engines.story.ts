@@ -1,6 +1,7 @@
 // A chat from another origin, the console and the history in Firefox and WebKit. Run it with `make engines-test`.
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { InboxPage } from '../../api/types.ts'
+import { TestAgent } from '../agent.ts'
 import { Cluster, PASSWORD, until } from '../cluster.ts'
 import { ConsoleHarness } from '../desk.ts'
 import { TestProxy } from '../proxy.ts'
@@ -34,7 +35,8 @@ test.each([
   ['Firefox', startFirefox],
   ['WebKit', startWebKit],
 ])('a visitor and an agent chat in %s', async (_, start) => {
-  const desk = new ConsoleHarness(proxy, await cluster.agent('fern', 'owner'))
+  const token = await cluster.agent('fern', 'owner')
+  const desk = new ConsoleHarness(proxy, token)
   const engine = await start()
   onTestFinished(async () => void (await engine.stop()))
 
@@ -69,7 +71,9 @@ test.each([
     return (await desk.api<InboxPage>('GET', 'inbox?state=open,waiting')).lines[0]
   })
   expect(text).toBe(QUESTION)
-  await desk.api('POST', `conversations/${session}/take`, { conversation: 1 })
+  const agent = new TestAgent([`${proxy.origin}/`], token)
+  onTestFinished(() => agent.stop())
+  await until('the agent has the question', WITHIN_MS, () => agent.received.find(event => event.text === QUESTION))
   await desk.api('POST', `conversations/${session}/events`, { text: FIRST_REPLY })
   await find(PAGE, '[role=log]', FIRST_REPLY)
 
