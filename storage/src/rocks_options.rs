@@ -42,6 +42,8 @@ const L0_STOP_TRIGGER: i32 = 48;
 const DEBT_PRESSURE_BYTES: (u64, u64) = (8 << 30, 32 << 30);
 /// Write buffers per family.
 const BUFFERS: i32 = 3;
+/// The share of a state buffer that its filter takes. New sessions and customers look up many rows that do not exist.
+const BUFFER_FILTER_SHARE: f64 = 0.01;
 /// During a peak, each log buffer is split into this many, because syncs wait behind a large flush.
 const PEAK_LOG_PARTS: i32 = 4;
 /// RocksDB spreads flushes and compactions over time. It raises their rate while they wait for it, from a twentieth of
@@ -159,6 +161,8 @@ pub(crate) fn family_options(family: Family, options: &RocksOptions, cache: &Cac
             table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
             table.set_partition_filters(true);
             family_options.set_write_buffer_size(options.state_buffer_bytes);
+            family_options.set_memtable_prefix_bloom_ratio(BUFFER_FILTER_SHARE);
+            family_options.set_memtable_whole_key_filtering(true);
             // Flushes do not compress: writes wait for them, and the next compaction reads their files again.
             family_options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
             family_options.set_blob_cache(cache);
