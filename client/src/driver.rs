@@ -8,13 +8,13 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use proto::client::{
-    Ack, ClientFrame, Content, Encoded, ErrorCode, Event, EventKind, Format, Hello, InboxWatch, Ping, Reply, Send,
-    Verb, Visit, Watch, Welcome,
+    Ack, ClientFrame, Encoded, ErrorCode, Event, EventKind, Format, Hello, InboxWatch, Party, Ping, Reply, Send, Verb,
+    Visit, Watch, Welcome,
 };
-use proto::ids::SessionId;
 use tokio::sync::{mpsc, oneshot};
 
 use super::clamp_retry_after;
+use super::command::Command;
 use super::cursors::{Cursors, SeqCheck, Violation};
 use super::handle::{ClientError, Config, Item, Stats};
 use super::link::Link;
@@ -27,24 +27,6 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of unanswered messages and requests across all sessions. At the limit, new commands stay queued.
 const WAITING_LEN_MAX: usize = 4096;
 const MISSED_PINGS_MAX: u32 = 3;
-
-pub(super) enum Command {
-    Send {
-        session: SessionId,
-        content: Content<'static>,
-        reply: AckReply,
-    },
-    Request {
-        verb: Verb<'static>,
-        reply: RequestReply,
-    },
-    /// The node has confirmed a request to start or stop watching a session.
-    Watched {
-        session: SessionId,
-        on: bool,
-    },
-    Hop,
-}
 
 /// Why a connection was closed.
 enum Disconnect {
@@ -338,6 +320,11 @@ impl Driver {
                 self.request(verb, reply);
             }
             Command::Watched { session, on } => self.cursors.watch(session, on),
+            Command::PendingSeq { session, reply } => {
+                if matches!(self.config.me, Party::Visitor(_)) {
+                    self.outbox.report_last_seq(session, reply);
+                }
+            }
             Command::Hop => return Some(Disconnect::Broken("the application requested a reconnect".to_owned())),
         }
         None

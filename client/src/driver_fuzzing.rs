@@ -3,7 +3,8 @@
 
 use super::*;
 use futures_util::FutureExt;
-use proto::client::ServerFrame;
+use proto::client::{Content, ServerFrame};
+use proto::ids::SessionId;
 
 /// The maximum number of frames for one client. It also sizes the item channel.
 const FRAMES_MAX: usize = 64;
@@ -13,7 +14,7 @@ pub fn feed_frames(frames: &str) {
     let (_sender, commands) = mpsc::channel(1);
     let (items, _receiver) = mpsc::channel(16 * FRAMES_MAX);
     let session = SessionId(1);
-    let me = proto::client::Party::Visitor(proto::ids::VisitorId(1));
+    let me = Party::Visitor(proto::ids::VisitorId(1));
     let config = Config { raw: true, ..Config::new(Vec::new(), String::new(), me) };
     let mut driver = Driver::new(config, commands, items, Arc::default());
     for reply in [tokio::sync::oneshot::channel().0, tokio::sync::oneshot::channel().0] {

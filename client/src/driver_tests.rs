@@ -35,6 +35,8 @@ struct Log {
     break_every: u64,
     /// This seq is not pushed after a hello.
     hide: Option<u64>,
+    /// The `seen` of the last close.
+    close_seen: Option<u64>,
 }
 
 #[expect(clippy::large_enum_variant, reason = "a test holds one value at a time")]
@@ -109,6 +111,10 @@ async fn serve(stream: TcpStream, log: Arc<Mutex<Log>>) {
                 SendOutcome::Frame(answer) => vec![answer],
                 SendOutcome::Broken => return,
             },
+            Verb::Close(close) => {
+                log.lock().close_seen = close.seen;
+                vec![ServerFrame { id: Some(frame.id), body: Reply::Ok }]
+            }
             _ => vec![ServerFrame { id: Some(frame.id), body: Reply::Ok }],
         };
         for answer in answers {
@@ -224,4 +230,14 @@ async fn a_gap_after_a_resume_is_reported() {
 async fn protobuf_client_falls_back_to_json_on_an_old_node() {
     let (events, _, stored) = send_messages(Log::default(), |config| config.via = Via::Protobuf, 5).await;
     assert_eq!((events.len(), stored), (5, 5));
+}
+
+#[tokio::test]
+async fn close_covers_an_unacked_message_that_misses_the_next_seq() {
+    // The second message is refused once, so the close overtakes it.
+    let (nodes, log, _tasks) = cluster(Log { refuse_every: 2, ..Log::default() }, 1).await;
+    let (client, _items) = ChatClient::start(Config::new(nodes, "token".to_owned(), ME));
+    let _acks = (client.enqueue(S, "one").await.unwrap(), client.enqueue(S, "two").await.unwrap());
+    tokio::time::timeout(Duration::from_secs(30), client.close(S)).await.expect("the close ends in time").unwrap();
+    assert_eq!(log.lock().close_seen, Some(2));
 }

@@ -15,8 +15,9 @@ use proto::ids::{AttachmentId, SessionId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
+use super::command::Command;
 use super::cursors::Violation;
-use super::driver::{Command, Driver};
+use super::driver::Driver;
 use super::requests::Response;
 
 /// The capacity of the driver's command queue. While the queue is full, callers wait.
@@ -296,18 +297,18 @@ impl ChatClient {
         self.request(Verb::Typing(Typing { session, on: true, draft: Some(draft.into().into()) })).await.map(drop)
     }
 
-    /// Closes the conversation that is open after the last delivered event.
+    /// Closes the conversation that is open after the last delivered event, or that a visitor's unacked message opens.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close(&self, session: SessionId) -> Result<(), ClientError> {
-        self.request(Verb::Close(Close { session, seen: None, reason: None })).await.map(drop)
+        self.close_current(Close { session, seen: None, reason: None }).await
     }
 
     /// Like [`ChatClient::close`], with a reason.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close_because(&self, session: SessionId, reason: impl Into<String>) -> Result<(), ClientError> {
-        self.request(Verb::Close(Close { session, seen: None, reason: Some(reason.into().into()) })).await.map(drop)
+        self.close_current(Close { session, seen: None, reason: Some(reason.into().into()) }).await
     }
 
     /// Closes the conversation that was open after event `seen`. A conversation that began later stays open.
@@ -437,6 +438,18 @@ impl ChatClient {
     /// The counters of this client.
     pub fn stats(&self) -> &Stats {
         &self.stats
+    }
+
+    /// The first request assumes that an unacked message gets the next seq. Another event can take that seq, so the
+    /// request is repeated with the real one. The repetition changes nothing if the first request closed it.
+    async fn close_current(&self, close: Close<'static>) -> Result<(), ClientError> {
+        let (session, (reply, pending_seq)) = (close.session, oneshot::channel());
+        self.command(Command::PendingSeq { session, reply }).await?;
+        self.request(Verb::Close(close)).await?;
+        match pending_seq.await {
+            Ok(seq) => self.close_seen(session, seq).await,
+            Err(_) => Ok(()),
+        }
     }
 
     async fn request(&self, verb: Verb<'static>) -> Result<Response, ClientError> {

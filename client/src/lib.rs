@@ -3,6 +3,7 @@
 //! Invariant: every event of a session is delivered once, in seq order.
 //! If a node breaks this order, the client reports it.
 
+mod command;
 mod cursors;
 mod driver;
 pub mod encryption;

@@ -52,6 +52,18 @@ struct Entry {
     frame: Option<u64>,
     attempts: u32,
     reply: AckReply,
+    /// The closes that wait for this message's seq.
+    waiters: Vec<oneshot::Sender<u64>>,
+}
+
+impl Entry {
+    fn into_acked(self, seq: u64) -> Acked {
+        for waiter in self.waiters {
+            // The caller may have stopped waiting.
+            let _ = waiter.send(seq);
+        }
+        Acked { cid: self.cid, content: self.content, reply: self.reply }
+    }
 }
 
 struct Attempt {
@@ -101,7 +113,16 @@ impl Outbox {
         self.len += 1;
         let lane = self.lanes.entry(session).or_default();
         lane.n_last += 1;
-        lane.queue.push_back(Entry { key, cid, content, n: lane.n_last, frame: None, attempts: 0, reply });
+        lane.queue.push_back(Entry {
+            key,
+            cid,
+            content,
+            n: lane.n_last,
+            frame: None,
+            attempts: 0,
+            reply,
+            waiters: Vec::new(),
+        });
     }
 
     pub fn len(&self) -> usize {
@@ -111,6 +132,14 @@ impl Outbox {
     /// Whether a message of the session is not acked yet.
     pub fn has_any(&self, session: SessionId) -> bool {
         self.lanes.get(&session).is_some_and(|lane| !lane.queue.is_empty())
+    }
+
+    /// Sends the seq of the session's last queued message to `waiter` once it is acked. Acts do not count.
+    pub fn report_last_seq(&mut self, session: SessionId, waiter: oneshot::Sender<u64>) {
+        let Some(lane) = self.lanes.get_mut(&session) else { return };
+        if let Some(entry) = lane.queue.iter_mut().rfind(|entry| !matches!(entry.content, Content::Act(_))) {
+            entry.waiters.push(waiter);
+        }
     }
 
     pub fn awaits_answers(&self) -> bool {
@@ -165,7 +194,7 @@ impl Outbox {
         if entry.attempts > 1 {
             self.settled.insert(entry.key, Settled { seq: ack.seq, attempts: entry.attempts - 1 });
         }
-        Ok(Some(Acked { cid: entry.cid, content: entry.content, reply: entry.reply }))
+        Ok(Some(entry.into_acked(ack.seq)))
     }
 
     /// Handles our own message when it arrives as an event after a resume. This replaces the ack that was lost.
@@ -179,7 +208,7 @@ impl Outbox {
         if entry.attempts > 0 {
             self.settled.insert(entry.key, Settled { seq, attempts: entry.attempts });
         }
-        Some(Acked { cid: entry.cid, content: entry.content, reply: entry.reply })
+        Some(entry.into_acked(seq))
     }
 
     /// Handles a refusal. A final one is passed to the caller. After any other, this message and the later ones are

@@ -224,9 +224,9 @@ impl Subscription {
         last_sent.replace(position) != Some(position)
     }
 
-    /// Whether an ack is buffered behind earlier events.
-    pub fn holds_ack(&self) -> bool {
-        self.waiting.values().any(|item| matches!(item, Item::Ack { .. }))
+    /// The seq of the last ack that is buffered behind earlier events.
+    pub fn last_held_ack(&self) -> Option<u64> {
+        self.waiting.iter().rfind(|(_, item)| matches!(item, Item::Ack { .. })).map(|(seq, _)| *seq)
     }
 
     /// Sets the seq after which this socket resumes. Nothing is written before [`Subscription::start_delivery`].

@@ -4,6 +4,7 @@
 mod agent;
 mod inbox;
 mod limits;
+mod seen;
 mod visitor;
 
 use super::hello::{HelloRequest, hello};
@@ -140,13 +141,16 @@ fn is_user_action(verb: &Verb<'_>) -> bool {
 
 fn close(socket: &Arc<Socket>, who: Who, id: u64, request: Close<'_>) {
     let session = request.session;
-    let seen = request.seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
     if let Who::Agent { agent, site } = who {
+        let seen = request.seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
         let reason = request.reason.unwrap_or_default().into_owned();
         return agent::close(socket, (agent, site), id, (session, seen, reason));
     }
-    let close = Command::CloseIfUnchanged { session, by: who.party(), seen, reason: String::new() };
-    forward_to_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
+    let close = move |seen| Command::CloseIfUnchanged { session, by: who.party(), seen, reason: String::new() };
+    match request.seen {
+        Some(seen) => forward_to_shard(socket, who, id, session, ShardCall::Propose(close(seen)), |_| Reply::Ok),
+        None => seen::propose(socket, who, id, session, close),
+    }
 }
 
 fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
@@ -157,9 +161,10 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
     if socket.hub.node().is_some_and(|node| node.version() < BOTS_SINCE) {
         return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
     }
-    let (seen, reason) = (socket.with(|state| state.known(session)), HandoffReason::Requested);
-    forward_to_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| {
-        Reply::Ok
+    seen::propose(socket, who, id, session, move |seen| Command::Handoff {
+        session,
+        seen,
+        reason: HandoffReason::Requested,
     });
 }
 
@@ -228,8 +233,8 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
     };
     let (command, is_too_large) = message_size::limit(command);
     let call = Arc::new(ShardCall::Propose(command));
-    let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, is_too_large, started })
-    else {
+    let sent = Sent { id, session, call: call.clone(), is_message, is_too_large, started, waiters: Default::default() };
+    let Some(key) = socket.start_send(sent) else {
         let wait = Duration::from_millis(200);
         return socket.error(
             Some(id),

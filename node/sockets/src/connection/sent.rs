@@ -3,6 +3,7 @@
 
 use super::socket::error_of;
 use node_base::shedding::message_size;
+use parking_lot::Mutex;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::SessionId;
 use proto::log::command::{Command, EventBody};
@@ -11,6 +12,7 @@ use proto::model::end_to_end::EncryptedEvent;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Instant;
+use tokio::sync::oneshot;
 
 /// A send that waits for its ack.
 pub struct Sent {
@@ -24,6 +26,8 @@ pub struct Sent {
     /// True if the `RejectSend` replaces a text that exceeds the `message_bytes_max` setting.
     pub is_too_large: bool,
     pub started: Instant,
+    /// The requests that wait for this message's seq. A rejection drops them.
+    pub waiters: Mutex<Vec<oneshot::Sender<u64>>>,
 }
 
 impl Sent {

@@ -78,7 +78,7 @@ pub struct State {
     /// The client has been sent the `too_slow` error.
     too_slow: bool,
     pub consecutive_errors: u32,
-    sends: Pending<Sent>,
+    pub(super) sends: Pending<Sent>,
     /// The number of in-flight requests other than sends.
     pub asking: usize,
     /// The pages of the visitor's visit, as the page reports them.
@@ -352,9 +352,13 @@ impl Socket {
             };
             Some((sent, pumped))
         });
-        let Some((sent, pumped)) = acked else { return };
+        let Some((mut sent, pumped)) = acked else { return };
         let session = sent.session;
         self.after(session, pumped);
+        while let Some(waiter) = sent.waiters.get_mut().pop() {
+            // The request may have failed in the meantime.
+            let _ = waiter.send(seq);
+        }
         self.hub.watch_position(self, session);
         FailPoint::AfterAck.pass();
         let took = sent.started.elapsed();
@@ -440,7 +444,7 @@ impl State {
     /// because that may open a conversation. Returns `u64::MAX` if nothing was written yet.
     pub fn known(&self, session: SessionId) -> u64 {
         let Some(sub) = self.sessions.iter().find(|sub| sub.session == session) else { return u64::MAX };
-        let own = sub.holds_ack() || self.sends.iter().any(|(_, sent)| sent.session == session);
+        let own = sub.last_held_ack().is_some() || self.sends.iter().any(|(_, sent)| sent.session == session);
         sub.cursor.map_or(u64::MAX, |cursor| cursor + u64::from(own))
     }
 
