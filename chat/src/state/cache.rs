@@ -256,10 +256,19 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     }
 
     /// Drops clean values that were last used at `last_used` or before.
-    pub(crate) fn drop_unused(&mut self, last_used: u64, mut dropped: impl FnMut(K)) {
+    pub(crate) fn drop_unused(&mut self, last_used: u64, dropped: impl FnMut(K)) {
+        self.drop_clean(|_, slot| slot.last_used <= last_used, dropped);
+    }
+
+    /// Drops the clean values that match.
+    pub(crate) fn drop_matching(&mut self, is_match: impl Fn(&K, &V) -> bool) {
+        self.drop_clean(|key, slot| is_match(key, &slot.value), |_| ());
+    }
+
+    fn drop_clean(&mut self, is_match: impl Fn(&K, &Slot<V>) -> bool, mut dropped: impl FnMut(K)) {
         let bytes = &mut self.tracker.bytes;
         self.slots.retain(|key, slot| {
-            let keep = !slot.mark.is_clean() || slot.last_used > last_used;
+            let keep = !slot.mark.is_clean() || !is_match(key, slot);
             if !keep {
                 *bytes = bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 dropped(*key);
