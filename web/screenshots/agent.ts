@@ -31,7 +31,8 @@ export async function workAsAgent(studio: Studio, owner: Page, agent: Page): Pro
   await select(owner, address[0])
   await owner.getByRole('log').getByText(studio.shop.handover).waitFor()
 
-  await select(agent, stove[0])
+  // The transfer opened the next conversation, which ignores actions for a moment unless the agent opens it.
+  for (const [name] of [repair, stove]) await select(agent, name)
   await studio.click(agent.getByRole('main'), 'action.snooze')
   await studio.click(agent, 'snooze.tomorrow', 'option')
   await studio.click(agent, 'action.undo')

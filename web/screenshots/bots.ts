@@ -40,7 +40,7 @@ async function createBot(studio: Studio, admin: Page): Promise<void> {
   await studio.click(admin, 'bot_setup.bot', 'link')
   await studio.click(admin, 'bots.new')
   await studio.click(admin.getByRole('dialog'), 'action.save')
-  await studio.see(admin, 'model.ready')
+  await admin.getByText(studio.t('model.ready'), { exact: true }).waitFor()
   await studio.field(admin, 'bot_test.question').fill(faqs[studio.language].question)
   await studio.click(admin, 'routing_test.submit')
   await admin.locator('.test-result strong').waitFor()

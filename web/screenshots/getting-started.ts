@@ -20,7 +20,7 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   await send(field, question, widget.getByRole('log'))
   await widget
     .getByRole('log')
-    .getByText(/2 p\.m\.|14:00/)
+    .getByText(/2 p\.m\.|14:00 前/)
     .waitFor()
   await studio.save('first-message', shop)
   await studio.click(widget, 'chat.handoff')
