@@ -6,6 +6,7 @@ import { close, desk } from '../ui/icons.ts'
 import { MenuItem, MenuRoot } from '../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
+import { EmptyState } from './components/section.tsx'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
 import { groupsFor, sections } from './sections.ts'
@@ -48,9 +49,23 @@ export function Layout() {
       <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} />
       <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
-        <section.View key={section.id} />
+        <section.View key={section.id} failed={<LoadFailure />} />
       </main>
       <ConfirmDialog page={sectionId} />
+    </div>
+  )
+}
+
+/** Replaces a section whose code failed to load. */
+function LoadFailure() {
+  const t = useWords()
+  return (
+    <div role="alert">
+      <EmptyState title={t('empty.page_failed')} text={t('empty.page_failed_hint')}>
+        <button type="button" class="btn" onClick={() => location.reload()}>
+          {t('empty.reload')}
+        </button>
+      </EmptyState>
     </div>
   )
 }

@@ -12,7 +12,7 @@ const CustomersPage = lazy(() => import('./customers/customers-page.tsx').then(f
 const FilteredPage = lazy(() => import('./email-cards/filtered-page.tsx').then(file => file.FilteredPage))
 const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.TeamPage))
 
-export const FULL_PAGES = [CustomersPage, TeamPage]
+export const FULL_PAGES = [CustomersPage, FilteredPage, TeamPage]
 
 /** A full-width page that replaces the list and the conversation. */
 export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
@@ -48,7 +48,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
           onOpenConversation={open}
         />
       )}
-      {name === 'filtered-emails' && <FilteredPage onOpenConversation={open} />}
+      {name === 'filtered-emails' && <FilteredPage failed={failed} onOpenConversation={open} />}
       {name === 'team' && isSupervisor(me.role) && (
         <TeamPage failed={failed} onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
       )}

@@ -64,4 +64,9 @@ test('visitor and agent fail over to another node and keep writing', async () =>
   await consolePage.keyboard.press('Escape')
   await consolePage.keyboard.press('e')
   await chat.getByText('ended', { exact: false }).first().waitFor()
+  // The node that serves the pages' code is down, so these open only if they were preloaded.
+  for (const name of ['Customers', 'Filtered']) {
+    await consolePage.getByRole('navigation', { name: 'Views' }).getByRole('button', { name, exact: true }).click()
+    await consolePage.getByRole('main').getByRole('heading', { name, exact: true }).waitFor()
+  }
 })
