@@ -189,3 +189,24 @@ test('a rule made from an example runs, and the console names it', async () => {
   await page.goto(`${site.base}console/#all/${session}`)
   await page.getByText('The rule “Label refund requests” ran').first().waitFor()
 })
+
+test("the console's sidebar opens the reports, and a page whose code fails to load says so", async () => {
+  const page = await site.logIn()
+  await page.getByRole('link', { name: 'Reports', exact: true }).click()
+  await page.getByRole('heading', { level: 1, name: 'Reports' }).waitFor()
+  await page.route('**/assets/*.js', route => route.abort())
+  await openAdminPage(page, 'Import history')
+  await page.getByText("Couldn't load this page").waitFor()
+  await page.unrouteAll()
+  await page.reload()
+  await page.getByRole('heading', { name: 'Import from Chatwoot' }).waitFor()
+})
+
+test('a trigger is saved from an example', async () => {
+  await follow('Triggers')
+  await admin.getByRole('button', { name: 'Checkout help' }).click()
+  await saveDialog(admin)
+  expect(await site.api('GET', 'triggers')).toMatchObject({
+    triggers: [{ name: 'Checkout help', when: { page: ['*/checkout*'], page_s: 60 } }],
+  })
+})

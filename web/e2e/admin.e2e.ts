@@ -77,6 +77,7 @@ test('an invited teammate sets a password and reaches the console', async () => 
   await button('Create invite link').click()
   const link = await dialog().locator('pre').innerText()
   await button('Done').click()
+  await page.getByRole('row').filter({ hasText: 'clover' }).getByText('Invited').waitFor()
   const { page: teammatePage } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await teammatePage.goto(link)
   await teammatePage.getByLabel('Password').fill(PASSWORD)

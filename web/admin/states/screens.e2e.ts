@@ -5,6 +5,7 @@ import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import type { Word } from '../../ui/words.ts'
+import { sections } from '../sections.ts'
 import { settingsBySection } from '../settings-index.ts'
 import { states } from './states.ts'
 
@@ -44,6 +45,32 @@ it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale 
   expect(await screens.checkStates(['appearance', 'people', 'rule', 'reports'], options, findTruncatedLabels)).toEqual(
     {},
   )
+})
+
+it('every page has a screen', () => {
+  const shown = Object.values(states).map(({ section }) => section)
+  expect(sections.map(({ id }) => id).filter(id => !shown.includes(id))).toEqual([])
+})
+
+it.each([
+  ['people', '.people-table tbody tr:first-child td'],
+  ['audit', '.audit li:first-child summary > span'],
+])('a phone stacks the first two parts of a row (%s)', async (state, parts) => {
+  const { page } = await screens.window(NARROW)
+  await screens.show(page, { state, locale: 'zh-CN' })
+  const boxOf = (index: number) =>
+    page
+      .locator(parts)
+      .nth(index)
+      .evaluate(part => part.getBoundingClientRect().toJSON())
+  expect((await boxOf(1)).top).toBeGreaterThan((await boxOf(0)).bottom - 1)
+})
+
+it('shows how far an import got, and its rejected lines', async () => {
+  const { page } = await screens.window(WIDE)
+  await screens.show(page, { state: 'import-history' })
+  await page.getByText('No progress since 300 of 900 messages.').waitFor()
+  await page.getByText('Line 12: at_ms: is in the future').waitFor()
 })
 
 it('search finds and opens every setting by its name', async () => {

@@ -104,6 +104,7 @@ export const states: Record<string, State> = {
       await pause(200)
     },
   },
+  'import-history': { section: 'import' },
   webhooks: { section: 'webhooks' },
   webhook: { section: 'webhooks', act: () => press('action.edit_named', { name: 'crm' }) },
   deliveries: { section: 'webhooks', act: () => press('webhook.log') },

@@ -41,6 +41,11 @@ it('the page shows its fallback node when the home node dies', async () => {
   await page.getByText('This page is now connected to n2.').waitFor(WAIT_OPTIONS)
 })
 
+it('CPU use is listed by the names of sites and agents', async () => {
+  const page = await open('load')
+  await page.getByRole('cell', { name: 'fern (demo)' }).waitFor(WAIT_OPTIONS)
+})
+
 it('a node is drained by keyboard', async () => {
   const page = await open()
   const askToDrain = async () => {

@@ -31,6 +31,13 @@ it('screens fit the narrowest phone, without axe violations', async () => {
   expect(await screens.checkStates(names, NARROW, check)).toEqual({})
 })
 
+it.each(['en-GB', 'zh-CN'])('the label of the search button is not cut off (%s)', async locale => {
+  const { page } = await screens.window({ viewport: { width: 1366, height: 768 } })
+  await screens.show(page, { state: 'mine', locale })
+  const label = page.locator('.sidebar .search-button > span')
+  expect(await label.evaluate(span => span.scrollWidth - span.clientWidth)).toBe(0)
+})
+
 it.each([WIDE, NARROW])('malicious text is escaped and breaks no layout (%o)', async size => {
   const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
   expect(await screens.checkStates(Object.keys(malicious), size, check)).toEqual({})
