@@ -2,6 +2,7 @@
 
 mod chatwoot;
 
+use super::inbound_mail::{MAILBOX, add_mailbox, deliver};
 use super::*;
 use chaos_tests::receiver::Receiver;
 use std::collections::BTreeMap;
@@ -166,5 +167,38 @@ async fn history_survives_export_and_a_killed_import_and_nothing_is_sent() -> an
     call_ok(&cluster, &old.admin, "PUT", "/v1/settings", Some(json!({ "retention_days": 30 }))).await?;
     let errors = String::from_utf8(old.run(&["import", "--dry-run"], &source).await?.stderr)?;
     ensure!(errors.contains(&format!("after 30 days, and {} of these are older", LONG + 13)), "{errors}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start_with(1, &[]).await?;
+    let (site, dir) = (Site::add(&cluster, "shop").await?, tempfile::tempdir()?);
+    let [source, copy] = ["source", "copy"].map(|name| dir.path().join(name));
+    write_history(&source)?;
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let args = ["import", "--mailbox", "support"];
+    let mut child = site.command(&args, &source).spawn()?;
+    let has_begun = async || (site.sessions().await? >= 1).then_some(());
+    wait::until("the import has begun", DEFAULT_TIMEOUT, has_begun).await?;
+    let Site { admin, importer, exporter, .. } = site;
+    cluster.kill(1);
+    child.kill().await?;
+    cluster.run(1).await?;
+
+    let site = Site { cluster: &cluster, admin, importer, exporter };
+    let errors = String::from_utf8(site.run(&args, &source).await?.stderr)?;
+    let exported = site.export(&copy).await?;
+    let counts =
+        ["#42", "#101", "#102", "#103"].map(|number| Some(exported.get(number)?["messages"].as_array()?.len()));
+    ensure!(counts == [3, 5, LONG as usize, 5].map(Some), "{counts:?} {errors}");
+
+    let head = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nSubject: Re: My parcel");
+    let reply =
+        format!("{head}\r\nMessage-ID: <2@home.example>\r\nIn-Reply-To: <1@home.example>\r\n\r\nIt arrived\r\n");
+    let received = json_of(&deliver(&cluster, &bearer, &reply).await?)?;
+    let session = received["session"].as_str().with_context(|| format!("no session in {received}"))?;
+    let events = site.get(&format!("/v1/conversations/{session}/events")).await?.to_string();
+    ensure!(events.contains("zebra") && events.contains("It arrived"), "{events}");
     Ok(())
 }
