@@ -61,7 +61,9 @@ impl World {
         self.compare_desk(&assigned, queued)?;
         let site = self.site().ok_or("no node knows the site")?;
         let desk = self.leader_for(Target::Desk(site))?;
-        super::directory::check(&desk, site, sessions)
+        super::directory::check(&desk, site, sessions)?;
+        let leader = self.leader_for(Target::Session(super::rules::SESSION))?;
+        super::rules::check(&leader)
     }
 
     fn compare_desk(&self, assigned: &BTreeMap<AgentId, BTreeSet<SessionId>>, queued: u64) -> Result<(), String> {

@@ -15,6 +15,7 @@ mod kinds;
 mod members;
 mod node;
 mod repairs;
+mod rules;
 mod run;
 
 pub use run::{Outcome, Settings, run};

@@ -195,6 +195,7 @@ impl Machine {
         *self.node.lock() = Arc::downgrade(&node);
         let mut workers = JoinSet::new();
         workers.spawn(super::directory::run(node.cluster.clone()));
+        workers.spawn(super::rules::run(node.cluster.clone()));
         if self.has_bot {
             workers.spawn(super::bot::run(node.cluster.clone()));
         }
