@@ -11,8 +11,8 @@ const CLASSIFIER_SHARE: f32 = 0.6;
 const CONFIDENCE_PER_MARGIN: f32 = 2.5;
 /// Only the classifier reaches 1, so a threshold of 1 still requires a phrasing.
 const CONFIDENCE_MAX: f32 = 0.99;
-/// What a question of only unknown words takes from the margin.
-const UNKNOWN_PENALTY: f32 = 0.5;
+/// What the margin loses if the best entry has none of the question's words, whether or not another entry has them.
+const UNCOVERED_PENALTY: f32 = 0.1;
 /// "Privacy policy" is not "return policy". If this share of the words is unknown, and the question lacks a word of
 /// each of the entry's phrasings, it has probably replaced the main word.
 const REPLACED_UNKNOWN_MIN: f32 = 0.3;
@@ -77,9 +77,11 @@ impl Ranker<'_> {
 
         let is_contained = |words: &Vec<u32>| words.iter().all(|word| cover.words.binary_search(word).is_ok());
         let lacks_word = |entry: &IndexedEntry| !entry.phrasings.iter().any(is_contained);
-        let is_replaced = cover.unknown >= REPLACED_UNKNOWN_MIN
-            && combined.matches.first().and_then(|best| entry(&best.name)).is_some_and(lacks_word);
-        let penalty = cover.unknown * if is_replaced { REPLACED_PENALTY } else { UNKNOWN_PENALTY };
+        let first = combined.matches.first().and_then(|best| index.positions.get(&best.name).copied());
+        let is_replaced =
+            cover.unknown >= REPLACED_UNKNOWN_MIN && first.is_some_and(|at| lacks_word(&index.entries[at]));
+        let uncovered = 1.0 - first.map_or(0.0, |at| cover.scores[at]);
+        let penalty = UNCOVERED_PENALTY * uncovered + if is_replaced { REPLACED_PENALTY * cover.unknown } else { 0.0 };
         let score = |place: usize| combined.matches.get(place).map_or(0.0, |found| found.score);
         let confidence = (CONFIDENCE_PER_MARGIN * (score(0) - score(1) - penalty)).clamp(0.0, CONFIDENCE_MAX);
         // The encoder knows synonyms, which count as unknown words here.
@@ -133,6 +135,15 @@ mod tests {
             assert_eq!(answer, expected, "{question}: {ranking:?}");
         }
         assert!(!ranker.rank(FAQ[0].1, None).needs_encoder(1.0));
+    }
+
+    #[test]
+    fn another_entrys_word_prevents_an_answer_but_details_do_not() {
+        let (model, index) = faq(1);
+        let ranker = Ranker { model: &model, index: Some(&index) };
+        let answer = |question: &str| ranker.rank(question, None).ranking.answer(DEFAULT_THRESHOLD).cloned();
+        assert_eq!(answer("how much is the refund?"), None);
+        assert_eq!(answer("what's the return policy for damaged camping gas stoves?").unwrap().name, "Returns");
     }
 
     #[test]
