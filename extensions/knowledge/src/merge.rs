@@ -20,6 +20,8 @@ pub struct Merged {
     pub changed: usize,
     pub turned_off: usize,
     pub warnings: Vec<String>,
+    /// The page and [`key`] of each new entry that exceeds a limit.
+    pub skipped: Vec<(String, u32)>,
 }
 
 /// An uploaded file.
@@ -112,9 +114,13 @@ pub fn merge_pages(
     let is_lost = |name: &str, origin: &Origin, claimed: &HashSet<&str>| {
         missing != Missing::Keep && !claimed.contains(name) && !kept.contains(origin.page.as_str())
     };
-    // An entry follows its heading to another page.
+    // An entry follows its heading to another page. Even an incomplete run shows that a page that it read has lost one.
+    let read: HashSet<&str> = pages.iter().filter(|it| it.entries.is_some()).map(|it| it.address.as_str()).collect();
     let mut lost: HashMap<u32, &str> = own()
-        .filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed))
+        .filter(|(name, _, origin)| {
+            is_lost(name, origin, &merger.claimed)
+                || read.contains(origin.page.as_str()) && !merger.claimed.contains(name)
+        })
         .filter_map(|(name, _, origin)| Some((*origin.hashes.first()?, name)))
         .collect();
     for (page, name, entry, found) in imported {
@@ -178,7 +184,7 @@ impl<'a> Merger<'a> {
     ) {
         let origin =
             Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), gone: false };
-        let stored = self.stored;
+        let (stored, imported_key) = (self.stored, key(name));
         let old = found.map(|found| &stored[found]);
         let name = found.map_or_else(|| self.unused_name(name, page), str::to_owned);
         let mut entry = match old {
@@ -195,6 +201,7 @@ impl<'a> Merger<'a> {
             }
         }
         if let Err(error) = entry.validate() {
+            self.merged.skipped.extend(old.is_none().then(|| (page.to_owned(), imported_key)));
             return self.merged.warnings.push(format!("\"{name}\" was skipped, because {error}"));
         }
         self.merged.added += usize::from(old.is_none());

@@ -1,22 +1,32 @@
 //! Tests that the knowledge base follows a website, and that imports keep admins' edits.
 
 use super::*;
+use crate::rest_api::admin_call;
+use chaos_tests::http::header;
+use chaos_tests::lab::clock::NodeClock;
 use knowledge::fuzzing::documents::{PAGE, pdf};
 use parking_lot::Mutex;
+use proto::log::command::Target;
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 const SOURCE: &str = "/v1/knowledge-sources/shop";
+/// The status of a page that never responds.
+const STALLED: u16 = 0;
 
+/// The path and status of each response, such as `/faq 304`.
+type Log = Arc<Mutex<Vec<String>>>;
 /// The status and body of each path. The body of a redirect is its target.
 type Pages = Arc<Mutex<BTreeMap<String, (u16, Vec<u8>)>>>;
 
 struct Website {
     url: String,
     pages: Pages,
+    log: Log,
     _tasks: JoinSet<()>,
 }
 
@@ -24,13 +34,21 @@ impl Website {
     async fn start() -> anyhow::Result<Website> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let (url, pages, mut tasks) = (format!("http://{}", listener.local_addr()?), Pages::default(), JoinSet::new());
-        let served = pages.clone();
+        let log = Log::default();
+        let (served, logged) = (pages.clone(), log.clone());
         tasks.spawn(async move {
+            let mut stalled = Vec::new();
             while let Ok((stream, _)) = listener.accept().await {
-                let _ = respond(stream, &served).await;
+                stalled.extend(respond(stream, &served, &logged).await.ok().flatten());
             }
         });
-        Ok(Website { url, pages, _tasks: tasks })
+        Ok(Website { url, pages, log, _tasks: tasks })
+    }
+
+    /// Sets a page with two entries.
+    fn set_faq(&self, path: &str, titles: [&str; 2], days: u32) {
+        let sections = titles.map(|title| format!("<h2>{title}</h2>{title} in {days} days"));
+        self.set(path, 200, format!("<html><main>{}</main>", sections.concat()));
     }
 
     fn set(&self, path: &str, status: u16, body: impl Into<Vec<u8>>) {
@@ -43,15 +61,35 @@ impl Website {
     }
 }
 
-async fn respond(stream: TcpStream, pages: &Pages) -> anyhow::Result<()> {
+/// Returns the connection if its page is stalled.
+async fn respond(stream: TcpStream, pages: &Pages, log: &Log) -> anyhow::Result<Option<TcpStream>> {
     let (mut stream, mut head) = (BufReader::new(stream), String::new());
     while stream.read_line(&mut head).await? > 2 {}
-    let found = pages.lock().get(head.split(' ').nth(1).unwrap_or_default()).cloned();
-    let (status, body) = found.unwrap_or((404, Vec::new()));
-    let location =
-        if status == 301 { format!("Location: {}\r\n", String::from_utf8_lossy(&body)) } else { String::new() };
-    let head = format!("HTTP/1.1 {status} X\r\n{location}Connection: close\r\nContent-Length: {}\r\n\r\n", body.len());
-    Ok(stream.write_all(&[head.as_bytes(), &body].concat()).await?)
+    let path = head.split(' ').nth(1).unwrap_or_default();
+    let found = pages.lock().get(path).cloned();
+    let (mut status, mut body) = found.unwrap_or((404, Vec::new()));
+    let mut hasher = DefaultHasher::new();
+    hasher.write(&body);
+    let etag = format!("W/\"{}\"", hasher.finish());
+    if status == 200 && header(&head, "if-none-match") == Some(etag.as_str()) {
+        (status, body) = (304, Vec::new());
+    }
+    log.lock().push(format!("{path} {status}"));
+    let field = match status {
+        STALLED => return Ok(Some(stream.into_inner())),
+        301 => format!("Location: {}", String::from_utf8_lossy(&body)),
+        _ => format!("ETag: {etag}"),
+    };
+    let head = format!("HTTP/1.1 {status} X\r\n{field}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len());
+    stream.write_all(&[head.as_bytes(), &body].concat()).await?;
+    Ok(None)
+}
+
+/// The answers of the entries that are on and come from a source, in the order of their names.
+async fn imported_answers(shop: &Shop) -> anyhow::Result<Value> {
+    let list = shop.get("/v1/knowledge").await?;
+    let imported = items(&list["entries"]).iter().filter(|entry| entry["source"].is_object() && entry["on"] != false);
+    Ok(imported.map(|entry| entry["answer"].clone()).collect())
 }
 
 /// Saves the source, and returns the run that this starts.
@@ -102,5 +140,88 @@ async fn entries_follow_a_website_and_keep_edits() -> anyhow::Result<()> {
     shop.upload(path, b"Title,Question,Answer\nPets,Are dogs allowed?,Yes\n").await?;
     let pets = shop.get("/v1/knowledge/Pets").await?;
     ensure!(pets["answer"] == "Yes" && pets["on"] == false && pets["questions"] == json!(["Dogs?"]), "{pets}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scheduled_run_downloads_only_changed_pages() -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let clock = NodeClock::new(dir.path(), "n1", 0)?;
+    let prefix = clock.vars().prefix();
+    let prefix: Vec<&str> = prefix.iter().map(String::as_str).collect();
+    let cluster = Cluster::start_one_with_prefix(&prefix, &shop::NODE_ARGS).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (mut shop, site) = (Shop::on(cluster, "shop").await?, Website::start().await?);
+    site.list(&["/a", "/b", "/c"]);
+    site.set_faq("/a", ["Gifts", "Pets"], 3);
+    site.set_faq("/b", ["Repairs", "Shipping"], 3);
+    site.set("/c", 301, "/moved");
+    site.set_faq("/moved", ["Sizes", "Tents"], 3);
+    site.set_faq("/single", ["Vouchers", "Warranty"], 3);
+    for (name, path) in [("shop", "/sitemap.xml"), ("single", "/single")] {
+        let settings = json!({ "url": format!("{}{path}", site.url), "refresh_h": 1 });
+        shop.put(&format!("/v1/knowledge-sources/{name}"), settings).await?;
+    }
+    let have_run_since = |list: &Value, since_ms: u64| {
+        items(&list["sources"]).iter().filter(|it| it["run"]["finished_ms"].as_u64() > Some(since_ms)).count() == 2
+    };
+    shop.wait_for("/v1/knowledge-sources", |list| have_run_since(list, 0)).await?;
+
+    // A node waits for the next run on its monotonic clock, so it needs a restart to notice the new time.
+    shop.cluster.kill(1);
+    site.set_faq("/b", ["Repairs", "Shipping"], 5);
+    site.log.lock().clear();
+    let due_ms = cluster::shard::now_ms() + 3_600_000;
+    clock.set(3_660_000)?;
+    shop.cluster.restart(&[1]).await?;
+    let list = shop.wait_for("/v1/knowledge-sources", |list| have_run_since(list, due_ms)).await?;
+    let run = &list["sources"][0]["run"];
+    ensure!(run["pages_read"] == 3 && run["changed"] == 2 && run["errors"] == json!([]), "{list}");
+    let mut log = site.log.lock().clone();
+    log.sort();
+    ensure!(log == ["/a 304", "/b 200", "/c 301", "/moved 200", "/single 304", "/sitemap.xml 200"], "{log:?}");
+    let answers = imported_answers(&shop).await?;
+    ensure!(items(&answers).len() == 8 && has_item(&answers, "Shipping in 5 days"), "{answers}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_leader_finishes_a_run_and_keeps_edits() -> anyhow::Result<()> {
+    let (mut shop, site) = (Shop::start(3).await?, Website::start().await?);
+    site.list(&["/a"]);
+    site.set_faq("/a", ["Gifts", "Pets"], 3);
+    refresh(&shop, "", json!({ "url": format!("{}/sitemap.xml", site.url) })).await?;
+
+    site.list(&["/a", "/b", "/c"]);
+    site.set_faq("/a", ["Gifts", "Pets"], 5);
+    site.set_faq("/b", ["Repairs", "Shipping"], 5);
+    site.set("/c", STALLED, "");
+    shop.put(SOURCE, json!({})).await?;
+    let is_stalled = async || site.log.lock().contains(&format!("/c {STALLED}")).then_some(());
+    wait::until("the run reaches its last page", DEFAULT_TIMEOUT, is_stalled).await?;
+    shop.put("/v1/knowledge/Gifts", json!({ "questions": ["Gifts"], "answer": "Ask us" })).await?;
+    shop.delete("/v1/knowledge/Pets").await?;
+    site.set_faq("/c", ["Sizes", "Tents"], 5);
+
+    // Creating a site again returns its ID.
+    let mut created = admin_call(&shop.cluster, "POST", "/admin/v1/sites", &json!({ "name": shop.site })).await?;
+    let desk = Target::Desk(serde_json::from_value(created["site"].take())?);
+    let leader = wait::until("the desk has a leader", DEFAULT_TIMEOUT, async || {
+        let status = shop.cluster.overview().await.ok()?;
+        let id = u64::from(desk.shard(status.data_shards().count() as u32).0);
+        status.data_shards().find(|shard| shard.shard == id).and_then(|shard| shard.leader)
+    });
+    let leader = leader.await?;
+    shop.cluster.kill(leader);
+
+    let list = shop
+        .wait_for("/v1/knowledge-sources", |list| {
+            list["sources"][0]["run"]["pages_read"] == 3 && list["sources"][0]["running"] == false
+        })
+        .await?;
+    ensure!(list["sources"][0]["run"]["errors"] == json!([]), "{list}");
+    let answers = imported_answers(&shop).await?;
+    let expected = ["Ask us", "Repairs in 5 days", "Shipping in 5 days", "Sizes in 5 days", "Tents in 5 days"];
+    ensure!(answers == json!(expected), "{answers}");
     Ok(())
 }

@@ -141,7 +141,7 @@ pub async fn set(
 }
 
 async fn preview(mut crawl: Crawl) -> SourcePreview {
-    let (pages, mut entries) = (crawl.list().await, Vec::new());
+    let (pages, mut entries) = (crawl.list(None).await, Vec::new());
     for url in pages.iter().take(PREVIEW_PAGES) {
         if let Read::Entries(found, _) = crawl.read(url, None).await {
             entries.extend(found.into_iter().map(|(name, entry)| EntryView { name, entry }));

@@ -22,7 +22,7 @@ const PAGES_MAX: usize = 500;
 /// Maximum number of sitemaps per source, counting their index.
 const SITEMAPS_MAX: usize = 50;
 /// Maximum number of entries per page, so that their keys fit in one resource.
-const PAGE_ENTRIES_MAX: usize = 1_200;
+pub(super) const PAGE_ENTRIES_MAX: usize = 1_200;
 /// Maximum number of errors and of warnings per run, and their length in bytes, so that they fit in one resource.
 const MESSAGES_MAX: usize = 12;
 const MESSAGE_BYTES_MAX: usize = 300;
@@ -70,11 +70,12 @@ impl Crawl {
     }
 
     /// Returns the pages that the source's sitemaps list, or the source's URL if it is not a sitemap.
-    pub async fn list(&mut self) -> Vec<Url> {
+    /// `etag` is from the last run, if that URL was a page then.
+    pub async fn list(&mut self, mut etag: Option<&str>) -> Vec<Url> {
         let (mut queue, mut sitemaps) = (VecDeque::from([self.root.clone()]), BTreeSet::from([self.root.clone()]));
         let (mut pages, mut foreign) = (BTreeSet::new(), 0);
         while let Some(url) = queue.pop_front() {
-            let (addresses, is_index) = match self.fetch(&url, None).await {
+            let (addresses, is_index) = match self.fetch(&url, etag.take()).await {
                 Fetched::File(Parsed { content: Content::Sitemap { addresses, is_index }, .. }, _) => {
                     (addresses, is_index)
                 }
@@ -168,7 +169,9 @@ impl Crawl {
 
     async fn fetch(&mut self, url: &Url, etag: Option<&str>) -> Fetched {
         let mut url = url.clone();
-        for _ in 0..=REDIRECTS_MAX {
+        for redirects in 0..=REDIRECTS_MAX {
+            // An ETag applies to one URL, and the target of a redirect can change.
+            let etag = etag.filter(|_| redirects == 0);
             tokio::time::sleep_until(self.next_request).await;
             self.next_request = Instant::now() + REQUEST_INTERVAL;
             let response = match self.request(&url, etag).await {
@@ -177,7 +180,11 @@ impl Crawl {
                 Err(error) => return Fetched::Failed(error.to_string()),
             };
             match response.status().as_u16() {
-                200 => return self.parse(&url, &response).await,
+                200 => {
+                    let etag = Some(header(&response, ETAG.as_str()).to_owned());
+                    let etag = etag.filter(|it| redirects == 0 && (1..=ETAG_BYTES_MAX).contains(&it.len()));
+                    return self.parse(&url, &response, etag).await;
+                }
                 304 if etag.is_some() => return Fetched::Unchanged,
                 301 | 302 | 303 | 307 | 308 => {
                     let target = header(&response, LOCATION.as_str());
@@ -207,7 +214,7 @@ impl Crawl {
         })
     }
 
-    async fn parse(&self, url: &Url, response: &host::Response) -> Fetched {
+    async fn parse(&self, url: &Url, response: &host::Response, etag: Option<String>) -> Fetched {
         if header(response, "x-robots-tag").to_ascii_lowercase().contains("noindex") && is_html(response) {
             return Fetched::File(Parsed { content: Content::Unindexed, ..Parsed::default() }, None);
         }
@@ -219,8 +226,6 @@ impl Crawl {
         let Some(_permit) = self.bots.batch_permit(self.site).await else {
             return Fetched::Failed("the node was busy with other imports".to_owned());
         };
-        let etag =
-            Some(header(response, ETAG.as_str()).to_owned()).filter(|it| (1..=ETAG_BYTES_MAX).contains(&it.len()));
         match document_parser::parse(&options, response.body()).await {
             Ok(parsed) => Fetched::File(parsed, etag),
             Err(problem) if problem.status == 422 => Fetched::Unusable(problem.detail),

@@ -1,7 +1,8 @@
 //! One run of a source: reads all pages, merges their entries, and stores its progress.
-//! Invariant: a page's ETag is stored only after its entries, so an interrupted run loses no change.
+//! Invariant: a run can stop after any write, and the next one completes it.
 
 use super::crawl::{Crawl, Read};
+use super::page_states::{PageStates, Writes};
 use super::{Source, SourceRun, StoredRun};
 use crate::bots::Bots;
 use crate::bots::entry_writes::to_items;
@@ -13,28 +14,13 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::ConnectorKey;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use url::Url;
-use xxhash_rust::xxh3::xxh3_64;
 
 /// A run stops after this many requests in a row have failed.
 const FAILURES_MAX: usize = 10;
 /// How often entries are merged if admins keep editing them meanwhile.
 const MERGE_TRIES: usize = 3;
-
-/// What was last read from a page.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct PageState {
-    /// The request that had saved the source.
-    request: u64,
-    etag: Option<String>,
-    keys: Vec<u32>,
-}
-
-/// By the name of their resource.
-type PageStates = BTreeMap<String, PageState>;
 
 struct Runner<'a> {
     bots: &'a Arc<Bots>,
@@ -50,7 +36,7 @@ pub(super) async fn run(bots: &Arc<Bots>, key: &ConnectorKey, source: &Source, s
     let crawl = Crawl::new(bots.clone(), key.site, source.settings.clone(), root.clone());
     let stored = StoredRun { run: SourceRun { started_ms: now_ms(), ..SourceRun::default() }, served };
     let mut runner = Runner { bots, key, source, crawl, stored };
-    match runner.refresh().await {
+    match runner.refresh(&root).await {
         Err(problem) if problem.status == 503 => return,
         Err(problem) => runner.crawl.fail(&root, &problem.detail),
         Ok(()) => {}
@@ -62,80 +48,67 @@ pub(super) async fn run(bots: &Arc<Bots>, key: &ConnectorKey, source: &Source, s
 }
 
 impl Runner<'_> {
-    async fn refresh(&mut self) -> Result<(), Problem> {
+    async fn refresh(&mut self, root: &Url) -> Result<(), Problem> {
         self.report().await?;
         let prefix = format!("{}/", self.key.name);
         let mut items = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
         items.retain(|item| item.name.starts_with(&prefix));
-        let before: PageStates = node_services::resources::parse(items).into_iter().collect();
-        let urls = self.crawl.list().await;
-        let (pages, after) = self.read(&urls, &before).await?;
+        let stored = node_services::resources::parse(items).into_iter().collect();
+        let mut states = PageStates::new(&self.key.name, self.source.request, stored);
+        let base = self.bots.refresh(&self.bots.site(self.key.site)).await.ok_or_else(no_leader)?;
+        self.store(states.before_reading(&base.entries)).await?;
+        drop(base);
+        let urls = self.crawl.list(states.etag(root.as_str())).await;
+        let pages = self.read(&urls, &mut states).await?;
         let missing = match self.crawl.is_complete {
             false => Missing::Keep,
             true if self.source.accepts_removals && self.stored.served != self.source.request => Missing::TurnOffAll,
             true => Missing::TurnOffFew,
         };
         let (pages, mut tries) = (Arc::new(pages), 1);
-        loop {
-            match self.merge(pages.clone(), missing).await {
+        let skipped = loop {
+            match self.merge(pages.clone(), missing, &mut states).await {
                 Err(problem) if problem.status == 409 && tries < MERGE_TRIES => tries += 1,
                 result => break result?,
             }
-        }
+        };
         if self.stored.run.removals_held > 0 {
             return Ok(());
         }
-        for name in before.keys() {
-            if missing != Missing::Keep && !after.contains_key(name) {
-                self.put(ItemKind::SourcePage, name, None).await?;
-            }
-        }
-        for (name, state) in &after {
-            if before.get(name) != Some(state) {
-                self.put(ItemKind::SourcePage, name, serde_json::to_string(state).ok()).await?;
-            }
-        }
-        Ok(())
+        self.store(states.after_merging(missing, &skipped)).await
     }
 
-    async fn read(&mut self, urls: &[Url], before: &PageStates) -> Result<(Vec<Page>, PageStates), Problem> {
-        let (mut pages, mut after, mut bytes, mut failures) = (Vec::new(), PageStates::new(), 0, 0);
-        let request = self.source.request;
+    async fn read(&mut self, urls: &[Url], states: &mut PageStates) -> Result<Vec<Page>, Problem> {
+        let (mut pages, mut bytes, mut failures) = (Vec::new(), 0, 0);
         self.stored.run.pages = urls.len();
         for url in urls {
             self.report().await?;
-            let name = format!("{}/{:016x}", self.key.name, xxh3_64(url.as_str().as_bytes()));
-            let mut state = before.get(&name).cloned().unwrap_or_default();
-            let read = self.crawl.read(url, state.etag.as_deref().filter(|_| state.request == request)).await;
+            let read = self.crawl.read(url, states.etag(url.as_str())).await;
             failures = if matches!(read, Read::Failed) { failures + 1 } else { 0 };
             self.stored.run.pages_read += usize::from(failures == 0);
-            let mut page = Page { address: url.to_string(), entries: None, known: state.keys.clone() };
-            match read {
-                Read::Gone => continue,
-                Read::Entries(entries, etag) => {
-                    state =
-                        PageState { request, etag, keys: entries.iter().map(|(name, _)| merge::key(name)).collect() };
-                    bytes += entries.iter().map(|(name, entry)| size(name, entry)).sum::<usize>();
-                    page.entries = Some(entries);
-                }
-                Read::Unchanged | Read::Unusable | Read::Failed => {}
-            }
+            let Some(page) = states.add(url.as_str(), read) else { continue };
+            bytes += page.entries.iter().flatten().map(|(name, entry)| size(name, entry)).sum::<usize>();
             if bytes > knowledge::FILE_BYTES_MAX {
                 return Err(Problem::refused(
                     "the pages have more text than a knowledge base holds; add path prefixes",
                 ));
             }
             pages.push(page);
-            after.insert(name, state);
             if failures == FAILURES_MAX {
                 self.crawl.fail(url, "stopped here, because the server keeps failing");
                 break;
             }
         }
-        Ok((pages, after))
+        Ok(pages)
     }
 
-    async fn merge(&mut self, pages: Arc<Vec<Page>>, missing: Missing) -> Result<(), Problem> {
+    /// Returns [`merge::Merged::skipped`].
+    async fn merge(
+        &mut self,
+        pages: Arc<Vec<Page>>,
+        missing: Missing,
+        states: &mut PageStates,
+    ) -> Result<Vec<(String, u32)>, Problem> {
         self.check_source()?;
         let site = self.bots.site(self.key.site);
         let base = self.bots.refresh(&site).await.ok_or_else(no_leader)?;
@@ -151,15 +124,26 @@ impl Runner<'_> {
         let plan = self.bots.compute(plan).await.ok_or_else(|| Problem::fault("the entries could not be merged"))?;
         match plan {
             Ok((items, merged)) => {
-                self.bots.replace_entries(self.key.site, &base, items?).await?;
+                let items = items?;
+                self.store(states.before_merging(missing)).await?;
+                self.bots.replace_entries(self.key.site, &base, items).await?;
                 let run = &mut self.stored.run;
                 (run.added, run.changed, run.turned_off) = (merged.added, merged.changed, merged.turned_off);
                 merged.warnings.into_iter().for_each(|warning| self.crawl.warn(warning));
+                Ok(merged.skipped)
             }
             Err(MostlyGone { gone, total }) => {
                 self.stored.run.removals_held = gone;
                 self.crawl.warn(format!("nothing was changed, because {gone} of {total} entries are gone"));
+                Ok(Vec::new())
             }
+        }
+    }
+
+    async fn store(&self, writes: Writes) -> Result<(), Problem> {
+        for (name, state) in writes {
+            let text = state.map(|state| serde_json::to_string(&state).expect("a state is plain data"));
+            self.put(ItemKind::SourcePage, &name, text).await?;
         }
         Ok(())
     }

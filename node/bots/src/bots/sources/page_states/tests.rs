@@ -1,0 +1,154 @@
+//! Plays the runs of a source, which may stop after any write.
+
+use super::*;
+
+/// The address and content of each page. The content is also the ETag, and has an entry for each `name=answer`.
+type Website<'a> = &'a [(&'a str, &'a str)];
+
+/// The content of a page whose request fails.
+const FAILING: &str = "500";
+const FIRST: Website<'static> = &[("/a", "A=1 B=1"), ("/b", "C=1"), ("/c", "D=1 E=1")];
+const FIRST_ANSWERS: &str = "A=1 B=1 C=1 D=1 E=1";
+/// One answer changes, a page is gone, an entry moves, and another is new.
+const SECOND: Website<'static> = &[("/a", "A=2"), ("/c", "B=2 D=1 E=2 F=2")];
+
+#[derive(Clone, Default)]
+struct Desk {
+    entries: BTreeMap<String, Entry>,
+    states: BTreeMap<String, PageState>,
+    /// The number of writes until the leader dies. `None`: it stays.
+    writes_left: Option<usize>,
+}
+
+impl Desk {
+    fn with(website: Website<'_>) -> Desk {
+        let mut desk = Desk::default();
+        desk.run(website).unwrap();
+        desk
+    }
+
+    /// Returns the number of pages that were not modified, or `None` if the run was interrupted.
+    fn run(&mut self, website: Website<'_>) -> Option<usize> {
+        let mut states = PageStates::new("shop", 1, self.states.clone());
+        let writes = states.before_reading(&self.entries);
+        self.store(writes)?;
+        let (mut pages, mut missing, mut unchanged) = (Vec::new(), Missing::TurnOffAll, 0);
+        for &(address, content) in website {
+            let read = if content == FAILING {
+                missing = Missing::Keep;
+                Read::Failed
+            } else if states.etag(address) == Some(content) {
+                unchanged += 1;
+                Read::Unchanged
+            } else {
+                Read::Entries(content.split(' ').map(entry).collect(), Some(content.to_owned()))
+            };
+            pages.extend(states.add(address, read));
+        }
+        self.store(states.before_merging(missing))?;
+        let merged = merge::merge_pages(&self.entries, "shop", &pages, missing).unwrap();
+        for (name, entry) in merged.entries {
+            self.count_write()?;
+            self.entries.insert(name, entry);
+        }
+        self.store(states.after_merging(missing, &merged.skipped))?;
+        Some(unchanged)
+    }
+
+    fn store(&mut self, writes: Writes) -> Option<()> {
+        for (name, state) in writes {
+            self.count_write()?;
+            self.states.remove(&name);
+            self.states.extend(state.map(|state| (name, state)));
+        }
+        Some(())
+    }
+
+    fn count_write(&mut self) -> Option<()> {
+        if let Some(left) = self.writes_left.take() {
+            self.writes_left = Some(left.checked_sub(1)?);
+        }
+        Some(())
+    }
+
+    /// The desk after each possible interruption of a run.
+    fn interruptions(&self, website: Website<'_>) -> Vec<Desk> {
+        let interrupt = |writes| {
+            let mut desk = Desk { writes_left: Some(writes), ..self.clone() };
+            desk.run(website).is_none().then_some(desk)
+        };
+        (0..100).map_while(interrupt).collect()
+    }
+
+    /// The entries that are on.
+    fn answers(&self) -> String {
+        let on = self.entries.iter().filter(|(_, entry)| entry.on);
+        on.map(|(name, entry)| format!("{name}={}", entry.answer)).collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn entry(pair: &str) -> (String, Entry) {
+    let (name, answer) = pair.split_once('=').unwrap();
+    (name.into(), Entry { questions: vec![name.into()], answer: answer.into(), ..Entry::default() })
+}
+
+#[test]
+fn unchanged_pages_keep_their_entries_until_a_new_request() {
+    let mut desk = Desk::with(FIRST);
+    desk.writes_left = Some(0);
+    assert_eq!((desk.run(FIRST), desk.answers().as_str()), (Some(3), FIRST_ANSWERS));
+    assert_eq!(PageStates::new("shop", 2, desk.states).etag("/a"), None);
+}
+
+#[test]
+fn entry_that_a_page_lost_in_an_incomplete_run_is_turned_off_later() {
+    let mut desk = Desk::with(FIRST);
+    desk.run(&[("/a", "A=1"), ("/b", FAILING), FIRST[2]]).unwrap();
+    assert_eq!(desk.answers(), FIRST_ANSWERS);
+    assert_eq!(desk.run(&[("/a", "A=1"), FIRST[1], FIRST[2]]), Some(2));
+    assert_eq!(desk.answers(), "A=1 C=1 D=1 E=1");
+}
+
+#[test]
+fn entry_that_moves_in_an_incomplete_run_is_not_doubled() {
+    let mut desk = Desk::with(FIRST);
+    desk.run(&[("/a", "A=1"), ("/b", FAILING), ("/c", "B=2 D=1 E=1")]).unwrap();
+    assert_eq!(desk.answers(), "A=1 B=2 C=1 D=1 E=1");
+}
+
+#[test]
+fn run_that_stops_at_any_write_loses_and_doubles_nothing() {
+    let mut desk = Desk::with(FIRST);
+    desk.entries.get_mut("E").unwrap().answer = "edited".into();
+    desk.entries.remove("D");
+    let interrupted = desk.interruptions(SECOND);
+    assert!(interrupted.len() > 8);
+    for (writes, desk) in interrupted.iter().enumerate() {
+        // The website may also return to the version whose ETags were stored.
+        for (website, answers) in [(SECOND, "A=2 B=2 E=edited F=2"), (FIRST, "A=1 B=1 C=1 E=edited")] {
+            let mut desk = desk.clone();
+            desk.run(website).unwrap();
+            assert_eq!(desk.answers(), answers, "after {writes} writes");
+            assert_eq!(desk.run(website), Some(website.len()), "after {writes} writes");
+        }
+    }
+}
+
+#[test]
+fn entry_of_an_interrupted_run_stays_deleted() {
+    let interrupted = Desk::default().interruptions(FIRST);
+    let mut desk = interrupted.into_iter().find(|desk| desk.entries.contains_key("A")).unwrap();
+    desk.run(&[("/a", FAILING)]).unwrap();
+    desk.entries.remove("A");
+    desk.run(FIRST).unwrap();
+    assert_eq!(desk.answers(), "B=1 C=1 D=1 E=1");
+}
+
+#[test]
+fn skipped_entry_is_added_once_it_fits() {
+    let long = format!("A={}", "x".repeat(knowledge::ENTRY_BYTES_MAX));
+    let mut desk = Desk::with(&[("/a", long.as_str())]);
+    assert_eq!(desk.answers(), "");
+    desk.run(&[("/a", "A=1")]).unwrap();
+    assert_eq!(desk.answers(), "A=1");
+}
