@@ -165,6 +165,15 @@ fn texts_follow_the_visitors_language() {
 }
 
 #[test]
+fn order_number_keeps_the_language() {
+    let mut dialog = Dialog::default();
+    for (line, language) in [("我的订单呢", Some("zh")), ("PM-2026 10241855", Some("zh")), ("where is it", None)] {
+        dialog.note_language(line);
+        assert_eq!(dialog.language, language, "{line}");
+    }
+}
+
+#[test]
 fn closed_site_offers_a_message_or_more_questions() {
     let shop = Shop { is_closed: true, ..with_miss_text(shop()) };
     let kept = [(UNKNOWN, "Miss"), (UNKNOWN, "Our team can"), ("2", "Hi!"), (BIKE, "In the yard.")];

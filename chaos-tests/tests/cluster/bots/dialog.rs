@@ -1,6 +1,7 @@
 //! Tests that a bot's dialog settings reach visitors, and that feedback reaches the reports and the review queue.
 
 use super::*;
+use std::time::{Duration, Instant};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
@@ -37,4 +38,45 @@ async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
     shop.wait_for("/v1/knowledge?q=Returns", |list| items(&list["entries"]).iter().any(|one| one["not_helped"] == 1))
         .await?;
     shop.wait_for("/v1/reviews", |queue| queue.to_string().contains(RETURNS_QUESTION)).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn miss_is_held_while_the_visitor_types() -> anyhow::Result<()> {
+    /// Longer than a miss is held without typing.
+    const TYPING_TIME: Duration = Duration::from_secs(4);
+    let shop = Shop::start(1).await?;
+    shop.set_bot("helper", json!({})).await?;
+    let visitor = shop.visitor().await?;
+    visitor.send("I bought a kettle last week").await?;
+    let (started, client) = (Instant::now(), &visitor.person.client);
+    while started.elapsed() < TYPING_TIME {
+        tokio::time::timeout(DEFAULT_TIMEOUT, client.typing(visitor.session, true)).await??;
+        wait::pause(Duration::from_millis(200)).await;
+    }
+    shop.ask(&visitor, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
+    let events = shop.events(&visitor).await?;
+    ensure!(bot_messages(&events).len() == 1, "{events:?}");
+
+    // Neither the held line nor an acknowledgment is a miss.
+    shop.ask(&visitor, "ok").await?;
+    visitor.close().await?;
+    shop.wait_for("/v1/reports/bots", |report| report["bots"][0]["resolved"] == 1).await?;
+    let queue = shop.get("/v1/reviews").await?;
+    ensure!(queue["groups"] == json!([]), "{queue}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn visitor_can_keep_asking_outside_business_hours() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    let day = json!({ "date": "2099-01-01", "open": [{ "from": "10:00", "to": "11:00" }] });
+    shop.put("/v1/rules", json!({ "hours": { "zone": "UTC", "days": [day] } })).await?;
+    shop.wait_for(&format!("/v1/sites/{}", shop.site), |site| site["open"] == false).await?;
+    shop.set_bot("night", json!({ "hours": "closed" })).await?;
+    let visitor = shop.visitor().await?;
+    let away = shop.ask(&visitor, "I need a human").await?;
+    ensure!(away.record["handoff"].is_null() && away.message["text"].to_string().contains("is away"), "{away:?}");
+    shop.ask(&visitor, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
+    shop.ask(&visitor, "I need a human").await?;
+    shop.ask(&visitor, "1").await?.expect_handoff("requested")
 }

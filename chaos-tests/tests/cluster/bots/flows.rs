@@ -29,6 +29,8 @@ async fn check_desk_key_has_no_access(shop: &Shop) -> anyhow::Result<()> {
     named["name"] = "Other".into();
     for (path, body, status) in [
         ("/v1/automations/close", json!({ "trigger": "visitor_message", "actions": [{ "close": "" }] }), 403),
+        ("/v1/bot-actions/orders", json!({}), 403),
+        ("/v1/knowledge-sources/shop", json!({}), 403),
         ("/v1/knowledge/Other", entry, 403),
         ("/v1/knowledge?file=entries.json", json!([named]), 403),
         ("/v1/knowledge/Order", json!({ "questions": [QUESTION], "answer": "{{result.status}}" }), 403),

@@ -157,6 +157,14 @@ async fn demo_bot_answers_only_on_demo_pages() -> anyhow::Result<()> {
         ensure!(outcome.record["step"] == "knowledge", "{outcome:?}");
         ensure!(outcome.message["text"].to_string().contains(part), "{outcome:?}");
     }
+    let greeted = shop.visitor_with(&[("page", "http://localhost:8080/demo/")]).await?;
+    let menu = shop.ask(&greeted, "hi").await?;
+    ensure!(items(&menu.message["choices"]).len() == 3, "{menu:?}");
+    let prompt = shop.ask(&greeted, "3").await?;
+    ensure!(
+        prompt.record["entries"] == json!(["Gear rental"]) && prompt.message["choices"][0].is_string(),
+        "{prompt:?}"
+    );
     for facts in [&[][..], &[("page", "https://shop.example/cart")]] {
         let visitor = shop.visitor_with(facts).await?;
         visitor.send("How long does shipping take?").await?;
