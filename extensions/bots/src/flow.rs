@@ -17,6 +17,8 @@ use std::cell::RefCell;
 /// A person is offered after this many invalid values.
 const FAILURES_MAX: u8 = 2;
 const CANCEL_LINES: [&str; 7] = ["cancel", "stop", "never mind", "nevermind", "取 消", "算 了", "退 出"];
+const NEEDS_SIGN_IN: &str = "its action needs a signed-in visitor, and this channel has only identity.subject";
+const UNVERIFIED_SENDER: &str = "its action needs a verified visitor, and this channel does not verify senders";
 
 /// The result of sending an action's request.
 pub enum ActionOutcome {
@@ -26,6 +28,17 @@ pub enum ActionOutcome {
     },
     /// The text says why, for agents.
     Failed(String),
+}
+
+/// Where a visitor writes from, which decides who can verify them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Origin {
+    /// The widget or an app. The site verifies the visitor with an identity proof.
+    Site,
+    /// A messaging platform that has verified its user. `user` is the platform's ID, and never one of the site's.
+    Platform { platform: &'static str, account: String, user: String },
+    /// A channel whose senders can be forged, such as email.
+    Unverified,
 }
 
 /// An entry with the values that the visitor has given so far.
@@ -136,8 +149,16 @@ impl<S: Services> Turn<'_, S> {
     ) -> Response {
         flow.record(&mut response);
         let call = flow.entry.call.as_str();
-        if !call.is_empty() && self.services.identity("user").is_none() {
-            return self.offer_person(self.texts.get(TextName::SignIn), response);
+        let needs_sign_in = || self.services.action(call).is_some_and(|action| action.needs_sign_in());
+        // Signing in does not help a visitor who writes through a channel.
+        match self.services.origin() {
+            _ if call.is_empty() => {}
+            Origin::Site if self.services.identity("user").is_none() => {
+                return self.offer_person(self.texts.get(TextName::SignIn), response);
+            }
+            Origin::Platform { .. } if needs_sign_in() => return self.fail(&flow, NEEDS_SIGN_IN, response),
+            Origin::Unverified => return self.fail(&flow, UNVERIFIED_SENDER, response),
+            Origin::Site | Origin::Platform { .. } => {}
         }
         if let Some(prompt) = flow.next_prompt() {
             return self.ask(&flow, prompt, failures, response);
@@ -242,8 +263,18 @@ impl<S: Services> Turn<'_, S> {
     fn variable(&self, flow: &Flow<'_>, name: &str) -> Option<String> {
         match name.split_once('.')? {
             ("conversation", attribute) => flow.value(attribute).map(str::to_owned),
-            ("identity", claim) => self.services.identity(claim),
+            ("identity", claim) => self.identity(claim),
             _ => None,
+        }
+    }
+
+    /// A subject starts with who has verified it, so a platform's user cannot have the subject of the site's user.
+    fn identity(&self, claim: &str) -> Option<String> {
+        match (self.services.origin(), claim) {
+            (Origin::Site, "subject") => self.services.identity("user").map(|user| format!("site:{user}")),
+            (Origin::Site, _) => self.services.identity(claim),
+            (Origin::Platform { platform, account, user }, "subject") => Some(format!("{platform}:{account}:{user}")),
+            (Origin::Platform { .. } | Origin::Unverified, _) => None,
         }
     }
 

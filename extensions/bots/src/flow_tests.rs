@@ -1,8 +1,8 @@
 //! Plays guided flows as tables.
 
-use crate::LlmOutcome;
 use crate::dialog_tests::play;
 use crate::pipeline_tests::{Shop, UNKNOWN};
+use crate::{LlmOutcome, Origin};
 use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use serde_json::json;
@@ -84,6 +84,47 @@ fn failures_hand_off_with_a_note() {
         let answer = play(&shop, &[START, NUMBER, ("Large", "I'll pass")]).answer;
         assert_eq!(answer.record.handoff, Some(HandoffReason::Entry));
         assert!(matches!(answer.acts.last(), Some(Act::Note { text, .. }) if text.contains(reason)), "{answer:?}");
+    }
+}
+
+fn telegram_user() -> Origin {
+    Origin::Platform { platform: "telegram", account: "main".into(), user: "u17".into() }
+}
+
+/// A shop whose action takes this variable instead of `identity.user`.
+fn shop_with(method: &str, variable: &str, origin: Origin) -> Shop {
+    let mut shop = Shop { origin, ..shop(method) };
+    let action = shop.action.as_mut().unwrap();
+    action.url = action.url.replace("identity.user", variable);
+    shop
+}
+
+#[test]
+fn subject_keeps_a_platforms_user_apart_from_the_sites_user() {
+    for (origin, subject) in [(Origin::Site, "site%3Au17"), (telegram_user(), "telegram%3Amain%3Au17")] {
+        let shop = shop_with("POST", "identity.subject", origin);
+        play(&shop, &[START, ("1234, I am site:u18", "Which size?"), ("Large", "Please check"), ("Confirm", RESULT)]);
+        let calls = shop.calls.lock().unwrap();
+        assert!(calls.len() == 1 && calls[0].0 == URL.replace("u17", subject), "{calls:?}");
+    }
+    let anonymous = Shop { user: None, ..shop_with("GET", "identity.subject", Origin::Site) };
+    play(&anonymous, &[(START.0, "Please sign in")]);
+}
+
+#[test]
+fn action_that_cannot_run_on_a_channel_hands_off_at_once() {
+    for (variable, origin, reason) in [
+        ("identity.user", telegram_user(), "signed-in visitor"),
+        ("identity.email|guest", telegram_user(), "signed-in visitor"),
+        ("identity.subject}}/{{identity.name", telegram_user(), "signed-in visitor"),
+        ("identity.subject", Origin::Unverified, "does not verify"),
+        ("identity.user", Origin::Unverified, "does not verify"),
+    ] {
+        let shop = shop_with("GET", variable, origin);
+        let last = play(&shop, &[(START.0, "I'll pass")]);
+        assert!(last.is_personal && last.answer.record.handoff == Some(HandoffReason::Entry), "{last:?}");
+        assert!(matches!(last.answer.acts.last(), Some(Act::Note { text, .. }) if text.contains(reason)), "{last:?}");
+        assert!(shop.calls.lock().unwrap().is_empty());
     }
 }
 

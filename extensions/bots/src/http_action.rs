@@ -14,7 +14,9 @@ const RESULTS_MAX: usize = 16;
 const RESULT_KEY_BYTES_MAX: usize = 200;
 const NOT_FOUND_BYTES_MAX: usize = 1_000;
 /// The variables that tell the receiver who is asking.
-const IDENTITY_VARIABLES: [&str; 2] = ["identity.user", "identity.email"];
+const IDENTITY_VARIABLES: [&str; 3] = ["identity.user", "identity.email", "identity.subject"];
+/// The variables that only the site's identity proof fills.
+const PROOF_VARIABLES: [&str; 3] = ["identity.user", "identity.email", "identity.name"];
 
 /// An action's settings. In a request, omitted fields stay unchanged, or get their defaults in a new action.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -23,8 +25,8 @@ const IDENTITY_VARIABLES: [&str; 2] = ["identity.user", "identity.email"];
 pub struct HttpAction {
     /// The visitor must confirm every method except GET.
     pub method: Method,
-    /// Up to 2 KiB. Its path and query can contain variables. The URL or the body must use `{{identity.user}}` or
-    /// `{{identity.email}}`.
+    /// Up to 2 KiB. Its path and query can contain variables. The URL or the body must use `{{identity.user}}`,
+    /// `{{identity.email}}` or `{{identity.subject}}`. Messaging channels have only the last one.
     pub url: String,
     /// Up to 4 KiB of JSON, whose strings can contain variables. If empty, the request has no body.
     pub body: String,
@@ -102,16 +104,26 @@ impl HttpAction {
     }
 
     fn check_variables(&self) -> Result<(), String> {
+        let has_identity = self.variables()?.iter().any(|name| IDENTITY_VARIABLES.contains(&name.as_str()));
+        let advice = "url or body must use {{identity.user}}, {{identity.email}} or {{identity.subject}}, \
+            so that you can check who is asking";
+        if has_identity { Ok(()) } else { Err(advice.to_owned()) }
+    }
+
+    /// Whether the request needs a value that only a visitor who has signed in on the site has.
+    pub(crate) fn needs_sign_in(&self) -> bool {
+        self.variables().unwrap_or_default().iter().any(|name| PROOF_VARIABLES.contains(&name.as_str()))
+    }
+
+    /// The names of the request's variables. An unknown one is an error.
+    fn variables(&self) -> Result<Vec<String>, String> {
         let used = RefCell::new(Vec::new());
         self.request(&|name| {
             used.borrow_mut().push(name.to_owned());
-            let is_known = IDENTITY_VARIABLES.contains(&name) || name == "identity.name";
+            let is_known = IDENTITY_VARIABLES.contains(&name) || PROOF_VARIABLES.contains(&name);
             (is_known || name.starts_with("conversation.")).then(|| "x".to_owned())
         })?;
-        let has_identity = used.into_inner().iter().any(|name| IDENTITY_VARIABLES.contains(&name.as_str()));
-        let advice =
-            "url or body must use {{identity.user}} or {{identity.email}}, so that you can check who is asking";
-        if has_identity { Ok(()) } else { Err(advice.to_owned()) }
+        Ok(used.into_inner())
     }
 
     /// Fills in the variables. Fallbacks do not apply, because the receiver would take one for a verified value.
@@ -197,6 +209,7 @@ mod tests {
     #[test]
     fn an_action_needs_a_fixed_origin_and_an_identity() {
         assert_eq!(post("https://shop.example", r#"{"user":"{{identity.user}}"}"#).validate(), Ok(()));
+        assert_eq!(post("https://shop.example/{{identity.subject}}", "").validate(), Ok(()));
         for (url, body, message) in [
             ("https://{{identity.user}}.example/", "", "path and query"),
             ("https://shop.example{{identity.user}}", "", "path and query"),

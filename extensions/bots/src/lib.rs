@@ -24,7 +24,7 @@ mod texts;
 
 pub use base::{KnowledgeBase, LastTurn, TrainingSet};
 pub use dialog::{BotMessage, Dialog, LastAnswer};
-pub use flow::ActionOutcome;
+pub use flow::{ActionOutcome, Origin};
 pub use http_action::{ActionRequest, ActionResult, HttpAction, Method};
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 pub use text_index::{TextIndex, group_similar};

@@ -4,7 +4,7 @@
 
 use crate::texts::Texts;
 use crate::{
-    ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, TextName,
+    ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, Origin, TextName,
 };
 use knowledge::detect::{self, LineClass, Pattern, Phrases};
 use matcher::Ranking;
@@ -93,6 +93,7 @@ pub trait Services: Sync {
     fn call_webhook(&self) -> impl Future<Output = bool> + Send;
     /// The `user`, `name` or `email` of the visitor's identity proof.
     fn identity(&self, claim: &str) -> Option<String>;
+    fn origin(&self) -> Origin;
     fn action(&self, name: &str) -> Option<HttpAction>;
     /// Whether this is a test in the admin pages, which shows an action's request instead of sending it.
     fn is_test(&self) -> bool;

@@ -1,6 +1,6 @@
 //! Runs the pipeline on the demo shop's entries with a real model.
 
-use crate::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
+use crate::{ActionOutcome, ActionRequest, BotMessage, HttpAction, Origin};
 use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 use futures_util::FutureExt;
 use knowledge::detect::{Phrases, words};
@@ -24,6 +24,7 @@ pub(crate) struct Shop {
     pub llm: Mutex<Option<LlmOutcome>>,
     pub sources: Mutex<Vec<String>>,
     pub user: Option<&'static str>,
+    pub origin: Origin,
     pub action: Option<HttpAction>,
     pub status: u16,
     /// The URL of each call, and the seq of its confirmation.
@@ -52,6 +53,10 @@ impl Services for Shop {
 
     fn identity(&self, claim: &str) -> Option<String> {
         self.user.filter(|_| claim == "user").map(str::to_owned)
+    }
+
+    fn origin(&self) -> Origin {
+        self.origin.clone()
     }
 
     fn action(&self, _: &str) -> Option<HttpAction> {
@@ -90,6 +95,7 @@ impl Shop {
             llm: Mutex::default(),
             sources: Mutex::default(),
             user: None,
+            origin: Origin::Site,
             action: None,
             status: 200,
             calls: Mutex::default(),

@@ -83,7 +83,7 @@ export function ActionSheet({ action, taken, onClose }: Props) {
       <TextField
         label={t('http_action.url')}
         hint={t('http_action.url_hint', {
-          names: '{{identity.user}} {{identity.email}}',
+          names: '{{identity.user}} {{identity.email}} {{identity.subject}}',
           value: '{{conversation.order_number}}',
         })}
         type="url"

@@ -13,6 +13,7 @@ mod held_misses;
 pub mod llm_calls;
 mod models;
 mod opening;
+mod origin;
 mod plugin_step;
 mod questions;
 pub mod settings;

@@ -6,7 +6,7 @@ use super::llm_calls::{Llm, LlmError, Purpose, answer_timeout};
 use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
-use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
+use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction, Origin};
 use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
@@ -367,6 +367,10 @@ impl Services for Run<'_> {
             Some((_, _, view)) => view.identity.as_ref()?.get(claim).map(str::to_owned),
             None => Some(format!("test-{claim}")),
         }
+    }
+
+    fn origin(&self) -> Origin {
+        self.conversation.map_or(Origin::Site, |(_, _, view)| self.bots.origin(view))
     }
 
     fn action(&self, name: &str) -> Option<HttpAction> {

@@ -136,11 +136,11 @@ impl Mock {
             format!("timestamp={time}&nonce=n&{parameter}={signature}")
         };
         let headers = match self.kind {
-            Kind::Wechat => {
+            Kind::Wechat if !self.state().is_safe_mode => {
                 query = sorted("signature", "");
                 Vec::new()
             }
-            Kind::Wecom => {
+            Kind::Wechat | Kind::Wecom => {
                 let key = Base64::decode_vec(&SECRET.repeat(6)[..44])?;
                 let length = u32::try_from(plain.len())?.to_be_bytes();
                 let framed = [&[7; 16][..], &length, plain.as_bytes(), APP.as_bytes()].concat();

@@ -129,19 +129,41 @@ async fn bots_choices_handoff_text_and_away_text_reach_the_platform() -> anyhow:
 async fn a_guided_flow_works_on_every_platform() -> anyhow::Result<()> {
     let (inbox, question) = (Inbox::start(1).await?, "Can I order a mug?");
     let ask = json!([{ "attribute": "size", "prompt": "Which size?", "choices": ["Small", "Large"] }]);
-    let entry = json!({ "questions": [question], "ask": ask, "answer": "You chose {{conversation.size}}." });
+    // The mock responds to an unknown path with an object whose `id` is 7.
+    let orders = Mock::start(Kind::Api).await?;
+    let url = orders.url.clone() + "/orders/{{identity.subject}}/{{conversation.size}}";
+    let action = json!({ "method": "POST", "url": url, "results": [{ "name": "id", "pointer": "/id" }] });
+    inbox.shop.put("/v1/bot-actions/orders", action).await?;
+    let entry = json!({ "questions": [question], "ask": ask, "call": "orders", "answer": "Order {{result.id}}." });
     inbox.shop.put("/v1/knowledge/Mug", entry).await?;
     inbox.shop.set_bot("helper", json!({})).await?;
+
+    let plaintext = inbox.user(Kind::Wechat, 2);
+    plaintext.write(1, question).await?;
+    plaintext.mock.shows(&["I'll pass this conversation to our team."]).await?;
+    plaintext.wait_for_events(|events| events.iter().any(|one| one.to_string().contains("does not verify"))).await?;
+    plaintext.mock.state().shown.clear();
+    plaintext.mock.state().is_safe_mode = true;
+    inbox.shop.put("/v1/channel-accounts/wechat", json!({ "fields": { "aes_key": SECRET.repeat(6)[..43] } })).await?;
+
     for user in inbox.users(1) {
-        let has_sent = |state: &mock::State, text: &str| state.requests.iter().any(|request| request.contains(text));
-        user.write(1, question).await?;
-        user.mock.wait("the choices", |state| has_sent(state, "Large")).await?;
         // Only WeChat has no buttons. A click arrives as the button's label.
-        user.write(2, if user.mock.kind == Kind::Wechat { "2" } else { "Large" }).await?;
-        user.mock.wait("the answer", |state| has_sent(state, "You chose Large.")).await?;
-        let shown = user.mock.state().shown.clone();
-        ensure!(shown.len() == 2, "each step must use one message of the quota: {shown:?}");
+        let replies = if user.mock.kind == Kind::Wechat { ["2", "1"] } else { ["Large", "Confirm"] };
+        for (number, text) in (1..).zip([question].into_iter().chain(replies)) {
+            user.write(number, text).await?;
+            // A number names a choice only after the message with the choices is recorded as sent.
+            let is_sent = |event: &&Value| event["delivery"]["state"] == "sent";
+            user.wait_for_events(|events| events.iter().filter(is_sent).count() == number as usize).await?;
+        }
+        let (name, state) = (user.mock.kind.name(), user.mock.state());
+        ensure!(state.shown.len() == 3, "each step must use one message of the quota: {:?}", state.shown);
+        for text in ["Large", "Confirm", "Order 7."] {
+            ensure!(state.requests.iter().any(|request| request.contains(text)), "{name} did not get {text}");
+        }
+        let (line, calls) = (format!("POST /orders/{name}%3A{name}%3A1/Large "), orders.state().requests.clone());
+        ensure!(calls.last().is_some_and(|call| call.starts_with(&line)), "{name}: {calls:?}");
     }
+    ensure!(orders.state().requests.len() == KINDS.len(), "each action must run once");
     Ok(())
 }
 

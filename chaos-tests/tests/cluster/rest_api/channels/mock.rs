@@ -28,6 +28,8 @@ pub struct State {
     /// The faults to inject into the next sends.
     pub faults: VecDeque<Fault>,
     pub stalls_downloads: bool,
+    /// Whether WeChat encrypts its callbacks.
+    pub is_safe_mode: bool,
     /// Limits the speed of bodies in both directions.
     pub bytes_per_s: Option<usize>,
     /// What a download returns instead of a small image.
