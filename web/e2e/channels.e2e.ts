@@ -161,6 +161,23 @@ test('an agent sends the template after the reply window of WhatsApp', async () 
   expect(await until('WhatsApp has the template', 10_000, () => wechat.bodies.at(-1)?.includes('follow_up'))).toBe(true)
 })
 
+test('an agent fills in a template to write first on WhatsApp', async () => {
+  const secrets = { access_token: 'access', app_secret: 'secret', verify_token: 'verify' }
+  const fields = { phone_number_id: '1002', waba_id: '2002', ...secrets }
+  await site.api('PUT', 'channel-accounts/news', { platform: 'whatsapp', base_url: wechat.url, fields })
+  wechat.templates.push({ name: 'hello', language: 'en', components: [{ type: 'BODY', text: 'Hi {{name}}' }] })
+  const agent = await site.logIn('/desk/console/#customers')
+  await agent.getByRole('button', { name: 'New WhatsApp message' }).click()
+  const picker = agent.getByRole('dialog', { name: 'Send a WhatsApp template' })
+  await picker.getByLabel('Phone number with country code').fill('+1 555 010 0199')
+  await picker.getByLabel('Value for name').fill('Mia')
+  await picker.getByText('Hi Mia').waitFor()
+  await picker.getByRole('button', { name: 'Send', exact: true }).click()
+  const isTemplate = (body: string) => body.includes('"+15550100199"') && body.includes('"Mia"')
+  expect(await until('WhatsApp has the template', 10_000, () => wechat.bodies.some(isTemplate))).toBe(true)
+  await agent.close()
+})
+
 test('two topics are two conversations with cards, and a filtered email is released', async () => {
   const fields = { address: 'sales@shop.example', threading: 'threads' }
   await site.api('PUT', 'channel-accounts/sales', { platform: 'email', fields })

@@ -11,6 +11,8 @@ export class MockWechat {
   errcode = 0
   /** The bodies of all requests. Other platforms can use this server to have their requests accepted. */
   readonly bodies: string[] = []
+  /** What WhatsApp returns as the approved templates. */
+  readonly templates: object[] = []
   /** The API's base URL. */
   url = ''
   #messageId = 1000
@@ -21,7 +23,8 @@ export class MockWechat {
     if (isMessage && this.errcode === 0 && !body.includes('everdesk-connection-test'))
       this.received.push(JSON.parse(body).text.content)
     const result = isMessage ? { errcode: this.errcode, errmsg: 'mock' } : { access_token: 'access', expires_in: 7200 }
-    response.writeHead(200, { 'Content-Type': 'application/json' }).end(JSON.stringify(result))
+    const json = JSON.stringify(request.url?.includes('/message_templates') ? { data: this.templates } : result)
+    response.writeHead(200, { 'Content-Type': 'application/json' }).end(json)
   })
 
   async start(): Promise<void> {

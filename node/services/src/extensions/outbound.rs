@@ -202,6 +202,22 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn only_a_request_that_asks_for_it_uses_the_channel_proxy() {
+        let (direct, proxy) = (receiver(200, 0).await, receiver(202, 0).await);
+        let proxied = || {
+            let mut request = direct();
+            // This client accepts no private IP address.
+            *request.uri_mut() = direct().uri().to_string().replace("127.0.0.1", "localhost").parse().unwrap();
+            request.extensions_mut().insert(ViaProxy);
+            request
+        };
+        assert!(matches!(outbound().fetch("shop", proxied()).await, Err(FetchError::Failed(_))));
+        let outbound = outbound().with_proxy(Some(&proxy().uri().to_string())).unwrap();
+        assert_eq!(outbound.fetch("shop", proxied()).await.unwrap().status().as_u16(), 202);
+        assert_eq!(outbound.fetch("shop", direct()).await.unwrap().status().as_u16(), 200);
+    }
+
+    #[tokio::test]
     async fn a_response_over_the_limit_is_refused() {
         let request = receiver(200, RESPONSE_BYTES_MAX + 1).await;
         assert!(matches!(outbound().fetch("shop", request()).await, Err(FetchError::Refused(_))));
