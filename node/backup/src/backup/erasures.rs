@@ -1,6 +1,7 @@
 //! Reads and writes the erasure lists next to the backups: erased sessions and sites, signed-out visitors, agents'
 //! access, and the fingerprints of all grants. A restore reapplies them. No names are written.
-//! Invariant: an erased session stays on the list, even after the cluster has forgotten it.
+//! Invariant: an erased session stays on a list, even after the cluster has forgotten it. No list grows with the number
+//! of past erasures.
 
 use super::grants::Grants;
 use super::{BackupError, BackupLocation, Manifest};
@@ -12,10 +13,13 @@ use node_base::unrecorded::{self, UNRECORDED_MAX, VisitorChange};
 use proto::ids::{AgentId, ClusterId, SessionId, SiteId};
 use proto::model::restore_record::Amendment;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum size of a list, in bytes. This is enough for half a million people.
-const BYTES_MAX: u64 = 64 << 20;
+/// The maximum size of one list, in bytes. Earlier releases stopped updating a list once it exceeded 64 MiB.
+const BYTES_MAX: u64 = 256 << 20;
+/// Sessions that the cluster has forgotten move to a list of their own once there are this many.
+const SESSIONS_PER_PART: usize = 50_000;
 /// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not
 /// know.
 const FORMAT: u16 = 1;
@@ -231,11 +235,28 @@ pub async fn write(
     let unrecorded = unrecorded.take(UNRECORDED_MAX).collect();
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
+    // A part is stored before its sessions leave the list, so a failure in between only duplicates them.
+    let forgotten: Vec<SessionId> = sessions.iter().filter(|id| !now.erased.contains_key(*id)).copied().collect();
+    for ids in forgotten.chunks_exact(SESSIONS_PER_PART) {
+        let mut part = Erasures { format: FORMAT, ..Erasures::default() };
+        for id in ids {
+            part.sessions.extend(sessions.take(id));
+            part.erased_ms.extend(erased_ms.remove_entry(id));
+        }
+        write_part(place, path, &part).await?;
+    }
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
     let confirmed_ms = confirmed_ms.or(snapshot.map(|snapshot| snapshot.confirmed_ms)).unwrap_or(0);
     let snapshot = Some(Snapshot { lineage_ms: now.lineage_ms, index, confirmed_ms, access: now.access.clone() });
     let list = Erasures { format: FORMAT, sessions, erased_ms, agents, snapshot, unrecorded };
     place.put(path, serde_json::to_vec(&list).expect("the list is plain data")).await
+}
+
+/// Stores a part of the list at `path`. Its name includes its hash, so it never replaces a different part.
+async fn write_part(place: &BackupLocation, path: &str, part: &Erasures) -> Result<(), BackupError> {
+    let bytes = serde_json::to_vec(part).expect("the list is plain data");
+    let hash = hex::encode(&Sha256::digest(&bytes)[..16]);
+    place.put(&format!("{}-{hash}.json", path.trim_end_matches(".json")), bytes).await
 }
 
 /// The erasures and access rights that a node currently knows.
@@ -319,6 +340,35 @@ mod tests {
             matches!(since(&place, &backup(0, 0, 0)).await, Err(BackupError::Damaged(_))),
             "a damaged list must not undo erasures"
         );
+    }
+
+    #[tokio::test]
+    async fn a_full_list_is_split_and_keeps_every_erasure() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let (path, count) = (list_path(MINE, "n1"), 2 * SESSIONS_PER_PART as u128 + 1);
+        // An earlier release wrote this list. It has no time for the first session.
+        let sessions = (0..count).map(SessionId).collect();
+        let erased_ms = (1..count).map(|id| (SessionId(id), 9)).collect();
+        let mut full =
+            serde_json::to_vec(&Erasures { format: FORMAT, sessions, erased_ms, ..Erasures::default() }).unwrap();
+        let now = CurrentState { erased: [(SessionId(count), 20)].into(), ..CurrentState::default() };
+        // The second round retries a write that failed after storing the parts.
+        for padding in [0, 64 << 20] {
+            full.extend(vec![b' '; padding]);
+            place.put(&path, full.clone()).await.unwrap();
+            write(&place, &path, &now, 5, Some(30)).await.unwrap();
+            assert_eq!(read(&place, &path).await.unwrap().sessions, [SessionId(count - 1), SessionId(count)].into());
+        }
+        // A session in a part is erased again.
+        let now = CurrentState { erased: [(SessionId(1), 40)].into(), ..CurrentState::default() };
+        write(&place, &path, &now, 6, Some(50)).await.unwrap();
+        let changes = since(&place, &backup(0, 0, 0)).await.unwrap();
+        assert!(changes.erased.keys().copied().eq((0..=count).map(SessionId)));
+        let times = [0, 1, 2, count].map(|id| changes.erased[&SessionId(id)]);
+        assert_eq!(times, [None, Some(40), Some(9), Some(20)]);
+        assert_eq!((changes.lists, changes.snapshots.len(), changes.updated_ms), (3, 1, 50));
+        assert!(!changes.is_from_older_build);
     }
 
     #[tokio::test]

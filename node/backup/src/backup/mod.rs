@@ -3,7 +3,7 @@
 //! Invariant: a manifest is written after every chunk that it refers to, and a chunk is never changed.
 //!
 //! A backup location holds `chunks/ab/abcd….zst`, `objects/ab/abcd…`, `lists/ab/abcd…`, `manifests/ID.json`,
-//! `erasures/CLUSTER-NODE.json`, and `running/KIND-ID` while a backup or a deletion is running.
+//! `erasures/CLUSTER-NODE[-PART].json`, and `running/KIND-ID` while a backup or a deletion is running.
 
 mod amendments;
 mod audit_tail;
