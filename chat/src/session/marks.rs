@@ -12,11 +12,11 @@ use proto::model::ticket::{PRIORITY, STATUS, TICKETS_SINCE, UNDELIVERED, UNREAD}
 /// Begins the stored name of a mark. It is a control character, which `check_attribute` refuses.
 const STORED_PREFIX: char = '\u{7f}';
 /// The names under which clients get marks, and the events of automation rules.
-const RESERVED: [&str; 7] = [IMPORTED, PRIORITY, RULE, SKIPPED, STATUS, UNDELIVERED, UNREAD];
+pub const RESERVED_ATTRIBUTES: [&str; 7] = [IMPORTED, PRIORITY, RULE, SKIPPED, STATUS, UNDELIVERED, UNREAD];
 
 /// Whether clients would take an attribute with this name for a mark.
 pub(super) fn is_reserved(whose: Whose, name: &str, version: u16) -> bool {
-    version >= TICKETS_SINCE && whose == Whose::Conversation && RESERVED.contains(&name)
+    version >= TICKETS_SINCE && whose == Whose::Conversation && RESERVED_ATTRIBUTES.contains(&name)
 }
 
 /// Puts `_` before a reserved name. Bots could use such names before version 5, and their values are kept.

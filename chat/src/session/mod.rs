@@ -20,7 +20,7 @@ pub(crate) mod history;
 pub(crate) mod identity;
 mod import;
 pub(crate) mod inherited;
-mod marks;
+pub(crate) mod marks;
 pub(crate) mod merge;
 pub(crate) mod message;
 pub(crate) mod notes;

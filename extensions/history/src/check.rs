@@ -2,12 +2,11 @@
 //! Invariant: a cause names the field and quotes no value, because causes are stored.
 
 use crate::format::{Agent, Conversation, Customer, FILES_DIR, FORMAT, Headers, Line, Message};
+use chat::RESERVED_ATTRIBUTES;
 use chat::limits::{ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, COMMENT_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX};
-use proto::model::automation::{RULE, SKIPPED};
 use proto::model::desk::Channel;
-use proto::model::import::{IMPORT_NUMBER_MAX, IMPORTED};
+use proto::model::import::IMPORT_NUMBER_MAX;
 use proto::model::thread::EMAIL_ADDRESSES_MAX;
-use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
 use std::collections::BTreeMap;
 
 const ID_BYTES_MAX: usize = 256;
@@ -21,8 +20,6 @@ const TIMES_IN_SECONDS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// A conversation needs two more, for its subject and its priority.
 pub const CONVERSATION_ATTRIBUTES_MAX: usize = chat::limits::ATTRIBUTES_MAX - 2;
 pub const DETAILS: [&str; 4] = ["user", "name", "email", "phone"];
-/// The names of a conversation's attributes that Everdesk sets itself.
-pub const MARKS: [&str; 7] = [IMPORTED, PRIORITY, RULE, SKIPPED, STATUS, UNDELIVERED, UNREAD];
 
 /// Why a line is invalid.
 pub type Checked = Result<(), String>;
@@ -75,7 +72,7 @@ pub fn conversation(one: &Conversation) -> Checked {
     require(one.labels.len() <= LABELS_MAX, "labels: must have at most 32 entries")?;
     one.labels.iter().try_for_each(|label| text("labels", label, LABEL_BYTES_MAX))?;
     require(one.attributes.len() <= CONVERSATION_ATTRIBUTES_MAX, "attributes: must have at most 30 entries")?;
-    attributes(&one.attributes, &[&["subject"][..], &MARKS[..]].concat())?;
+    attributes(&one.attributes, &[&["subject"][..], &RESERVED_ATTRIBUTES[..]].concat())?;
     let is_rating = one
         .rating
         .as_ref()

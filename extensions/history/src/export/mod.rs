@@ -4,10 +4,11 @@
 mod events;
 
 use crate::api::{Api, items, text};
-use crate::check::{DETAILS, MARKS};
+use crate::check::DETAILS;
 use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, State};
 use crate::writer::Writer;
 use anyhow::ensure;
+use chat::RESERVED_ATTRIBUTES;
 use events::Segment;
 use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
 use serde_json::Value;
@@ -233,7 +234,7 @@ fn take_marks(conversation: &mut Conversation) -> bool {
         conversation.priority = serde_json::from_value(priority.as_str().into()).unwrap_or_default();
     }
     let is_marked = [STATUS, UNDELIVERED, UNREAD].iter().any(|name| conversation.attributes.contains_key(*name));
-    conversation.attributes.retain(|name, _| !MARKS.contains(&name.as_str()));
+    conversation.attributes.retain(|name, _| !RESERVED_ATTRIBUTES.contains(&name.as_str()));
     is_marked
 }
 

@@ -303,36 +303,26 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     forget_status().await
 }
 
-/// Closes and erases a session, unless another node has already done so under this seal.
-async fn erase_once(app: &App, view: &SessionView, sealed_ms: u64) -> Result<(), Problem> {
+/// Closes a session and erases it up to its newest event, in as many steps as needed. Under a seal, the shard closes it
+/// and decides when the erasure is complete, because another node may have done it already.
+async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let (session, site) = (view.session, view.site);
     let shard = app.cluster.router.shard_of(Target::Session(session));
     // The reason keeps a channel from asking for a rating.
     let reason = if view.link.is_some() { ERASURE_REASON } else { "" };
-    loop {
-        let change = Box::new(CustomerChange::Erase { sealed_ms, reason: reason.to_owned() });
-        let step = ShardCall::Propose(Command::Customer { session, site, change });
-        if matches!(done(call_shard(app, shard, step).await)?, ShardReply::Done) {
-            return Ok(());
-        }
-    }
-}
-
-/// Erases a session up to its newest event, in as many steps as needed.
-async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
-    if let Some(seal) = seal {
-        return Box::pin(erase_once(app, view, seal.sealed_ms)).await;
-    }
-    let session = view.session;
-    let shard = app.cluster.router.shard_of(Target::Session(session));
     let (mut upto, mut tries) = (view.head, 0);
     loop {
-        let command = Command::Erase { session, upto, forget: true };
+        let command = match seal {
+            Some(Seal { sealed_ms, .. }) => {
+                let change = Box::new(CustomerChange::Erase { sealed_ms, reason: reason.to_owned() });
+                Command::Customer { session, site, change }
+            }
+            None => Command::Erase { session, upto, forget: true },
+        };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
-            ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
+            ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, of(app, session).await?);
-                // The reason keeps a channel from asking for a rating.
                 let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
                 } else {
@@ -342,8 +332,8 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
                 // This includes the event that closed the conversation.
                 upto = of(app, session).await?.head;
             }
-            ShardReply::Sent { seq, .. } if seq >= upto => return Ok(()),
-            ShardReply::Sent { .. } => {}
+            ShardReply::Done if seal.is_some() => return Ok(()),
+            ShardReply::Sent { seq, .. } if seal.is_none() && seq >= upto => return Ok(()),
             other => drop(done(other)?),
         }
     }

@@ -46,7 +46,12 @@ pub async fn read_as_leader<T>(
     let read = shard.read(read).await;
     let read = read
         .map_err(|_| Problem::unavailable(format!("that node no longer leads the shard of this {kind}: try again")))?;
-    read.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))
+    read.map_err(|error| unreadable(shard, &error))
+}
+
+/// The problem for rows of a shard that cannot be read.
+pub(crate) fn unreadable(shard: &Shard, error: &chat::ApplyError) -> Problem {
+    Problem::fault(format!("{}: {error}", shard.id))
 }
 
 /// Sends a call to the leader of a session. A refusal becomes a problem.

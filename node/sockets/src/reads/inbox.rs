@@ -3,6 +3,7 @@
 //! Invariant: a response has a size limit and comes from leaders.
 
 use crate::calls::sessions::SessionState;
+use crate::calls::shards::unreadable;
 use crate::reads::customers::Customer;
 use crate::site::desk::ChannelName;
 use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, InboxReader, Rows};
@@ -236,10 +237,6 @@ pub(super) fn peek<T>(
 fn reader_of(shard: &Shard, site: SiteId) -> Result<(InboxReader, RowsView), Problem> {
     let (reader, rows) = shard.detach(|state| state.has_inbox().then(|| state.inbox_reader(site)));
     Ok((reader.ok_or_else(no_lists)?, rows))
-}
-
-fn unreadable(shard: &Shard, error: &ApplyError) -> Problem {
-    Problem::fault(format!("{}: {error}", shard.id))
 }
 
 fn no_lists() -> Problem {

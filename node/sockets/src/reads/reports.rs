@@ -3,6 +3,7 @@
 //! before.
 
 use super::inbox::{LINES_MAX, PartialInboxPage, Place};
+use crate::calls::shards::unreadable;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
@@ -69,7 +70,7 @@ pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<
     let (after, limit) = (request.after.map(|Place(after)| after), request.limit.clamp(1, LINES_MAX));
     let read = shard
         .read_detached(|state| state.drilldown_reader(&request.filter), |reader, rows| reader.page(rows, after, limit));
-    let page = read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(shard.id, &error))?;
+    let page = read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(&shard, &error))?;
     let lines =
         page.counts.into_iter().map(|(at, count)| (Place(at), Counted { session: at.session, at_ms: !at.ms, count }));
     Ok(PartialInboxPage { shards: vec![shard.id], lines: lines.collect(), next: page.next.map(Place), open: 0 })
@@ -102,15 +103,11 @@ pub async fn erased_counts(node: &ClusterNode, request: ErasedCountsRequest) -> 
         }
         Ok(erased)
     });
-    read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(shard.id, &error))
+    read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(&shard, &error))
 }
 
 fn not_leader() -> Problem {
     Problem::unavailable("that node no longer leads the shard: try again")
-}
-
-fn unreadable(shard: ShardId, error: &chat::ApplyError) -> Problem {
-    Problem::fault(format!("{shard}: {error}"))
 }
 
 /// Sessions, and the times of their last conversations if those are known.
@@ -124,7 +121,7 @@ pub fn local_times(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> 
     for shard in node.router.led() {
         for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
             let times = shard.peek(|state, rows| state.conversation_times(rows, site, *session));
-            found.push((*session, times.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?));
+            found.push((*session, times.map_err(|error| unreadable(&shard, &error))?));
         }
     }
     Ok(found)
