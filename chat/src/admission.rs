@@ -92,7 +92,7 @@ impl<'a> Message<'a> {
             Command::EndVisitorLogins { .. } | Command::Agent { .. } | Command::Handoff { .. } => None,
             Command::PutResources { .. } | Command::CountTokens { .. } | Command::SetSla { .. } => None,
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
-            Command::Directory { .. } | Command::ReportIdentifiers { .. } => None,
+            Command::Directory { .. } | Command::ReportIdentifiers { .. } | Command::PruneAudit { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } | Command::ReplaceResources { .. } => None,
             Command::Ticket { .. } | Command::SetSiteSla { .. } => None,
             #[cfg(feature = "next")]

@@ -286,8 +286,8 @@ impl Shard {
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,
             Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed)?,
             Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text)?,
-            Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms)?,
-            Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms)?,
+            Command::Audit { .. } | Command::QueuedAudit { .. } => self.dispatch_audit(rows, command)?,
+            Command::PruneAudit { site, upto } => self.prune_audit(rows, site, upto)?,
             Command::AttachmentChunk { .. } | Command::AttachmentDone { .. } => self.dispatch_upload(rows, command)?,
             Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
             Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
@@ -318,6 +318,15 @@ impl Shard {
             Command::Transfer { site, agent, session, conversation, part, to } => {
                 self.desk_transfer(rows, site, agent, session, (conversation, part), to)
             }
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
+    }
+
+    /// Appends an entry to an audit chain.
+    fn dispatch_audit(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms),
+            Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms),
             _ => unreachable!("`dispatch` passes only these commands"),
         }
     }

@@ -17,6 +17,9 @@ use proto::model::audit::{
 };
 use sha2::{Digest, Sha256};
 
+/// The number of entries that one `Command::PruneAudit` deletes.
+pub(crate) const ENTRIES_PER_PRUNE: u64 = 1_000;
+
 /// The newest and the recently read entries. `None` marks a deleted entry.
 pub(crate) type Entries = Table<(SiteId, u64), Option<AuditRow>>;
 
@@ -149,6 +152,24 @@ impl Shard {
             act.phase = AuditPhase::Done { begun, status };
         }
         self.audit_act(rows, site, act, at_ms)
+    }
+
+    /// Applies `Command::PruneAudit`. Replies with the seq of the chain's last deleted entry.
+    pub(crate) fn prune_audit(&mut self, rows: &dyn Rows, site: SiteId, upto: u64) -> Result<Reply, ApplyError> {
+        let tick = self.work.tick;
+        let guard = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
+        let mut chain = guard.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
+        let (first, last) = (chain.cut.seq + 1, upto.min(chain.head.seq).min(chain.cut.seq + ENTRIES_PER_PRUNE));
+        if first <= last {
+            let hash = line(&self.audits, rows, site, last)?.hash;
+            chain.change().cut = ChainPosition { seq: last, hash };
+            for seq in first..=last {
+                self.audits.put((site, seq), tick, None);
+            }
+            self.work.journal.note_bytes(Note::Audit, u64::from(site.0), &hash);
+            self.work.erased.add_audit(site);
+        }
+        Ok(Reply::Audited { seq: chain.cut.seq })
     }
 
     fn find_first_entry(&self, rows: &dyn Rows, site: SiteId, act: u128) -> Result<Option<u64>, ApplyError> {

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 enum Owner {
     Session(SessionId),
     Site(SiteId),
+    Audit(SiteId),
 }
 
 /// Erasures that someone requested are urgent. Expired, recalled and edited content is not, because it is spread over
@@ -35,6 +36,10 @@ impl Erased {
 
     pub(crate) fn add_site(&mut self, site: SiteId) {
         self.pending.insert((Owner::Site(site), true));
+    }
+
+    pub(crate) fn add_audit(&mut self, chain: SiteId) {
+        self.pending.insert((Owner::Audit(chain), true));
     }
 
     pub(crate) fn begin_checkpoint(&mut self) {
@@ -62,6 +67,7 @@ fn prefix(kind: Kind, owner: Owner) -> Option<Vec<u8>> {
     match (kind.lifecycle().erase, owner) {
         (Erase::Session, Owner::Session(session)) => prefix.extend(session.0.to_be_bytes()),
         (Erase::Site, Owner::Site(site)) => prefix.extend(site.0.to_be_bytes()),
+        (_, Owner::Audit(chain)) if kind == Kind::Audit => prefix.extend(chain.0.to_be_bytes()),
         // The keys of earlier copies are no longer known.
         (Erase::Copy, Owner::Session(_)) => {}
         _ => return None,

@@ -2,6 +2,7 @@
 
 use super::world::*;
 use crate::limits::{AUDIT_DEDUP_MAX, AUDIT_ENTRIES_RETAINED, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
+use crate::site::audit::ENTRIES_PER_PRUNE;
 use crate::state::keys;
 use crate::state::rows::{AuditChainRow, AuditDedupRow};
 use crate::{ApplyError, Rejection, Reply, Shard, audit_offline};
@@ -216,6 +217,39 @@ fn truncated_chain_verifies_from_the_truncation_point() {
     let newest = page(&world, SITE, AUDIT_ENTRIES_RETAINED);
     check(&newest, "site1", head, 0);
     assert_eq!(newest.head.seq, AUDIT_ENTRIES_RETAINED + 2);
+}
+
+#[test]
+fn pruning_scrubs_the_oldest_entries_and_keeps_every_later_hash() {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 5 });
+    let upto = ENTRIES_PER_PRUNE + 1;
+    for id in 1..=upto + 2 {
+        world.apply(begun(SITE, u128::from(id)));
+    }
+    world.apply(begun(OPERATORS, 1));
+    world.checkpoint_and_evict();
+    let old = page(&world, SITE, upto - 1);
+    for seq in [ENTRIES_PER_PRUNE, upto, upto] {
+        assert_eq!(world.reply(Command::PruneAudit { site: SITE, upto }), Reply::Audited { seq });
+    }
+    let changes = world.shard.begin_checkpoint();
+    let urgent = world.shard.erased_prefixes(true);
+    world.rows.write(changes);
+    world.shard.end_checkpoint(true);
+    assert!(urgent.iter().any(|prefix| keys::audit(SITE, 1).starts_with(prefix)), "the files must be scrubbed");
+    assert_eq!(world.rows.count(b'X'), 3);
+    world.checkpoint_and_evict();
+    let left = page(&world, SITE, 0);
+    assert_eq!((left.cut, left.head), (ChainPosition { seq: upto, hash: old.lines[0].hash }, old.head));
+    assert_eq!(left.lines, old.lines[1..]);
+    check(&left, "site1", left.cut, 0);
+
+    // An emptied chain continues from its head.
+    let all = Command::PruneAudit { site: SITE, upto: u64::MAX };
+    assert_eq!(world.reply(all), Reply::Audited { seq: old.head.seq });
+    assert_eq!(world.reply(begun(SITE, u128::MAX)), Reply::Audited { seq: old.head.seq + 1 });
+    check(&page(&world, SITE, 0), "site1", old.head, 0);
 }
 
 #[test]

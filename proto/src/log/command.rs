@@ -6,7 +6,7 @@ use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, LARGE_FILES_SINCE, LEGACY_CHUNKS_MAX, Variant};
-use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction};
+use crate::model::audit::{AUDIT_PRUNING_SINCE, AUDIT_QUEUE_SINCE, AuditAction};
 use crate::model::automation::{AUTOMATION_SINCE, RuleRun};
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::{CONTEXT_SINCE, ChannelChange};
@@ -283,6 +283,8 @@ pub enum Command {
     RunRule { session: SessionId, site: SiteId, run: Box<RuleRun> },
     /// Stores a customer or a part of a conversation from another system. Nobody is notified. Idempotent. Version 5.
     Import { session: SessionId, site: SiteId, change: Box<ImportChange> },
+    /// Deletes some of an audit chain's oldest entries, up to the seq `upto`. Repeat it until it is done. Version 5.
+    PruneAudit { site: SiteId, upto: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -297,6 +299,7 @@ impl Command {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 6,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
+            Command::PruneAudit { .. } => AUDIT_PRUNING_SINCE,
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
             Command::Customer { change, .. }
@@ -403,6 +406,7 @@ impl Command {
             | Command::Audit { site, .. }
             | Command::Directory { site, .. }
             | Command::QueuedAudit { site, .. }
+            | Command::PruneAudit { site, .. }
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
             | Command::Take { site, .. }

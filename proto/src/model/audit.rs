@@ -13,6 +13,8 @@ pub const OPERATORS: SiteId = SiteId(0);
 
 /// From this format version on, entries wait in the meta group while the shard of their chain is unavailable.
 pub const AUDIT_QUEUE_SINCE: u16 = 5;
+/// The first format version with `Command::PruneAudit`.
+pub const AUDIT_PRUNING_SINCE: u16 = 5;
 
 /// The stage of an act that an entry records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

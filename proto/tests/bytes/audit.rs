@@ -39,6 +39,10 @@ pub fn queued_sample() -> (&'static str, Command) {
     ("queued audit", Command::QueuedAudit { site: SITE, act, at_ms: 1_763_700_000_000 })
 }
 
+pub fn prune_sample() -> (&'static str, Command) {
+    ("prune audit", Command::PruneAudit { site: SITE, upto: 300 })
+}
+
 pub fn meta_samples() -> Vec<(&'static str, MetaCommand)> {
     let phase = AuditPhase::Begun;
     vec![
@@ -96,9 +100,10 @@ fn line() -> impl Strategy<Value = AuditLine> {
 }
 
 pub fn command() -> impl Strategy<Value = Command> {
-    (site(), act().prop_map(Box::new), any::<Option<u64>>()).prop_map(|(site, act, queued_ms)| match queued_ms {
-        Some(at_ms) => Command::QueuedAudit { site, act, at_ms },
-        None => Command::Audit { site, act },
+    (site(), act().prop_map(Box::new), any::<u64>(), 0..3_u8).prop_map(|(site, act, number, kind)| match kind {
+        0 => Command::Audit { site, act },
+        1 => Command::QueuedAudit { site, act, at_ms: number },
+        _ => Command::PruneAudit { site, upto: number },
     })
 }
 

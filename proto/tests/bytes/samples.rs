@@ -104,6 +104,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::threads::command_samples());
     commands.push(super::tickets::run_rule());
     commands.extend(super::import::command_samples());
+    commands.push(audit::prune_sample());
     commands
 }
 

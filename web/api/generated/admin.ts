@@ -45,6 +45,10 @@ export interface components {
                 [key: string]: string;
             };
         };
+        AuditPruning: {
+            dry_run: boolean;
+            site?: string | null;
+        };
         AuditView: {
             chain: string;
             cut: components["schemas"]["PointView"];
@@ -517,6 +521,10 @@ export interface components {
             at_ms: number;
             trigger: string;
             visit: number;
+        };
+        PrunedAudit: {
+            cut: number;
+            entries: number;
         };
         QueuedDeliveries: {
             channel_messages: number;

@@ -321,6 +321,24 @@ async fn third_release_customers_are_found_by_address_after_the_upgrade() -> any
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn third_release_audit_log_loses_addresses_only_on_request() -> anyhow::Result<()> {
+    let cluster = start(4).await?;
+    let audit = async |args: &[&str]| cluster.command(&[&["audit"], args, &["--site", "shop"]].concat(), "").await;
+    let prune = async |dry_run: bool| {
+        admin_call(&cluster, "POST", "/admin/v1/audit/prune", &json!({ "site": "shop", "dry_run": dry_run })).await
+    };
+    let verified = wait::until("the log verifies", WAIT_TIMEOUT, async || audit(&["verify"]).await.ok()).await?;
+    let head = verified.lines().last().context("no head")?;
+    ensure!(prune(false).await.is_err(), "the upgrade is not finalized");
+    finalize(&cluster).await?;
+    let planned = prune(true).await?;
+    ensure!(audit(&["export"]).await?.contains("ada@example.org"), "{planned}");
+    ensure!(prune(false).await? == planned && prune(false).await?["entries"] == 0, "{planned}");
+    ensure!(!audit(&["export"]).await?.contains("ada@example.org"));
+    audit(&["verify", "--head", head]).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_encrypted_data_opens() -> anyhow::Result<()> {
     check_opens(&released(4).join("encrypted")).await
 }

@@ -131,6 +131,17 @@ fn audit_routes() -> Vec<Route> {
         })
         .query::<audit::AuditQuery>()
         .answers::<audit::AuditView>(200),
+        Route::post(
+            "/admin/v1/audit/prune",
+            Admin,
+            "audit prune",
+            "Delete audit log entries up to the last one with customer data from an earlier release",
+            || web::post().to(audit::prune),
+        )
+        .audited()
+        .takes::<audit::AuditPruning>()
+        .also(&[404])
+        .answers::<audit::PrunedAudit>(200),
     ]
 }
 

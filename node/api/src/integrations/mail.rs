@@ -31,6 +31,9 @@ use std::time::Duration;
 use url::Url;
 use utoipa::ToSchema;
 
+/// The route in the audit entry of a transcript.
+const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
+
 /// Default time after which an unread message counts as missed, in seconds.
 const MISSED_AFTER_S: u32 = 600;
 /// Default time for which messages outside business hours are collected into one email, in seconds.
@@ -296,6 +299,11 @@ fn masked(address: &Address) -> String {
     format!("{:.1}***@{}", address.user(), address.domain())
 }
 
+/// Whether the audit entry has a transcript's full recipient, as releases before 0.4.0 logged it.
+pub(crate) fn has_unmasked_recipient(route: &str, target: &str) -> bool {
+    route == TRANSCRIPT_ROUTE && target.contains(" to ") && !target.contains("***@")
+}
+
 /// Records the transcript's masked recipient in the site's audit log before it is sent.
 async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
@@ -307,7 +315,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
         address: audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies)),
         node: app.cluster.me.to_string(),
         method: "POST".into(),
-        route: "/v1/conversations/{session}/transcript/mail".into(),
+        route: TRANSCRIPT_ROUTE.into(),
         target: format!("{} to {}", request.path(), masked(to)),
         body: None,
     };

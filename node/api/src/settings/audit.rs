@@ -1,22 +1,29 @@
 //! Reads the audit logs. Operators can read their own log and every site's, and a site can read its own. Readers verify
-//! the hashes themselves, because the responding node could be compromised.
+//! the hashes themselves, because the responding node could be compromised. Admins can prune the entries in which
+//! earlier releases logged customers' data.
 //! Invariant: a page contains every field that its hashes are computed from.
 
+use crate::integrations::mail::has_unmasked_recipient;
 use actix_web::web::{Data, Json, Query};
+use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::paging;
 use node_base::http::problem::Problem;
+use node_helpdesk::routing::desk::site_id_by_name;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::audit::verify::{EntryView, PointView};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::unexpected;
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SiteId;
-use proto::log::command::Target;
-use proto::model::audit::{AuditPage, ChainPosition, OPERATORS, chain_name};
+use proto::log::command::{Command, Target};
+use proto::model::audit::{AUDIT_PRUNING_SINCE, AuditPage, ChainPosition, OPERATORS, chain_name};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+/// The number of entries that `prune` reads at a time.
+const SCAN_ENTRIES: u32 = 1_000;
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -76,11 +83,80 @@ pub async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQue
     page(&app, site, query.into_inner()).await
 }
 
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AuditPruning {
+    /// Prune this site's log. Default: the operators' log.
+    site: Option<String>,
+    /// Only report what would be deleted.
+    dry_run: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PrunedAudit {
+    /// The number of deleted entries.
+    entries: u64,
+    /// The `seq` of the last deleted entry. Heads from before it no longer verify.
+    cut: u64,
+}
+
+/// Deletes a log's entries up to the last one with customers' data. The caller cannot choose that entry, and this
+/// release logs no such data, so nobody can use this to hide a recent action.
+pub async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAudit> {
+    let AuditPruning { site, dry_run } = body.into_inner();
+    let site = site.map_or(Ok(OPERATORS), |name| site_id_by_name(&app, &name))?;
+    if app.cluster.version() < AUDIT_PRUNING_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let AuditView { cut, head, .. } = page(&app, site, AuditQuery { after: None, limit: Some(1) }).await?.into_inner();
+    let (mut after, mut upto) = (cut.seq, cut.seq);
+    while after < head.seq {
+        let query = AuditQuery { after: Some(after), limit: Some(SCAN_ENTRIES) };
+        let entries = page(&app, site, query).await?.into_inner().entries;
+        upto = entries.iter().rfind(|entry| has_customer_data(entry)).map_or(upto, |entry| entry.seq);
+        after = entries.last().map_or(head.seq, |entry| entry.seq);
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    let mut deleted = cut.seq;
+    while !dry_run && deleted < upto {
+        let step = ShardCall::Propose(Command::PruneAudit { site, upto });
+        let ShardReply::Audited { seq } = done(call_shard(&app, shard, step).await)? else { return Err(unexpected()) };
+        deleted = seq;
+    }
+    Ok(Json(PrunedAudit { entries: upto - cut.seq, cut: upto }))
+}
+
+/// Whether the entry has the query of a denied request or a transcript's full recipient.
+fn has_customer_data(entry: &EntryView) -> bool {
+    (entry.phase == "refused" && entry.target.contains('?')) || has_unmasked_recipient(&entry.route, &entry.target)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use chat::audit_hash;
     use proto::model::audit::{AuditAction, AuditEntry, AuditLine, AuditPhase};
+
+    #[test]
+    fn only_entries_of_earlier_releases_have_customer_data() {
+        let (denied, single) = (AuditPhase::Refused { status: 403 }, AuditPhase::Single { status: 204 });
+        let transcript = "/v1/conversations/{session}/transcript/mail";
+        for (phase, route, target, expected) in [
+            (denied, "/v1/search", "/v1/search?q=mia@home.example", true),
+            (denied, "/v1/search", "/v1/search", false),
+            (single, transcript, "/v1/conversations/s1/transcript/mail to mia@home.example", true),
+            (single, transcript, "/v1/conversations/s1/transcript/mail to m***@home.example", false),
+            (single, "/v1/agents/login", "/v1/agents/login?a to b", false),
+            (AuditPhase::Begun, "/v1/knowledge", "/v1/knowledge?dry_run=true", false),
+        ] {
+            let text = String::new;
+            let (who, role, address, node, method) = (text(), text(), text(), text(), text());
+            let (route, target) = (route.to_owned(), target.to_owned());
+            let act = AuditAction { act: 1, phase, who, role, address, node, method, route, target, body: None };
+            let entry = EntryView::from(AuditLine { entry: AuditEntry { seq: 1, ts_ms: 1, act }, hash: [0; 32] });
+            assert_eq!(has_customer_data(&entry), expected, "{}", entry.target);
+        }
+    }
 
     #[test]
     fn entry_view_hashes_to_the_stored_hash() {
