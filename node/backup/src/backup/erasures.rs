@@ -185,7 +185,9 @@ async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupErro
 pub async fn since(place: &BackupLocation, backup: &BackupPoint) -> Result<ChangesSinceBackup, BackupError> {
     let (mut since, mut older, mut snapshot_written_ms) = (ChangesSinceBackup::default(), Vec::new(), None::<u64>);
     let mut newest: BTreeMap<u64, (Snapshot, AgentAccess)> = BTreeMap::new();
-    for path in list_paths(place, backup.name).await? {
+    // A running node may move sessions to a new part meanwhile, so the folder is listed again after each read.
+    let mut seen = BTreeSet::new();
+    while let Some(path) = list_paths(place, backup.name).await?.into_iter().find(|path| seen.insert(path.clone())) {
         let list = read(place, &path).await?;
         since.lists += 1;
         since.unrecorded.extend(list.unrecorded.iter().filter(|change| backup.may_lack(change)));
