@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use node_helpdesk::customers;
-use node_helpdesk::customers::directory::{links, person, profile};
+use node_helpdesk::customers::directory::{links, person, profile, timeline};
 use node_helpdesk::customers::visitors;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -71,10 +71,10 @@ fn directory_routes(read: Access, manage: Access) -> Vec<Route<Access>> {
             read,
             "customers timeline",
             "List a customer's sessions",
-            || web::get().to(profile::timeline),
+            || web::get().to(timeline::list),
         )
-        .query::<profile::TimelineQuery>()
-        .answers::<profile::CustomerTimeline>(200)
+        .query::<timeline::TimelineQuery>()
+        .answers::<timeline::CustomerTimeline>(200)
         .also(&[422]),
         Route::put(parent, manage, "customers link", "Link two customers", || web::put().to(links::link))
             .audited()

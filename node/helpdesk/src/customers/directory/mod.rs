@@ -7,6 +7,7 @@ pub mod person;
 pub mod profile;
 mod scan;
 pub mod tasks;
+pub mod timeline;
 pub(super) mod view;
 
 use chat::limits::DIRECTORY_PAGE_MAX;

@@ -1,28 +1,23 @@
-//! The routes that show a customer's identities, suggested links, channels and timeline.
+//! The route that shows a customer's identities, suggested links and channels.
 //! Invariant: a channel is listed only if a message that is sent through it now can arrive.
 
-use super::person::{members_of, sessions_of};
+use super::person::members_of;
 use super::{if_exists, sessions, view};
 use crate::tenant::Tenant;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path};
 use cluster::shard::now_ms;
-use node_base::http::problem::Problem;
 use node_channels::channels::accounts;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, known, of};
+use node_sockets::calls::sessions::{SessionPath, SessionView, known, of};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SessionId;
 use proto::model::directory::{DirectoryQuery, LinkKind, Member, Source};
 use proto::model::import::UNVERIFIED_FACT;
-use serde::{Deserialize, Serialize};
-use std::cmp::Reverse;
-use utoipa::{IntoParams, ToSchema};
-
-const TIMELINE_LIMIT_DEFAULT: usize = 50;
-const TIMELINE_LIMIT_MAX: usize = 200;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CustomerProfile {
@@ -128,64 +123,4 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>)
     let roots: Vec<Customer> = view::read_all(&app, site, roots).await?.into_iter().map(|(root, _)| root).collect();
     let suggestions = view::listed(&app, site, &roots, None).await?;
     Ok(Json(CustomerProfile { customer, identities, suggestions, reach, erasing: tree.sealed_ms.is_some() }))
-}
-
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-pub struct TimelineQuery {
-    /// The pagination cursor: the `next` value of the previous page.
-    #[param(max_length = 64, nullable = false)]
-    after: Option<String>,
-    #[param(minimum = 1, maximum = 200, nullable = false)]
-    limit: Option<usize>,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct CustomerTimeline {
-    /// The customer's sessions that have conversations, most recently active first.
-    sessions: Vec<TimelineEntry>,
-    /// Pass this as `after` to get the next page. Null on the last page.
-    next: Option<String>,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct TimelineEntry {
-    #[schema(value_type = String)]
-    session: SessionId,
-    channel: ChannelName,
-    state: SessionState,
-    conversations: u64,
-    /// The time of the last activity, in milliseconds since 1970.
-    at_ms: u64,
-}
-
-fn parse_cursor(text: &str) -> Option<(u64, SessionId)> {
-    let (at_ms, session) = text.split_once('-')?;
-    Some((at_ms.parse().ok()?, session.parse().ok()?))
-}
-
-pub async fn timeline(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<SessionPath>,
-    query: Query<TimelineQuery>,
-) -> Answer<CustomerTimeline> {
-    let limit = query.limit.unwrap_or(TIMELINE_LIMIT_DEFAULT);
-    if !(1..=TIMELINE_LIMIT_MAX).contains(&limit) {
-        return Err(Problem::bad_request("limit must be 1 to 200"));
-    }
-    let invalid = || Problem::bad_request("after: must be the `next` value of a timeline");
-    let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
-    let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
-    let found = view::read_all(&app, site, sessions_of(&app, site, &members_of(&tree)).await?).await?;
-    let entry = |(Customer { session, channel, state, conversations, at_ms, .. }, _): (Customer, Option<SessionId>)| {
-        TimelineEntry { session, channel, state, conversations, at_ms }
-    };
-    let mut sessions: Vec<TimelineEntry> = found.into_iter().map(entry).collect();
-    sessions.retain(|one| one.conversations > 0 && after.is_none_or(|after| (one.at_ms, one.session) < after));
-    sessions.sort_unstable_by_key(|one| Reverse((one.at_ms, one.session)));
-    let last = sessions.get(limit - 1).filter(|_| sessions.len() > limit);
-    let next = last.map(|last| format!("{}-{}", last.at_ms, last.session));
-    sessions.truncate(limit);
-    Ok(Json(CustomerTimeline { sessions, next }))
 }
