@@ -197,6 +197,10 @@ impl Editor<'_> {
 
     /// Removes an erased or missing session. The sessions that a supervisor linked through it stay together.
     pub(crate) fn forget(&mut self, session: SessionId) -> Result<(), ApplyError> {
+        // A sender's counters show when they last wrote.
+        if self.read().get(Section::Usage, session.0)?.is_some() {
+            self.put(Section::Usage, (0, session.0), None);
+        }
         let (node, tree) = (self.read().node(session)?, self.read().tree(session)?);
         if self.read().is_sealed(tree[0].session)? {
             return self.change_node(session, |node| node.identifiers = Identifiers::default());

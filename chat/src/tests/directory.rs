@@ -245,7 +245,7 @@ fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
     assert_eq!(run(&mut world, [erased(Vec::new())]), Reply::Done);
     world.checkpoint_and_evict();
     assert_eq!(run(&mut world, [on_channel(11, "email", MIA)]), Reply::Rejected(Rejection::NotYours));
-    assert_eq!(world.rows.count(b'r'), 4, "only two pins, the sender's counters and the seal's time stay");
+    assert_eq!(world.rows.count(b'r'), 3, "only two pins and the seal's time stay");
 }
 
 #[test]

@@ -49,6 +49,8 @@ pub(super) async fn identify(
     }
     let (raw, original) = (email.raw.clone(), email.original.clone());
     let Some((hash, date_ms)) = host.parse(move || fingerprint(&raw, &original)).await? else { return Ok(email.id) };
+    // Pins outlast an erasure. Without the Message-ID, which does not, the hash cannot confirm a guess at the content.
+    let hash = short_hash(format!("{}\n{hash:x}", email.id).as_bytes());
     // These pins hold the hash in place of a thread. The second marks content that differs from an unpinned email.
     let (site, keys, value) = (email.sender.site, [email.key, email.key ^ hash], SessionId(hash));
     let mut pins = read_site_pins(host, site, keys.to_vec()).await?;

@@ -1,6 +1,7 @@
 //! Tests emails that share a Message-ID, against a real shard.
 
 use super::*;
+use crate::email::placement::{read_pins, relink};
 
 const RELAYED: &str = "Received: from relay.example\r\nDelivered-To: help@shop.example\r\n";
 const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
@@ -88,4 +89,49 @@ fn erased_email_from_version_4_does_not_come_back() {
     desk.erase(desk.sender(MIA));
     assert!(!desk.stores(RELAYED, "One") && desk.texts(desk.sender(MIA)).is_empty());
     assert!(desk.stores("", "Two"));
+}
+
+#[test]
+fn pins_do_not_show_that_two_emails_have_the_same_content() {
+    let desk = Desk::new();
+    let keys = ["1@example.org", "2@example.org"].map(|id| {
+        let raw = format!("From: {MIA}\r\nTo: {MAILBOX}\r\nSubject: Code\r\nMessage-ID: <{id}>\r\n\r\n4711");
+        desk.erase(desk.receive(Incoming::read_leniently(raw.into(), None).unwrap()));
+        pin_of(&desk.account, "content", &format!("{MIA}\n{id}"))
+    });
+    let pins = ready(read_pins(&desk.host, &desk.account, keys.to_vec())).unwrap();
+    assert!(pins.iter().all(Option::is_some) && pins[0] != pins[1], "{pins:?}");
+}
+
+#[test]
+fn reply_whose_pinned_thread_was_not_restored_is_stored_once() {
+    let desk = Desk::new();
+    let pin = |id: u32| pin_of(&desk.account, "email", &format!("{MIA}\n{id}@example.org"));
+    let thread = thread_visitor(&desk.account, pin(1)).session;
+    let restored = Pin { email: pin(2), message_id: None, thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, restored)).unwrap();
+    let reply = email(MIA, 2, &answering(1), "Second");
+    let own = desk.receive(reply.clone());
+    assert_eq!(desk.receive(email(MIA, 1, "", "First")), thread);
+    assert_eq!(desk.receive(reply), own);
+    assert_eq!([desk.texts(thread), desk.texts(own)], [["First"], ["Second"]]);
+}
+
+#[test]
+fn pins_of_an_erased_thread_refuse_only_its_own_emails() {
+    let (desk, reply) = (Desk::new(), email(MIA, 2, &answering(1), "Second"));
+    let thread = desk.receive(email(MIA, 1, "", "First"));
+    assert_eq!(desk.receive(reply.clone()), thread);
+    desk.erase(thread);
+    assert!(!matches!(desk.try_accept(reply).unwrap(), Arrival::Message(_, Stored { dup: false, .. })));
+    assert_eq!(desk.texts(desk.receive(email(MIA, 3, &answering(1), "Third"))), ["Third"]);
+    assert!(desk.texts(thread).is_empty());
+}
+
+#[test]
+fn retry_adds_no_pin_to_a_linked_thread() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "First"));
+    *desk.host.commands_left.lock() = Some(0);
+    ready(relink(&desk.host, &desk.account, thread, Some(desk.sender(MIA)), false)).unwrap();
 }

@@ -13,7 +13,7 @@ use host::{Error, Host, Visitor};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::channel::InboundState;
-use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota};
+use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota, Tree};
 use proto::model::thread::{EmailAddress, NewThread, ThreadChange};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
@@ -127,6 +127,13 @@ impl<'a> Placement<'a> {
         }
         let (own, mut state) =
             (thread_visitor(self.account, self.pins[0]), host.find_message(session, &self.cid).await?);
+        if session != own.session && state.earlier.is_none() {
+            // A restore can keep a pin without its thread. The email then starts its own, and stays there.
+            let own_state = host.find_message(own.session, &self.cid).await?;
+            if own_state.earlier.is_some() || state.email.is_none() && state.head == 0 {
+                return Ok(Place { visitor: own, state: own_state, is_thread: true, is_pinned: true });
+            }
+        }
         state.is_erased |= state.email.is_none() && session != own.session;
         let id = state.email.as_ref().map_or(own.id, |email| email.visitor);
         Ok(Place { visitor: Visitor { session, id, ..own }, state, is_thread: true, is_pinned: true })
@@ -183,6 +190,10 @@ pub(super) async fn relink(
     parent: Option<SessionId>,
     is_filtered: bool,
 ) -> Result<(), Error> {
+    // Otherwise each retry of a delivery would add a pin.
+    if parent.is_none() || tree_of(host, account.site, thread).await?.is_some_and(|tree| tree.thread_of.is_some()) {
+        return Ok(());
+    }
     let email = pin_of(account, "link", &format!("{thread} {}", host.now_ms()));
     put_pin(host, account, Pin { email, message_id: (!is_filtered).then_some(email), thread, parent, quota: None })
         .await
@@ -245,12 +256,16 @@ pub(super) async fn read_site_pins(
 
 /// The attributes of the customer to whom this session belongs.
 pub(super) async fn customer_attributes(host: &impl Host, sender: Visitor) -> Result<Vec<(String, String)>, Error> {
-    let (site, query) = (sender.site, DirectoryQuery::Trees(vec![sender.session]));
-    let root = match host.call(Target::Desk(site), ShardCall::Directory { site, query }).await? {
-        ShardReply::Directory(DirectoryAnswer::Trees(trees)) => trees.first().map(|tree| tree.root()),
-        _ => None,
-    };
+    let root = tree_of(host, sender.site, sender.session).await?.map(|tree| tree.root());
     host.visitor_attributes(root.unwrap_or(sender.session)).await
+}
+
+async fn tree_of(host: &impl Host, site: SiteId, session: SessionId) -> Result<Option<Tree>, Error> {
+    let query = DirectoryQuery::Trees(vec![session]);
+    Ok(match host.call(Target::Desk(site), ShardCall::Directory { site, query }).await? {
+        ShardReply::Directory(DirectoryAnswer::Trees(mut trees)) => trees.pop(),
+        _ => None,
+    })
 }
 
 fn mailbox_of(account: &Account) -> String {
