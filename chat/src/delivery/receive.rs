@@ -73,6 +73,7 @@ impl Shard {
             Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
             Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
             Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
+            Mail::ReviewMerge { site, session } => self.log_merge_review(rows, site, session)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

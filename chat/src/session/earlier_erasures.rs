@@ -1,14 +1,17 @@
-//! Removes the details that merges copied from visitors who were erased before version 5. Runs once, at finalization.
-//! Invariant: the erased values are unknown, so only a value that a merge has copied is removed, and only if no other
-//! merged session has it.
+//! Removes the details that merges before version 5 copied from erased visitors, where no comparison can find them.
+//! Runs at finalization for earlier erasures, and after each later one.
+//! Invariant: only a value that a merge has copied is removed, and only if no other merged session has it. A session
+//! that keeps values of unknown origin is named in the audit log.
 
 use crate::apply::Shard;
+use crate::limits::MERGED_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
-use proto::ids::SessionId;
-use proto::log::command::{CopiedDetails, ErasedDetails, Mail};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
+use proto::model::audit::{AuditAction, AuditPhase};
 
 /// The number of sessions that one command reads.
 pub(crate) const SESSIONS_PER_SCAN: usize = 128;
@@ -27,13 +30,43 @@ impl Shard {
         let ids = self.next_sessions(rows, after)?;
         for &id in &ids {
             let copied = self.with_session(rows, id, |session| session.unrecorded_copies(rows, id))?;
-            if let Some(copied) = copied.transpose()? {
+            if let Some(copied) = copied.transpose()?.filter(|copied| !copied.sources.is_empty()) {
+                // A full list has dropped its oldest sessions, which may be erased.
+                if copied.has_unknown && copied.sources.len() >= MERGED_MAX {
+                    self.work.mail(Mail::ReviewMerge { site: copied.site, session: id });
+                }
                 self.continue_merge_check(id, copied);
             }
         }
         if let Some(&after) = ids.get(SESSIONS_PER_SCAN - 1) {
             self.work.mail(Mail::ScanMerges { after });
         }
+        Ok(())
+    }
+
+    /// Checks what the comparison with the erased session `from` has left, because its values may have changed or expired
+    /// since the merge.
+    pub(super) fn check_remaining_copies(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        from: SessionId,
+    ) -> Result<(), ApplyError> {
+        let copied = self.with_session(rows, id, |session| session.unrecorded_copies(rows, id))?;
+        let Some(mut copied) = copied.transpose()? else { return Ok(()) };
+        // These facts differ from the erased session's, so the visitor has probably reported them here.
+        let count = copied.hashes.len();
+        copied.hashes.retain(|(name, _)| matches!(name, DetailName::Attribute(_)));
+        copied.has_unknown |= copied.hashes.len() < count;
+        if copied.sources.contains(&from) {
+            copied.sources.retain(|source| *source != from);
+            copied.erased = Some(from);
+        } else if copied.sources.len() < MERGED_MAX {
+            return Ok(());
+        } else if copied.has_unknown {
+            self.work.mail(Mail::ReviewMerge { site: copied.site, session: id });
+        }
+        self.continue_merge_check(id, copied);
         Ok(())
     }
 
@@ -58,15 +91,39 @@ impl Shard {
 
     /// Sends the details to their next possible source. After the last one, the rest came from an erased session.
     fn continue_merge_check(&mut self, into: SessionId, mut copied: CopiedDetails) {
-        if copied.hashes.is_empty() {
+        if copied.hashes.is_empty() && !copied.has_unknown {
             return;
         }
         if let Some(session) = copied.sources.pop() {
-            self.work.mail(Mail::CheckMerge { session, into, copied: Box::new(copied) });
-        } else if let Some(from) = copied.erased {
+            return self.work.mail(Mail::CheckMerge { session, into, copied: Box::new(copied) });
+        }
+        // Without an erased source, the rest came from a session that has changed, is missing or was merged again.
+        let needs_review = if copied.erased.is_some() { copied.has_unknown } else { !copied.hashes.is_empty() };
+        if needs_review {
+            self.work.mail(Mail::ReviewMerge { site: copied.site, session: into });
+        }
+        if let Some(from) = copied.erased.filter(|_| !copied.hashes.is_empty()) {
             let erased = Box::new(ErasedDetails { is_complete: false, hashes: copied.hashes });
             self.work.mail(Mail::MergeErased { session: into, from, erased });
         }
+    }
+
+    /// Applies `Mail::ReviewMerge`.
+    pub(crate) fn log_merge_review(&mut self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<(), ApplyError> {
+        let now_ms = self.work.clock_ms;
+        let act = AuditAction {
+            act: id.0 ^ u128::from(now_ms),
+            phase: AuditPhase::Single { status: 200 },
+            who: "system".into(),
+            role: String::new(),
+            address: String::new(),
+            node: String::new(),
+            method: String::new(),
+            route: "merge review".into(),
+            target: format!("review customer {id}, who may have details of an erased visitor"),
+            body: None,
+        };
+        self.audit_act(rows, site, act, now_ms).map(drop)
     }
 
     /// Fills the slice from several pages, because the end of a page depends on the deleted sessions in the cache.

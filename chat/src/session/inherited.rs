@@ -120,6 +120,9 @@ impl Shard {
         if is_address_removed {
             self.revoke_email_keys(rows, id)?;
         }
+        if erased.is_complete {
+            self.check_remaining_copies(rows, id, from)?;
+        }
         // The log has all the values that the merge carried, also if none of them was copied.
         self.mark_details_erased(rows, id, true)
     }
@@ -203,20 +206,26 @@ impl Session {
 
     /// The details that only a merge from before version 5 can have supplied, with the sessions of those merges.
     pub(super) fn unrecorded_copies(&self, rows: &dyn Rows, id: SessionId) -> Result<CopiedDetails, ApplyError> {
-        let (sources, mut names) = (self.unrecorded().to_vec(), Vec::new());
-        if !sources.is_empty() && !self.attributes.is_empty() && self.erased == 0 && self.log.archived.last() == 0 {
+        let (sources, mut names, mut unknown) = (self.unrecorded().to_vec(), Vec::new(), Vec::new());
+        if !sources.is_empty() && !self.attributes.is_empty() {
             let own = self.attributes_set_here(rows, id)?;
             let copied = self.attributes.iter().filter(|row| row.whose == Whose::Visitor && !own.contains(&row.name));
-            names.extend(copied.map(|row| DetailName::Attribute(row.name.clone())));
+            let has_all_events = self.erased == 0 && self.log.archived.last() == 0;
+            let list = if has_all_events { &mut names } else { &mut unknown };
+            list.extend(copied.map(|row| DetailName::Attribute(row.name.clone())));
         }
         // No event records who reported a fact, so facts count only if the visitor has not used this session.
-        let has_login = !self.tokens.is_empty() || !self.proofs.is_empty() || self.link.get().is_some();
-        if !has_login && self.conversations == 0 {
-            names.extend(self.fact_names());
+        if self.link.get().is_none() {
+            let is_unused = self.tokens.is_empty() && self.proofs.is_empty() && self.conversations == 0;
+            let list = if is_unused { &mut names } else { &mut unknown };
+            list.extend(self.fact_names());
         }
-        names.retain(|name| !self.inherited.contains(|known| known == name));
+        let is_unrecorded =
+            |name: &DetailName| !self.inherited.contains(|known| known == name) && !self.is_signed(name);
+        names.retain(is_unrecorded);
         let hashes = names.into_iter().map(|name| (name.clone(), self.hash_of(&name))).collect();
-        Ok(CopiedDetails { sources, erased: None, hashes })
+        let has_unknown = unknown.iter().any(is_unrecorded);
+        Ok(CopiedDetails { sources, erased: None, hashes, site: self.site, has_unknown })
     }
 
     /// The sessions that were merged into this one before version 5.

@@ -408,7 +408,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.
-        Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. } => {}
+        Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. } | Mail::ReviewMerge { .. } => {}
     }
 }
 

@@ -213,6 +213,7 @@ impl Journal {
             | Mail::Discarded { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
+            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. }
             | Mail::Encrypted { .. } => self.visitor_mail(mail),
@@ -265,6 +266,7 @@ impl Journal {
             | Mail::Thread { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
+            | Mail::ReviewMerge { .. }
             | Mail::CheckMerge { .. }
             | Mail::MergeErased { .. } => {
                 self.bytes.push(19);

@@ -48,6 +48,19 @@ fn values(world: &World, id: u128) -> Vec<String> {
     view.attributes.into_iter().map(|(_, _, value)| value).chain(facts).collect()
 }
 
+/// Whether the audit log asks for a review of the session.
+fn needs_review(world: &World, id: u128) -> bool {
+    let lines = world.shard.audit(&world.rows, SITE, 0, 9, usize::MAX).unwrap().lines;
+    lines.iter().any(|line| line.entry.act.target.starts_with(&format!("review customer {}", session(id))))
+}
+
+/// Changes the phone number, also in a merged session.
+fn change_phone(id: u128) -> Command {
+    let act = Act::Attribute { whose: Whose::Visitor, name: "phone".into(), value: Some("new".into()) };
+    let (site, from, device, cid) = (Some(SITE), Party::System, "d".into(), "c".into());
+    Command::Act { session: session(id), site, from, device, n: 0, cid, act }
+}
+
 /// Session 1 was merged into 2 at this version. Both had the same name.
 fn merged_at(merge_version: u16) -> World {
     let mut world = World::single_shard();
@@ -96,12 +109,10 @@ fn details_that_were_set_again_after_the_merge_are_kept() {
 #[test]
 fn copied_details_are_removed_after_their_sources_have_changed() {
     let mut world = merged_at(5);
-    let change = |id| {
-        let act = Act::Attribute { whose: Whose::Visitor, name: "phone".into(), value: Some("new".into()) };
-        let (site, from, device, cid) = (Some(SITE), Party::System, "d".into(), "c".into());
-        Command::Act { session: session(id), site, from, device, n: 0, cid, act }
-    };
-    run(&mut world, [set(3, &[("city", Some("Oslo"))]), merge(2, 3), change(1), change(2), report(1, &[]), erase(1)]);
+    run(
+        &mut world,
+        [set(3, &[("city", Some("Oslo"))]), merge(2, 3), change_phone(1), change_phone(2), report(1, &[]), erase(1)],
+    );
     assert_eq!(values(&world, 2), ["Mia", "new"]);
     assert_eq!(values(&world, 3), ["Oslo", "Mia"]);
 }
@@ -125,6 +136,33 @@ fn finalization_removes_what_was_copied_from_an_erased_visitor() {
     assert_eq!(values(&world, 2), ["Oslo", "Mia"]);
     assert_eq!(values(&world, 4), ["Oslo", "Mia", "blue"]);
     assert!(!world.rows.map.values().any(|row| row.windows(6).any(|window| window == b"secret")));
+}
+
+#[test]
+fn unrecorded_copy_is_removed_after_its_source_has_changed() {
+    let mut world = merged_at(4);
+    run(&mut world, [set(3, &[("city", Some("Oslo"))]), merge(3, 2), version(5), change_phone(1), erase(1)]);
+    assert_eq!(values(&world, 2), ["Oslo", "Mia"]);
+    assert!(!needs_review(&world, 2));
+}
+
+#[test]
+fn details_of_unknown_origin_are_kept_and_named_for_review() {
+    let expire = || Command::Erase { session: session(2), upto: 1, forget: false };
+    for (commands, is_named) in [
+        (vec![expire(), erase(1), version(5)], true),
+        (vec![open(2), erase(1), version(5)], true),
+        (vec![expire(), version(5), change_phone(1), erase(1)], true),
+        (vec![change_phone(1), version(5)], true),
+        (vec![expire(), version(5)], false),
+        (vec![erase(1), version(5)], false),
+        (vec![version(5), erase(1)], false),
+    ] {
+        let (mut world, case) = (merged_at(4), format!("{commands:?}"));
+        run(&mut world, commands);
+        assert_eq!(needs_review(&world, 2), is_named, "{case}");
+        assert!(!is_named || values(&world, 2).iter().any(|value| value.starts_with("secret")), "{case}");
+    }
 }
 
 #[test]

@@ -71,7 +71,13 @@ fn read_outboxes(
                 *after = page.last().map_or(head, |(seq, _)| *seq);
                 let mails = page.into_iter().map(|(_, mail)| mail);
                 found.extend(mails.filter(|mail| {
-                    matches!(mail, Mail::MergeErased { .. } | Mail::ScanMerges { .. } | Mail::CheckMerge { .. })
+                    matches!(
+                        mail,
+                        Mail::MergeErased { .. }
+                            | Mail::ScanMerges { .. }
+                            | Mail::CheckMerge { .. }
+                            | Mail::ReviewMerge { .. }
+                    )
                 }));
             }
         }

@@ -79,6 +79,8 @@ pub enum Mail {
     Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest>, team: Option<TeamId> },
     /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.
     Discarded { site: SiteId, session: SessionId, conversation: u64 },
+    /// To the site's audit log: this session may still have details of an erased visitor. Since version 5.
+    ReviewMerge { site: SiteId, session: SessionId },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -115,6 +117,9 @@ pub struct CopiedDetails {
     pub erased: Option<SessionId>,
     /// The details that no checked session has, as in [`ErasedDetails::hashes`].
     pub hashes: Vec<(DetailName, Option<u64>)>,
+    pub site: SiteId,
+    /// Whether the session also has details that may be either copied or its own.
+    pub has_unknown: bool,
 }
 
 /// Names one of the values that a merge can copy.
@@ -140,6 +145,7 @@ impl Mail {
             | Mail::Review { site, .. }
             | Mail::Reroute { site, .. }
             | Mail::Discarded { site, .. }
+            | Mail::ReviewMerge { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }

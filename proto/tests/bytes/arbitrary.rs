@@ -151,6 +151,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         Just(super::visitors::merge_erased()),
         Just(super::visitors::check_merge()),
         session().prop_map(|after| Mail::ScanMerges { after }),
+        (site(), session()).prop_map(|(site, session)| Mail::ReviewMerge { site, session }),
         (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {
             site,
             session,

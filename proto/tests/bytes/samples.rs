@@ -248,6 +248,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         super::tickets::discarded(),
         ("scan merges", Mail::ScanMerges { after: session }),
         ("check merge", visitors::check_merge()),
+        ("review merge", Mail::ReviewMerge { site, session }),
         super::directory::identifiers_mail(),
         super::directory::block_mail(),
         super::threads::mail_sample(),

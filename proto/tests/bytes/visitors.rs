@@ -60,7 +60,13 @@ pub fn merge_erased() -> Mail {
 
 pub fn check_merge() -> Mail {
     let hashes = vec![(DetailName::Attribute("plan".into()), Some(251))];
-    let copied = Box::new(CopiedDetails { sources: vec![SessionId(251)], erased: Some(SessionId(7)), hashes });
+    let copied = Box::new(CopiedDetails {
+        sources: vec![SessionId(251)],
+        erased: Some(SessionId(7)),
+        hashes,
+        site: SITE,
+        has_unknown: true,
+    });
     Mail::CheckMerge { session: SESSION, into: SessionId(u128::MAX), copied }
 }
 
