@@ -10,7 +10,7 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use chat::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use chat::session_of;
 use cluster::node::UPGRADE_PENDING_TEXT;
-use futures_util::{StreamExt, stream};
+use futures_util::future::join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
@@ -169,7 +169,7 @@ async fn change_customer(app: &App, caller: &Caller, session: SessionId, values:
     let (root, _) = view::root(app, caller.site, session).await?;
     check_email_change(caller, &root, values)?;
     let session = store(app, caller, (root.session, None), values.to_vec()).await?;
-    lookup::wait_for_report(app, caller.site, session, values).await;
+    lookup::wait_for_reports(app, caller.site, vec![(session, values.to_vec())]).await;
     Ok(())
 }
 
@@ -187,13 +187,16 @@ pub async fn update(
     Ok(Json(customer_for(&caller, view::customer(&app, caller.site, root).await?, values)))
 }
 
-/// Adds or updates one customer, and returns their session and the values that were set.
-async fn upsert(
-    app: &App,
-    caller: &Caller,
-    definitions: &Definitions,
-    new: NewCustomer,
-) -> Result<(SessionId, Vec<Detail>), Problem> {
+/// A customer who was added or updated.
+struct Upserted {
+    session: SessionId,
+    values: Vec<Detail>,
+    /// Whether the caller must still wait for the directory to receive the values.
+    is_unreported: bool,
+}
+
+/// Adds or updates one customer.
+async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer) -> Result<Upserted, Problem> {
     let NewCustomer { session, user, name, email, phone, attributes } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
     let mut values =
@@ -203,7 +206,11 @@ async fn upsert(
         // The session ID identifies the customer, so `user` is ignored.
         let session = known(session.trim())?;
         values.retain(|(name, _)| name != "user");
-        return change_customer(app, caller, session, &values).await.map(|()| (session, values));
+        return change_customer(app, caller, session, &values).await.map(|()| Upserted {
+            session,
+            values,
+            is_unreported: false,
+        });
     }
     let has_user = values.iter().any(|(name, _)| name == "user");
     if has_user {
@@ -217,7 +224,11 @@ async fn upsert(
     if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
         // The address may be that of another member, and must not replace the root's.
         let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
-        return change_customer(app, caller, root, &others).await.map(|()| (root, values));
+        return change_customer(app, caller, root, &others).await.map(|()| Upserted {
+            session: root,
+            values,
+            is_unreported: false,
+        });
     }
     if caller.role() < AgentRole::Supervisor {
         // This customer may have been merged into a verified one.
@@ -228,14 +239,16 @@ async fn upsert(
         }
     }
     let session = store(app, caller, (session, Some(visitor)), values.clone()).await?;
-    lookup::wait_for_report(app, caller.site, session, &values).await;
-    Ok((session, values))
+    Ok(Upserted { session, values, is_unreported: true })
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let (session, values) = upsert(&app, &caller, &definitions, body.into_inner()).await?;
+    let Upserted { session, values, is_unreported } = upsert(&app, &caller, &definitions, body.into_inner()).await?;
+    if is_unreported {
+        lookup::wait_for_reports(&app, caller.site, vec![(session, values.clone())]).await;
+    }
     Ok(Json(customer_for(&caller, view::customer(&app, caller.site, session).await?, values)))
 }
 
@@ -270,16 +283,24 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     }
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let stored = stream::iter(customers).map(|new| upsert(&app, &caller, &definitions, new));
-    let (mut stored, mut result) = (stored.buffered(IMPORT_IN_FLIGHT).enumerate(), Imported::default());
-    while let Some((index, outcome)) = stored.next().await {
-        match outcome {
-            Ok(_) => result.imported += 1,
-            Err(problem) if matches!(problem.status, 404 | 422) => {
-                result.rejected.push(RejectedCustomer { index, detail: problem.detail });
+    let (mut rows, mut result) = (customers.into_iter(), Imported::default());
+    for first in (0..rows.len()).step_by(IMPORT_IN_FLIGHT) {
+        let upserts = rows.by_ref().take(IMPORT_IN_FLIGHT).map(|new| upsert(&app, &caller, &definitions, new));
+        let mut unreported = Vec::new();
+        for (index, outcome) in (first..).zip(join_all(upserts).await) {
+            match outcome {
+                Ok(Upserted { session, values, is_unreported }) => {
+                    result.imported += 1;
+                    unreported.extend(is_unreported.then_some((session, values)));
+                }
+                Err(problem) if matches!(problem.status, 404 | 422) => {
+                    result.rejected.push(RejectedCustomer { index, detail: problem.detail });
+                }
+                Err(problem) => return Err(problem),
             }
-            Err(problem) => return Err(problem),
         }
+        // Later rows must find these customers.
+        lookup::wait_for_reports(&app, caller.site, unreported).await;
     }
     Ok(Json(result))
 }

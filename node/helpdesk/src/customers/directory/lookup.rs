@@ -2,14 +2,14 @@
 //! Invariant: an import never updates a customer because of an address that a visitor typed.
 
 use super::view::{listed, read_all};
-use super::{sessions, tree, trees};
+use super::{sessions, trees};
 use crate::customers::details::Detail;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::reads::customers::Customer;
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::IdentifierKind::{self, Email, Phone};
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryQuery, Identifier, Source};
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryQuery, Identifier, Source, Tree};
 use std::time::Duration;
 
 /// How long a write waits for the directory to receive its identifiers, and the first pause between checks.
@@ -61,23 +61,36 @@ pub async fn known(app: &App, site: SiteId, values: &[Detail]) -> Result<Option<
     Ok(None)
 }
 
-/// Gives the directory time to receive the address and number that the session has just stored, so that the next
+/// Gives the directory time to receive the addresses and numbers that these sessions have just stored, so that the next
 /// request finds them. They arrive in any case.
-pub async fn wait_for_report(app: &App, site: SiteId, session: SessionId, values: &[Detail]) {
-    let hashes: Vec<u128> = [Email, Phone].into_iter().filter_map(|kind| hash_of(site, values, kind)).collect();
-    if hashes.is_empty() || app.cluster.version() < DIRECTORY_SINCE {
+pub async fn wait_for_reports(app: &App, site: SiteId, stored: Vec<(SessionId, Vec<Detail>)>) {
+    let hashes_of = |values: &[Detail]| -> Vec<u128> {
+        [Email, Phone].into_iter().filter_map(|kind| hash_of(site, values, kind)).collect()
+    };
+    let mut pending: Vec<(SessionId, Vec<u128>)> =
+        stored.into_iter().map(|(session, values)| (session, hashes_of(&values))).collect();
+    pending.retain(|(_, hashes)| !hashes.is_empty());
+    if pending.is_empty() || app.cluster.version() < DIRECTORY_SINCE {
         return;
     }
-    let is_complete = |list: &[Identifier]| hashes.iter().all(|hash| list.iter().any(|one| one.hash == *hash));
     let wait = async {
         let mut pause = REPORT_CHECK_INTERVAL;
-        while let Ok(tree) = tree(app, site, session).await
-            && tree.members.iter().any(|member| member.session == session && !is_complete(&member.identifiers.list))
-        {
+        loop {
+            let asked: Vec<SessionId> = pending.iter().map(|(session, _)| *session).collect();
+            let mut found = trees(app, site, &asked).await.unwrap_or_default().into_iter();
+            pending.retain(|(session, hashes)| found.next().is_some_and(|tree| lacks_any(&tree, *session, hashes)));
+            if pending.is_empty() {
+                break;
+            }
             tokio::time::sleep(pause).await;
             // The checks of a large import would otherwise slow down the shard that they wait for.
             pause += pause / 2;
         }
     };
     let _ = tokio::time::timeout(REPORT_TIMEOUT, wait).await;
+}
+
+fn lacks_any(tree: &Tree, session: SessionId, hashes: &[u128]) -> bool {
+    let is_complete = |list: &[Identifier]| hashes.iter().all(|hash| list.iter().any(|one| one.hash == *hash));
+    tree.members.iter().any(|member| member.session == session && !is_complete(&member.identifiers.list))
 }
