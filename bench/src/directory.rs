@@ -1,12 +1,13 @@
 //! Measures how the number of customers affects the search for an exact address, and the rate of assignments.
-//! Invariant: both sides of a ratio are measured in one run, on the same nodes and with the same agents.
+//! Invariant: both sides of a ratio are measured in one run, after the background work of the import has ended.
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, SITE};
+use chaos_tests::cluster::{Cluster, SITE, cpu_of};
 use chaos_tests::http::Connection;
 use chaos_tests::wait;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -14,14 +15,19 @@ use serde_json::{Value, json};
 
 use crate::bots::{add_administrator, request};
 use crate::desk;
-use crate::target::{Target, TargetArgs};
+use crate::target::{Target, TargetArgs, metric_sum};
 
 /// The most customers that one import request takes.
 const BATCH_CUSTOMERS: usize = 500;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(300);
 const LOOKUPS: usize = 2_000;
-/// Measurements of the assignment rate on each side, of which the median counts.
-const ROUNDS: usize = 3;
+/// Rounds that measure the assignment rate on both clusters. The median of their ratios counts.
+const ROUNDS: usize = 5;
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(600);
+/// The period over which the CPU time of the nodes is measured.
+const CPU_PERIOD: Duration = Duration::from_secs(2);
+/// How much more CPU time than empty nodes the settled ones may use in that period.
+const CPU_MARGIN: Duration = Duration::from_millis(200);
 const AGENTS: usize = 20;
 const AGENT_CAPACITY: u32 = 8;
 const LOOKUP_RATIO_MAX: f64 = 2.0;
@@ -44,30 +50,70 @@ pub struct DirectoryArgs {
 pub async fn run(args: DirectoryArgs) -> anyhow::Result<()> {
     let cluster = Target::own(&args.target).await?;
     let token = add_administrator(&cluster, SITE).await?;
-    let assigned = Rc::default();
-    let (agents, _reading) = desk::agents(&cluster, AGENTS, AGENT_CAPACITY, &assigned).await?;
-    let assignments_per_s = async || {
-        let mut rates = Vec::new();
-        for _ in 0..ROUNDS {
-            rates.push(desk::short_queue_rate(&cluster, &agents, &assigned).await?);
-        }
-        eprintln!("assignments per second: {rates:.0?}");
-        anyhow::Ok(median(rates))
-    };
-    let without = assignments_per_s().await?;
+    let idle_cpu = cpu_in_period(&cluster).await;
     let (small, large) = (args.customers as usize / 10, args.customers as usize);
     fill(&cluster, &token, 0..small, args.imports as usize).await?;
+    settle(&cluster, idle_cpu).await?;
     let small_ms = lookup_ms(&cluster, &token, small).await?;
     fill(&cluster, &token, small..large, args.imports as usize).await?;
+    settle(&cluster, idle_cpu).await?;
     let large_ms = lookup_ms(&cluster, &token, large).await?;
-    let with = assignments_per_s().await?;
-
-    let (lookups, assignments) = (large_ms / small_ms, with / without);
+    let lookups = large_ms / small_ms;
     println!("lookup p50: {small_ms:.3} ms among {small}, {large_ms:.3} ms among {large}, ratio {lookups:.2}");
-    println!("assignments: {without:.0}/s without customers, {with:.0}/s with {large}, ratio {assignments:.2}");
+
+    let fresh = Target::own(&args.target).await?;
+    let rounds = assignment_rates([&fresh, &cluster]).await?;
+    let [without, with] = [0, 1].map(|side| median(rounds.iter().map(|rates| rates[side]).collect()));
+    let assignments = median_ratio(&rounds);
+    println!("assignments: {without:.0}/s without customers, {with:.0}/s with {large}, median ratio {assignments:.2}");
     ensure!(lookups <= LOOKUP_RATIO_MAX, "the lookup ratio must be at most {LOOKUP_RATIO_MAX}");
     ensure!(assignments >= ASSIGNMENT_RATIO_MIN, "the assignment ratio must be at least {ASSIGNMENT_RATIO_MIN}");
     Ok(())
+}
+
+/// The assignments per second of both clusters in each round. They take turns to be first.
+async fn assignment_rates(clusters: [&Cluster; 2]) -> anyhow::Result<Vec<[f64; 2]>> {
+    let mut desks = Vec::new();
+    for cluster in clusters {
+        let assigned = Rc::new(Cell::new(0));
+        let (agents, reading) = desk::agents(cluster, AGENTS, AGENT_CAPACITY, &assigned).await?;
+        desks.push((agents, assigned, reading));
+    }
+    let mut rounds = Vec::new();
+    for round in 0..ROUNDS {
+        let mut rates = [0.0; 2];
+        for side in [round % 2, 1 - round % 2] {
+            let (agents, assigned, _) = &desks[side];
+            rates[side] = desk::short_queue_rate(clusters[side], agents, assigned).await?;
+        }
+        eprintln!("assignments per second, without and with customers: {rates:.0?}");
+        rounds.push(rates);
+    }
+    Ok(rounds)
+}
+
+fn median_ratio(rounds: &[[f64; 2]]) -> f64 {
+    median(rounds.iter().map(|[without, with]| with / without).collect())
+}
+
+/// Waits until the search indexes have caught up, and compactions and other background work use no more CPU.
+async fn settle(cluster: &Cluster, idle_cpu: Duration) -> anyhow::Result<()> {
+    let began = Instant::now();
+    let settled = wait::until("the background work of the import has ended", SETTLE_TIMEOUT, async || {
+        let is_quiet = cpu_in_period(cluster).await <= idle_cpu + CPU_MARGIN;
+        (is_quiet && metric_sum(cluster, "chat_search_behind").await.ok()? < 1.0).then_some(())
+    });
+    settled.await?;
+    cluster.wait_settled().await?;
+    eprintln!("settled in {:.0?}", began.elapsed());
+    Ok(())
+}
+
+async fn cpu_in_period(cluster: &Cluster) -> Duration {
+    let total = || cluster.pids().into_iter().map(cpu_of).sum::<Duration>();
+    let before = total();
+    wait::pause(CPU_PERIOD).await;
+    total().saturating_sub(before)
 }
 
 /// Imports the customers with these numbers, through all nodes.
@@ -120,4 +166,15 @@ fn address(number: usize) -> String {
 fn median(mut values: Vec<f64>) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     values[values.len() / 2]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ratio_ignores_drift_and_one_disturbed_round() {
+        let ratio = median_ratio(&[[2_000.0, 1_900.0], [3_000.0, 1_000.0], [1_000.0, 950.0]]);
+        assert!((ratio - 0.95).abs() < 1e-9, "{ratio}");
+    }
 }

@@ -1,6 +1,6 @@
 //! Tests the directory: matches, links, pins, blocks, erasure, migration and restores.
 
-use super::world::{ONE, SITE, World, close, open, say, session};
+use super::world::{ONE, SITE, World, close, login, open, presence, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
@@ -380,6 +380,24 @@ fn an_exact_lookup_takes_two_reads_however_many_customers_exist() {
     world.rows.reads.set(0);
     assert_eq!(holders(&world, "C77@home.example"), sessions(&[77]));
     assert_eq!(world.rows.reads.get(), 2);
+}
+
+#[test]
+fn an_assignment_takes_the_same_reads_however_many_customers_exist() {
+    let [few, many] = [10, 500].map(|count| {
+        let mut world = world(5);
+        run(&mut world, (1..count).map(|id| add(id, &[("email", &format!("c{id}@home.example"))])));
+        run(&mut world, [login(1), presence(1, true)]);
+        world.checkpoint_and_evict();
+        world.rows.reads.set(0);
+        run(&mut world, [open(900), say(900, Party::Visitor, 1, "Hello")]);
+        let customer = world.shard.customer(&world.rows, SITE, session(900)).unwrap().unwrap();
+        assert_eq!(customer.standing, proto::peer::search::Standing::Open);
+        run(&mut world, [close(900, Party::System)]);
+        world.checkpoint();
+        world.rows.reads.get()
+    });
+    assert_eq!(few, many);
 }
 
 /// A visitor whom no supervisor links.
