@@ -7,7 +7,7 @@ use crate::inbox::{InboxPosition, InboxReader};
 use crate::limits::{DRILLDOWN_SCAN_MAX, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
 use crate::reports::query::{open_breaches, requested_id};
-use crate::reports::rollup::{RollupKey, Scope, Tally};
+use crate::reports::rollup::{HELPED, RollupKey, Scope, Tally};
 use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, Rows, corrupt};
@@ -66,9 +66,14 @@ impl Drilldowns {
 }
 
 impl Tally {
-    /// The metric that lists this tally, and whether the tally lowers it.
-    fn listed(self) -> Option<(DrilldownMetric, bool)> {
+    /// The metric that lists this tally in a rollup of this kind, and whether the tally lowers it.
+    fn listed(self, kind: ReportKind) -> Option<(DrilldownMetric, bool)> {
+        let is_bot = kind == ReportKind::Bot;
         let metric = match self {
+            Tally::Opened if is_bot => DrilldownMetric::BotConversations,
+            Tally::Closed if is_bot => DrilldownMetric::BotResolved,
+            Tally::Requeued if is_bot => DrilldownMetric::BotHandedOff,
+            _ if is_bot => return (self == HELPED).then_some((DrilldownMetric::BotConfirmed, false)),
             Tally::Opened => DrilldownMetric::Opened,
             Tally::Reopened => DrilldownMetric::Reopened,
             Tally::Closed => DrilldownMetric::Closed,
@@ -103,7 +108,7 @@ impl Shard {
         rollup: RollupKey,
         (tally, is_subtracted): (Tally, bool),
     ) -> Result<(), ApplyError> {
-        let listed = tally.listed().filter(|_| self.work.version >= DRILLDOWN_SINCE);
+        let listed = tally.listed(rollup.kind).filter(|_| self.work.version >= DRILLDOWN_SINCE);
         let (Some((metric, is_negative)), Some(session)) = (listed, scope.session) else { return Ok(()) };
         let key = (scope.site, Reverse(at_ms), session);
         let may_be_stored = at_ms <= self.drilldowns.stored_until_ms;

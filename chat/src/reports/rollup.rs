@@ -125,6 +125,10 @@ pub(crate) enum Tally {
     Left,
 }
 
+/// Reports count visitors' feedback as the highest and the lowest rating.
+pub(crate) const HELPED: Tally = Tally::Score(5, 1);
+pub(crate) const NOT_HELPED: Tally = Tally::Score(1, 1);
+
 pub(super) fn add(to: &mut Metrics, tally: Tally) {
     match tally {
         Tally::Opened => to.opened += 1,
@@ -221,8 +225,8 @@ impl Scope {
 pub(crate) struct Tallies {
     pending: Vec<(Scope, Tally)>,
     labels: Vec<String>,
-    /// The statistics of bots, knowledge base entries and variants.
-    keyed: Vec<(RollupKey, Tally)>,
+    /// The statistics of bots, knowledge base entries and variants, with the session if the figure lists it.
+    keyed: Vec<(RollupKey, Option<SessionId>, Tally)>,
     dated: Vec<DatedTally>,
 }
 
@@ -250,9 +254,9 @@ impl Work {
         self.tallies.dated.push(DatedTally { scope, at_ms, tally, is_subtracted: true });
     }
 
-    pub(crate) fn tally_bot(&mut self, site: SiteId, bot: BotId, tally: Tally) {
+    pub(crate) fn tally_bot(&mut self, site: SiteId, session: SessionId, bot: BotId, tally: Tally) {
         let key = RollupKey { site, kind: ReportKind::Bot, hour: hour_of(self.clock_ms), id: u128::from(bot.0) };
-        self.tallies.keyed.push((key, tally));
+        self.tallies.keyed.push((key, Some(session), tally));
     }
 
     /// Counts per day instead of per hour, because a site has up to 10,000 knowledge base entries.
@@ -266,7 +270,7 @@ impl Work {
 
     fn tally_by_day(&mut self, site: SiteId, kind: ReportKind, id: u128, tally: Tally) {
         let hour = hour_of(self.clock_ms) / 24 * 24;
-        self.tallies.keyed.push((RollupKey { site, kind, hour, id }, tally));
+        self.tallies.keyed.push((RollupKey { site, kind, hour, id }, None, tally));
     }
 
     /// True if hours are split into quarters.
@@ -289,9 +293,11 @@ impl Work {
 impl Shard {
     /// Adds everything that the command counted to the rollups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        while let Some((key, tally)) = self.work.tallies.keyed.pop() {
+        while let Some((key, session, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };
             self.change_rollup(rows, key, |row| add(row.quarter(quarter), tally))?;
+            let scope = Scope { session, ..Scope::of(key.site, None, None) };
+            self.record_drilldown(rows, (scope, self.work.clock_ms), key, (tally, false))?;
         }
         while let Some(dated) = self.work.tallies.dated.pop() {
             self.roll_up_dated(rows, dated)?;

@@ -7,7 +7,7 @@ use crate::apply::{Shard, Work};
 use crate::desk::matches_all;
 use crate::limits::{BOT_ACTS_MAX, BOT_MISSES_MAX, REASON_BYTES_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
-use crate::reports::rollup::Tally;
+use crate::reports::rollup::{HELPED, NOT_HELPED, Tally};
 use crate::session::actions::{Author, check_choices};
 use crate::session::message::check_text;
 use crate::session::snooze::NO_SITE;
@@ -26,9 +26,6 @@ use proto::text::Text;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
-/// Reports count visitors' feedback as the highest and the lowest rating.
-const HELPED: Tally = Tally::Score(5, 1);
-const NOT_HELPED: Tally = Tally::Score(1, 1);
 
 /// The bot of the open conversation, in a separate row.
 #[derive(Default)]
@@ -109,7 +106,13 @@ impl BotRow {
 
 impl Session {
     /// Gives a conversation that has just opened to the first matching bot. Returns false if there is none.
-    pub(crate) fn start_bot(&mut self, work: &mut Work, request: &RoutingRequest, bots: &[BotCandidate]) -> bool {
+    pub(crate) fn start_bot(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        request: &RoutingRequest,
+        bots: &[BotCandidate],
+    ) -> bool {
         let is_in_cooldown =
             |bot: &BotCandidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
         let found = bots.iter().find(|bot| matches_all(&bot.when, request, work.version));
@@ -119,7 +122,7 @@ impl Session {
         else {
             return false;
         };
-        work.tally_bot(self.site, terms.bot, Tally::Opened);
+        work.tally_bot(self.site, id, terms.bot, Tally::Opened);
         let before = self.log.head() - 1;
         let row = BotRow {
             terms: terms.clone(),
@@ -186,7 +189,7 @@ impl Session {
         row.is_active = false;
         timers.remove(row.timer(id), work.tick);
         let (bot, name, team) = (row.terms.bot, Text::from(&*row.terms.name), team.or(row.team).or(row.terms.team));
-        work.tally_bot(site, bot, Tally::Requeued);
+        work.tally_bot(site, id, bot, Tally::Requeued);
         row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::Requeued));
         let conversation = open.number;
         let first_seq = self.append(id, work, timers, EventBody::Queued { by: Party::Bot(bot), conversation });
@@ -210,7 +213,7 @@ impl Session {
             timers.remove(row.timer(id), work.tick);
             work.effect(Effect::Bot { session: id });
             if row.is_resolved() {
-                work.tally_bot(self.site, row.terms.bot, Tally::Closed);
+                work.tally_bot(self.site, id, row.terms.bot, Tally::Closed);
             }
         }
         if work.version >= DIALOG_SINCE || (has_reply && !row.is_active) {
@@ -244,7 +247,7 @@ impl Session {
             row.has_answered = false;
         } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin)) {
             (row.has_answered, row.missed, row.entries) = (true, Vec::new(), record.entries.clone());
-            work.tally_bot(site, row.terms.bot, Tally::FromSystem);
+            work.tally_bot(site, id, row.terms.bot, Tally::FromSystem);
             row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::FromSystem));
         }
         let has_failed = matches!(record.handoff, Some(HandoffReason::LowConfidence | HandoffReason::Llm));
@@ -255,12 +258,12 @@ impl Session {
         match dialog.map(|dialog| &dialog.step) {
             Some(DialogStep::Helped { is_first }) => {
                 if *is_first {
-                    work.tally_bot(site, row.terms.bot, HELPED);
+                    work.tally_bot(site, id, row.terms.bot, HELPED);
                 }
                 row.entries.drain(..).for_each(|entry| work.tally_entry(site, &entry, HELPED));
             }
             Some(DialogStep::NotHelped) => {
-                work.tally_bot(site, row.terms.bot, NOT_HELPED);
+                work.tally_bot(site, id, row.terms.bot, NOT_HELPED);
                 row.entries.iter().for_each(|entry| work.tally_entry(site, entry, NOT_HELPED));
             }
             // The visitor has moved on, so a later handoff does not count against the entries.

@@ -278,7 +278,7 @@ impl Session {
         };
         self.open = Some(open);
         self.count_opened(work, by);
-        if !self.start_bot(work, &request, bots) {
+        if !self.start_bot(id, work, &request, bots) {
             work.mail(Mail::RequestAssignment { site: self.site, session: id, conversation, request });
         }
         self.start_experiments(id, work, &assignments);

@@ -2,6 +2,7 @@
 //! review queue.
 
 use super::reports::hourly_sums;
+use super::reports_drilldown::{assert_lists_match_figures, of_site};
 use super::world::*;
 use crate::limits::{KNOWLEDGE_MAX, RESOURCE_ITEMS_MAX};
 use crate::{HistoryRange, Reconciliation, Rejection, Reply, Review, SessionView, Shard, Ticket};
@@ -13,6 +14,7 @@ use proto::model::bot::{BotAnswer, BotCandidate, BotParameters, BotRecord, Hando
 use proto::model::desk::{About, Condition, Predicate};
 use proto::model::dialog::{DialogRecord, DialogStep};
 use proto::model::resources::ItemKind;
+use proto::peer::drilldown::DrilldownMetric::{BotConfirmed, BotConversations, BotHandedOff, BotResolved};
 use proto::peer::report::{Metrics, ReportKind};
 use proto::peer::search::Standing;
 
@@ -272,6 +274,34 @@ fn feedback_is_counted_and_rejected_answers_are_reviewed() {
         let items = world.shard.items(&world.rows, SITE, ItemKind::Review).unwrap();
         let seqs: Vec<u64> = items.into_iter().filter_map(Review::of).map(|review| review.question_seq).collect();
         assert_eq!(seqs, Vec::<u64>::from_iter(reviewed));
+    }
+}
+
+#[test]
+fn bot_figures_list_their_conversations() {
+    let dialog = |step, missed_seq| DialogRecord { step, choices: Vec::new(), missed_seq };
+    let helped = turn(4, None, dialog(DialogStep::Helped { is_first: true }, None));
+    let not_helped = turn(4, Some(Step::Suggestions), dialog(DialogStep::NotHelped, Some(1)));
+    for (feedback, resolved, confirmed) in [(helped, vec![1, 2], vec![1]), (not_helped, vec![2], vec![])] {
+        let mut world = World::single_shard();
+        let start = [Command::SetShardVersion { version: 5 }, open(1), open(2), open(3), open(4)];
+        let first = [ask(1, "q1"), answer(1, 1), ask(1, "q2"), feedback, close(1, Party::Visitor)];
+        let second = [ask(2, "q1"), answer(2, 1), close(2, Party::Visitor)];
+        let others = [ask(3, "q1"), handoff(3, 1), ask_with(4, "q1", vec![candidate(BotId(8))])];
+        for command in start.into_iter().chain(first).chain(second).chain(others) {
+            world.apply(command);
+            world.deliver_all();
+            assert_lists_match_figures(&world);
+            world.checkpoint_and_evict();
+        }
+        let sessions = |metric| {
+            let mut sessions: Vec<u128> = of_site(&world, metric).into_iter().map(|(session, _)| session).collect();
+            sessions.sort_unstable();
+            sessions
+        };
+        assert_eq!(sessions(BotConversations), [1, 2, 3, 4]);
+        assert_eq!(sessions(BotResolved), resolved);
+        assert_eq!((sessions(BotConfirmed), sessions(BotHandedOff)), (confirmed, vec![3]));
     }
 }
 

@@ -46,14 +46,14 @@ fn list(world: &World, filter: &DrilldownFilter) -> Vec<(u128, u64)> {
     }
 }
 
-fn of_site(world: &World, metric: DrilldownMetric) -> Vec<(u128, u64)> {
+pub(super) fn of_site(world: &World, metric: DrilldownMetric) -> Vec<(u128, u64)> {
     list(world, &figure(world, metric, ReportKind::Site))
 }
 
 /// Checks that every figure of every hour is as large as its list.
 pub(super) fn assert_lists_match_figures(world: &World) {
-    use ReportKind::{Agent, Channel, Label, Site, SiteSla, Team, TeamSla};
-    for kind in [Site, Team, Agent, Label, Channel, SiteSla, TeamSla, ReportKind::AgentSla] {
+    use ReportKind::{Agent, Bot, Channel, Label, Site, SiteSla, Team, TeamSla};
+    for kind in [Site, Team, Agent, Label, Channel, Bot, SiteSla, TeamSla, ReportKind::AgentSla] {
         for sum in hourly_sums(world, kind) {
             let mut metrics = sum.metrics;
             let figures = if matches!(kind, Site | Team | Agent | Label | Channel) {
@@ -68,6 +68,14 @@ pub(super) fn assert_lists_match_figures(world: &World) {
                     (FirstResponse, metrics.first_response.count),
                     (Resolution, metrics.resolution.count),
                     (Rated, metrics.scores.iter().sum::<i64>() as u64),
+                ]
+            } else if kind == Bot {
+                let [.., confirmed] = metrics.scores;
+                vec![
+                    (BotConversations, metrics.opened),
+                    (BotResolved, metrics.closed),
+                    (BotConfirmed, confirmed.unsigned_abs()),
+                    (BotHandedOff, metrics.requeued),
                 ]
             } else {
                 let first = *metrics.sla_mut(SlaTarget::FirstResponse).1;

@@ -29,6 +29,10 @@ pub enum DrilldownMetric {
     FirstResponseBreached,
     NextResponseBreached,
     Breached,
+    BotConversations,
+    BotResolved,
+    BotConfirmed,
+    BotHandedOff,
 }
 
 impl DrilldownMetric {
@@ -39,7 +43,13 @@ impl DrilldownMetric {
 
     /// The kind of rollup that holds this metric in a report of this kind, if there is one.
     pub fn kind_in(self, report: ReportKind) -> Option<ReportKind> {
-        if self.is_breach() || self == Self::Left { report.sla() } else { Some(report) }
+        match self {
+            Self::BotConversations | Self::BotResolved | Self::BotConfirmed | Self::BotHandedOff => {
+                (report == ReportKind::Site).then_some(ReportKind::Bot)
+            }
+            _ if self.is_breach() || self == Self::Left => report.sla(),
+            _ => Some(report),
+        }
     }
 }
 
@@ -50,7 +60,7 @@ pub struct DrilldownFilter {
     pub metric: DrilldownMetric,
     /// See [`DrilldownMetric::kind_in`].
     pub kind: ReportKind,
-    /// The number of the team, agent or channel.
+    /// The number of the team, agent, channel or bot.
     pub id: Option<u64>,
     pub label: Option<String>,
     /// The half-open period, in milliseconds since 1970.

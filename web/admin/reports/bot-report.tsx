@@ -3,6 +3,8 @@ import type { Bots, BotReport as Report } from '../bots/types.ts'
 import { SectionTitle } from '../components/section.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import type { Figure } from './figure.ts'
+import { FigureButton } from './figure-sheet.tsx'
 import { formatPercent, ratio, reportPath } from './report.ts'
 
 const COLUMNS = ['conversations', 'answers', 'resolved', 'confirmed', 'handed_off'] as const
@@ -14,8 +16,17 @@ const NAMES = {
   handed_off: 'reports.handed_off',
 } as const
 
+type Column = (typeof COLUMNS)[number]
+
+interface Props {
+  from: number
+  to: number
+  zone: string
+  onOpen: (figure: Figure) => void
+}
+
 /** The metrics of the site's bots. Renders nothing if no bot was active in the period. */
-export function BotReport(period: { from: number; to: number; zone: string }) {
+export function BotReport({ onOpen, ...period }: Props) {
   const t = useWords()
   const report = useResource<Report>(reportPath(period, 'bots')).value
   const bots = useResource<Bots>(useSite().role === 'viewer' ? null : 'bots').value?.bots ?? []
@@ -24,11 +35,23 @@ export function BotReport(period: { from: number; to: number; zone: string }) {
     .sort((a, b) => b.conversations - a.conversations)
   if (rows.length === 0) return null
   const numbers = new Intl.NumberFormat(t.locale)
-  const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)
+  const total = (column: Column) => rows.reduce((sum, row) => sum + row[column], 0)
   // The percentages are based on the conversations that bots finished, so that open ones do not lower them.
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
+  /** A value of one bot or of all, which opens its conversations if it counts any. */
+  const figureOf = (column: Column, value: string, row?: (typeof rows)[number]) => {
+    const count = row ? row[column] : total(column)
+    if (column === 'answers' || count === 0) return value
+    const title = `${row ? nameOf(row) : t('nav.bots')} · ${t(NAMES[column])}`
+    const query = { ...period, ...(row && { bot: row.id }) }
+    return (
+      <FigureButton figure={{ title, metric: `bot_${column}`, count, query }} onOpen={onOpen}>
+        {value}
+      </FigureButton>
+    )
+  }
   const cellClass = (column: string) =>
     column === 'answers' || column === 'conversations' ? 'align-end numeric hide-on-phone' : 'align-end numeric'
   return (
@@ -40,7 +63,7 @@ export function BotReport(period: { from: number; to: number; zone: string }) {
           <div key={column}>
             <dt>{t(NAMES[column])}</dt>
             <dd>
-              {formatPercent(ratio(Math.min(total(column), finished), finished), t)}
+              {figureOf(column, formatPercent(ratio(Math.min(total(column), finished), finished), t))}
               <small>{t('reports.bot_conversations', { n: total(column) })}</small>
             </dd>
           </div>
@@ -68,7 +91,7 @@ export function BotReport(period: { from: number; to: number; zone: string }) {
                 </td>
                 {COLUMNS.map(column => (
                   <td key={column} class={cellClass(column)}>
-                    {numbers.format(row[column])}
+                    {figureOf(column, numbers.format(row[column]), row)}
                   </td>
                 ))}
               </tr>

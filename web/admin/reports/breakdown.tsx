@@ -103,7 +103,7 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
 }
 
 type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string, metric?: ColumnMetric]
-type ColumnMetric = Exclude<Metric, `${string}_breached`>
+type ColumnMetric = Exclude<Metric, `${string}_breached` | `bot_${string}`>
 
 const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
   sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0

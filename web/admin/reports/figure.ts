@@ -17,6 +17,7 @@ export type Metric =
   | 'breached'
   | 'first_response_breached'
   | 'next_response_breached'
+  | `bot_${'conversations' | 'resolved' | 'confirmed' | 'handed_off'}`
 
 export interface Figure {
   title: string

@@ -161,7 +161,7 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
         )}
       </AsyncContent>
       {hasBreakdown && <Breakdown query={query} dimension={breakdown} onDimension={setBreakdown} onOpen={openFigure} />}
-      {hasBreakdown && <BotReport from={from} to={to} zone={zone} />}
+      {hasBreakdown && <BotReport from={from} to={to} zone={zone} onOpen={openFigure} />}
       {figure && <FigureSheet figure={figure} onClose={() => openFigure(null)} />}
     </>
   )

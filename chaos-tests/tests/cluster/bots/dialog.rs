@@ -34,7 +34,13 @@ async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
     unhappy.close().await?;
 
     let is_counted = |bot: &Value| bot["confirmed"] == 1 && bot["resolved"] == 1 && bot["not_helped"] == 1;
-    shop.wait_for("/v1/reports/bots", |report| is_counted(&report["bots"][0])).await?;
+    let report = shop.wait_for("/v1/reports/bots", |report| is_counted(&report["bots"][0])).await?;
+    let bot = report["bots"][0]["id"].as_str().context("no bot")?;
+    for (bot, expected) in [(bot, vec![happy.session.to_string()]), ("b1", Vec::new())] {
+        let list = shop.get(&format!("/v1/reports/drilldown?metric=bot_confirmed&bot={bot}")).await?;
+        let sessions: Vec<_> = items(&list["entries"]).iter().filter_map(|entry| entry["session"].as_str()).collect();
+        ensure!(sessions == expected, "{list}");
+    }
     shop.wait_for("/v1/knowledge?q=Returns", |list| items(&list["entries"]).iter().any(|one| one["not_helped"] == 1))
         .await?;
     shop.wait_for("/v1/reviews", |queue| queue.to_string().contains(RETURNS_QUESTION)).await.map(drop)

@@ -125,6 +125,8 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
         (&site.supervisor, "limit=201", 400),
         (&site.supervisor, "after=1", 400),
         (&site.supervisor, "metric=breached&label=vip", 400),
+        (&site.supervisor, "metric=opened&bot=b1", 400),
+        (&site.supervisor, "metric=bot_resolved&team=t0", 400),
     ] {
         let response = call_any(&site.cluster, token, "GET", &format!("/v1/reports/drilldown?{query}"), None).await?;
         ensure!(response.status == status, "{query}: {}", response.text());

@@ -17,9 +17,10 @@ use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
 use node_sockets::reads::reports::{Counted, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, ShardId, SiteId};
+use proto::ids::{BotId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::peer::drilldown::{DRILLDOWN_SINCE, DrilldownFilter, DrilldownMetric};
+use proto::peer::report::ReportKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
@@ -54,6 +55,9 @@ pub struct DrilldownQuery {
     /// List only what was counted for this channel.
     #[param(inline, nullable = false)]
     channel: Option<ChannelName>,
+    /// List only what was counted for the bot with this ID. It requires a metric that starts with `bot_`.
+    #[param(max_length = 64, nullable = false, example = "b17")]
+    bot: Option<String>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 128, nullable = false)]
     after: Option<String>,
@@ -84,7 +88,8 @@ pub struct DrilldownEntry {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
-    let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, after, limit } = query.into_inner();
+    let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, bot, after, limit } = query.into_inner();
+    let bot = id_of::<BotId>("bot", bot.as_deref())?;
     let (after, limit) = (id_of::<Place>("after", after.as_deref())?, limit.unwrap_or(ENTRIES_DEFAULT));
     if !(1..=LINES_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
@@ -93,7 +98,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
         return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
     }
     let query = ReportQuery { team, agent, label, channel, ..ReportQuery::for_period(from, to, zone) };
-    let filter = filter_of(Plan::new(&app, site, query).await?, metric.unwrap_or_default())?;
+    let filter = filter_of(Plan::new(&app, site, query).await?, metric.unwrap_or_default(), bot)?;
     let pages = app.cluster.router.shards().into_iter().map(|shard| {
         let (app, request) = (&app, DrilldownRequest { shard, filter: filter.clone(), after, limit });
         async move { ask(app, leader_of(app, shard)?, &request).await }
@@ -110,12 +115,13 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
     Ok(Json(DrilldownView { entries: counted.into_iter().map(entry).collect(), next }))
 }
 
-fn filter_of(plan: Plan, metric: DrilldownMetric) -> Result<DrilldownFilter, Problem> {
+fn filter_of(plan: Plan, metric: DrilldownMetric, bot: Option<BotId>) -> Result<DrilldownFilter, Problem> {
     let Plan { site, checked, starts, end, now_ms, .. } = plan;
-    let kind = metric.kind_in(checked.kind);
-    let kind = kind.ok_or_else(|| Problem::bad_request("this metric is not counted by label or channel"))?;
+    let kind = metric.kind_in(checked.kind).filter(|kind| bot.is_none() || *kind == ReportKind::Bot);
+    let kind = kind.ok_or_else(|| Problem::bad_request("this metric cannot be combined with this filter"))?;
     let (from_ms, to_ms) = (checked.unit.start_ms(starts[0]), checked.unit.start_ms(end));
-    Ok(DrilldownFilter { site, metric, kind, id: checked.id, label: checked.label, from_ms, to_ms, now_ms })
+    let id = bot.map(|bot| bot.0).or(checked.id);
+    Ok(DrilldownFilter { site, metric, kind, id, label: checked.label, from_ms, to_ms, now_ms })
 }
 
 /// Removes what was erased. The figure still counts it.

@@ -73,7 +73,7 @@ const QUERIES: [&str; 18] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 67] = [
+const CLOSED: [&str; 68] = [
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
@@ -123,6 +123,7 @@ const CLOSED: [&str; 67] = [
     "reports_conversations query state",
     "reports_conversations query zone",
     "reports_drilldown query after",
+    "reports_drilldown query bot",
     "reports_drilldown query zone",
     "reports_export query group_by",
     "reports_export query zone",
