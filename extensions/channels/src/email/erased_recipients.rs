@@ -1,12 +1,29 @@
-//! Finds the erased people among the recipients of a reply in another customer's thread.
+//! Finds the erased people among the recipients of an email in another customer's thread.
 //! Invariant: they get emails again only if they return, or if someone names them after the erasure.
 
 use crate::Account;
 use crate::admission::visitor_of;
 use host::{Error, Host};
+use proto::ids::SessionId;
+use proto::model::directory::IdentifierKind;
 
-/// Removes and returns the addresses whose session at this mailbox was erased after `named_ms`, in milliseconds since
-/// 1970.
+/// The ID under which the cluster's erasure list has the address with this identifier hash. No session has this ID.
+pub fn erased_address_id(identifier_hash: u128) -> SessionId {
+    SessionId(identifier_hash)
+}
+
+/// Whether the owner of the address was erased after `named_ms`, in milliseconds since 1970, and has not returned to
+/// this mailbox.
+/// # Errors
+/// A shard has no leader.
+pub async fn is_erased_since(host: &impl Host, account: &Account, address: &str, named_ms: u64) -> Result<bool, Error> {
+    let session = visitor_of(account, address).session;
+    let listed = chat::identifier_hash(account.site, IdentifierKind::Email, address).map(erased_address_id);
+    let is_erased = listed.into_iter().chain([session]).any(|id| host.takeover(id).erased_ms > named_ms);
+    Ok(is_erased && !host.find_message(session, "").await?.is_linked)
+}
+
+/// Removes and returns the addresses whose owners were erased after `named_ms`.
 /// # Errors
 /// A shard has no leader.
 pub async fn take_erased(
@@ -17,8 +34,7 @@ pub async fn take_erased(
 ) -> Result<Vec<String>, Error> {
     let mut erased = Vec::new();
     for address in &*addresses {
-        let session = visitor_of(account, address).session;
-        if host.takeover(session).erased_ms > named_ms && !host.find_message(session, "").await?.is_linked {
+        if is_erased_since(host, account, address, named_ms).await? {
             erased.push(address.clone());
         }
     }

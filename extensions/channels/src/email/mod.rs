@@ -33,7 +33,7 @@ mod shard_host;
 mod thread;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
-pub use erased_recipients::take_erased;
+pub use erased_recipients::{erased_address_id, is_erased_since, take_erased};
 pub use headers::{address, one_line, subject_line};
 pub use incoming::Incoming;
 pub use intake::{Arrival, accept};

@@ -2,14 +2,14 @@
 //! Invariant: the same messages always give the same Message-ID, so mail systems can drop the duplicate after a
 //! failover.
 
-use super::erased_recipients::take_erased;
+use super::erased_recipients::is_erased_since;
 use super::headers::{address, one_line};
 use super::safe_html::escape;
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
 use chat::{ChannelWork, ReplyHeaders};
-use host::{Error, Host};
+use host::Host;
 use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use lettre::message::header::ContentTransferEncoding::Base64;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
@@ -107,23 +107,33 @@ impl Batch {
         }
     }
 
-    /// Removes the erased people after the first recipient. Returns those whom the author had chosen, each as
+    /// Removes the erased people from the recipients. Returns those whom the author had chosen, each as
     /// `address: reason`.
     /// # Errors
-    /// A shard has no leader.
+    /// The first recipient was erased, or a shard has no leader.
     pub async fn remove_erased(
         &mut self,
         host: &impl Host,
         account: &Account,
         work: &ChannelWork,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, Failure> {
         let Some(headers) = &mut self.headers else { return Ok(Vec::new()) };
         let chosen_ms = work.messages[0].1.as_ref().filter(|_| headers.signature.is_some()).map(|event| event.ts_ms);
-        let (mut others, mut erased) = (headers.to.split_off(headers.to.len().min(1)), Vec::new());
-        for list in [&mut others, &mut headers.cc, &mut headers.bcc] {
-            erased.extend(take_erased(host, account, list, chosen_ms.unwrap_or(work.link.inbound_ms)).await?);
+        let mut erased = Vec::new();
+        for one in headers.to.iter().chain(&headers.cc).chain(&headers.bcc) {
+            // The contact is filled in by default, so their address does not show that the author chose them again.
+            let named_ms = if *one == work.link.to.address { 0 } else { chosen_ms.unwrap_or(work.link.inbound_ms) };
+            if is_erased_since(host, account, one, named_ms).await.map_err(|error| Failure::retry(error.detail))? {
+                erased.push(one.clone());
+            }
         }
-        headers.to.append(&mut others);
+        if headers.to.first().is_some_and(|first| erased.contains(first)) {
+            let detail = "the recipient was erased: to write to them again, start a new email";
+            return Err(Failure::Refused(FailureReason::Unreachable, detail.into()));
+        }
+        for list in [&mut headers.to, &mut headers.cc, &mut headers.bcc] {
+            list.retain(|one| !erased.contains(one));
+        }
         if chosen_ms.is_none() {
             erased.clear();
         }

@@ -1,8 +1,11 @@
 //! Tests the headers of replies, and undo, against a real shard.
 
 use super::*;
+use crate::Failure;
+use crate::email::erased_address_id;
 use chat::ChannelWork;
 use proto::ids::AgentId;
+use proto::model::directory::IdentifierKind;
 use proto::model::thread::{EmailAddress, EmailHeaders, EmailPart, EmailSend};
 
 const BOSS: &str = "boss@example.org";
@@ -60,6 +63,20 @@ impl Desk {
         let start = ChannelChange::Start { sends: work.link.queue[..batch.completes as usize].to_vec() };
         let recipients = message.envelope().to().iter().map(ToString::to_string).collect();
         (start, String::from_utf8(message.formatted()).unwrap(), recipients, id)
+    }
+
+    fn erase_address(&self, address: &str, at_ms: u64) {
+        let hash = chat::identifier_hash(self.account.site, IdentifierKind::Email, address).unwrap();
+        self.host.erasures.lock().insert(erased_address_id(hash), at_ms);
+    }
+
+    /// The number of the next email's recipients, and of those who are reported as erased.
+    fn count_recipients(&self, session: SessionId) -> Result<(usize, usize), Failure> {
+        let (work, from) = (self.work(session), address(MAILBOX).unwrap());
+        let mut batch = Batch::next(&self.account, &work, 60_000)?.unwrap();
+        let reported = ready(batch.remove_erased(&self.host, &self.account, &work))?;
+        let (message, _) = batch.compose(&self.account, (session, &work.link.to), ("Shop", &from), vec![])?;
+        Ok((message.envelope().to().len(), reported.len()))
     }
 
     fn log(&self, session: SessionId, change: ChannelChange) -> bool {
@@ -210,17 +227,32 @@ fn erased_person_gets_no_copy_until_they_return_or_are_named_again() {
     let (plain, composed) = (desk.receive(email(MIA, 1, WITH_NOA, "Hi")), desk.receive(email(MIA, 2, "", "Hi")));
     desk.write(plain, "Our answer", None);
     desk.compose(composed, "Our answer");
-    // The number of recipients, and of those who are reported as left out.
-    let counts = |session: SessionId, erased_ms: u64| {
-        desk.host.fake.state().takeover.erased_ms = erased_ms;
-        let (work, from) = (desk.work(session), address(MAILBOX).unwrap());
-        let mut batch = Batch::next(&desk.account, &work, 60_000).unwrap().unwrap();
-        let reported = ready(batch.remove_erased(&desk.host, &desk.account, &work)).unwrap();
-        let (message, _) = batch.compose(&desk.account, (session, &work.link.to), ("Shop", &from), vec![]).unwrap();
-        (message.envelope().to().len(), reported.len())
+    let counts = |erased_ms: u64| {
+        // Noa's session at this mailbox is erased. The boss never had one.
+        desk.host.erasures.lock().insert(desk.sender(NOA), erased_ms);
+        desk.erase_address(BOSS, erased_ms);
+        [plain, composed].map(|session| desk.count_recipients(session).unwrap())
     };
-    assert_eq!([counts(plain, 500), counts(composed, 500)], [(2, 0), (3, 0)]);
-    assert_eq!([counts(plain, 50_000), counts(composed, 50_000)], [(1, 0), (1, 2)]);
+    assert_eq!(counts(500), [(2, 0), (3, 0)]);
+    assert_eq!(counts(50_000), [(1, 0), (1, 2)]);
     desk.receive(email(NOA, 3, "", "I am back"));
-    assert_eq!([counts(plain, 50_000), counts(composed, 50_000)], [(2, 0), (2, 1)]);
+    assert_eq!(counts(50_000), [(2, 0), (2, 1)]);
+}
+
+#[test]
+fn erased_recipient_of_a_forward_gets_no_email_until_they_return() {
+    let desk = Desk::new();
+    desk.receive(email(NOA, 1, "", "The lamp is broken"));
+    let parent = Some(desk.sender(NOA));
+    let forward = |key| ready(start_thread(&desk.host, &desk.account, (MIA, "Fwd: Lamp"), key, parent)).unwrap();
+    let (plain, composed) = (forward("a"), forward("b"));
+    desk.write(plain, "Any news?", None);
+    desk.compose(composed, "Any news?");
+    // Both emails were written after the erasure.
+    desk.erase_address(MIA, 500);
+    for session in [plain, composed] {
+        assert!(matches!(desk.count_recipients(session), Err(Failure::Refused(..))));
+    }
+    desk.receive(email(MIA, 2, "", "I am back"));
+    assert_eq!([plain, composed].map(|session| desk.count_recipients(session).unwrap()), [(1, 0), (3, 0)]);
 }

@@ -10,6 +10,7 @@ use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::model::channel::InboundState;
 use proto::peer::{Page, ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 
 pub(super) struct ShardHost {
     /// Has the filter, the moderation and the version.
@@ -17,13 +18,16 @@ pub(super) struct ShardHost {
     shard: Mutex<(Shard, RowMap)>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
+    /// The cluster's erasure list, with times in milliseconds since 1970.
+    pub erasures: Mutex<BTreeMap<SessionId, u64>>,
 }
 
 impl ShardHost {
     pub fn new(version: u16) -> ShardHost {
         let rows = RowMap::new();
         let shard = Mutex::new((Shard::open(ShardId(1), 1, &rows).unwrap(), rows));
-        let host = ShardHost { fake: FakeHost::default(), shard, commands_left: Mutex::new(None) };
+        let host =
+            ShardHost { fake: FakeHost::default(), shard, commands_left: Mutex::new(None), erasures: Mutex::default() };
         host.set_version(version);
         host
     }
@@ -136,6 +140,6 @@ impl Host for ShardHost {
     }
 
     fn takeover(&self, session: SessionId) -> Takeover {
-        self.fake.takeover(session)
+        Takeover { at_ms: 0, erased_ms: self.erasures.lock().get(&session).copied().unwrap_or(0) }
     }
 }

@@ -113,7 +113,13 @@ pub async fn new_email(
             let state = email_state(&app, site, source).await?;
             let state = state.ok_or_else(|| Problem::refused("forward_of: no such email conversation"))?;
             parent = Some(state.thread.and_then(|thread| thread.parent).unwrap_or(source));
-        } else if known.is_none_or(|view| view.link.is_none()) {
+        }
+        // A forward creates no customer. Only an erased recipient needs a session again, or the email would be refused.
+        let needs_session = match parent {
+            Some(_) => Box::pin(email::is_erased_since(&host, &account, &to, 0)).await?,
+            None => known.is_none_or(|view| view.link.is_none()),
+        };
+        if needs_session {
             let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to.clone()) };
             recipient.to.is_verified = false;
             inbound::open(&host, &account, &recipient).await?;

@@ -198,8 +198,7 @@ pub async fn send(
         batch.signature = signature(app, account, agent);
     }
     let host = NodeHost(app.clone());
-    let erased =
-        Box::pin(batch.remove_erased(&host, account, work)).await.map_err(|error| Failure::retry(error.detail))?;
+    let erased = Box::pin(batch.remove_erased(&host, account, work)).await?;
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
     let choices = batch.choices;
     let sent = move |refused: Vec<String>| match [refused, erased].concat() {

@@ -278,18 +278,7 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
         return Ok(());
     }
     // Record the erasure first, so that restoring a backup does not bring the sessions back.
-    let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
-    let record = match seal {
-        Some(Seal { sealed_ms, .. }) => {
-            MetaCommand::RecordForRestore { record: RestoreRecord::Erased { sessions, sealed_ms } }
-        }
-        None => MetaCommand::RecordErasures { sessions },
-    };
-    match propose(app, record).await {
-        // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
-        Err(problem) if problem.status != 422 => return Err(problem),
-        Ok(_) | Err(_) => {}
-    }
+    record_erasures(app, earlier.iter().chain([view]).map(|view| view.session).collect(), seal).await?;
     for earlier in &earlier {
         erase_session(app, earlier, seal).await?;
     }
@@ -301,6 +290,21 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     }
     erase_session(app, view, seal).await?;
     forget_status().await
+}
+
+/// Adds these IDs to the cluster's erasure list.
+pub(super) async fn record_erasures(app: &App, sessions: Vec<SessionId>, seal: Option<Seal>) -> Result<(), Problem> {
+    let record = match seal {
+        Some(Seal { sealed_ms, .. }) => {
+            MetaCommand::RecordForRestore { record: RestoreRecord::Erased { sessions, sealed_ms } }
+        }
+        None => MetaCommand::RecordErasures { sessions },
+    };
+    match propose(app, record).await {
+        // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
+        Err(problem) if problem.status != 422 => Err(problem),
+        Ok(_) | Err(_) => Ok(()),
+    }
 }
 
 /// Closes a session and erases it up to its newest event, in as many steps as needed. Under a seal, the shard closes it

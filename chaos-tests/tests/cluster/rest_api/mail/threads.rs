@@ -81,6 +81,28 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erased_person_who_never_wrote_leaves_the_cc_of_other_threads() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let copied = email(1, "Cc: noa@example.org, eve@example.org\r\n", "Hello");
+    let received = json_of(&deliver(&mail, &bearer, &copied).await?)?;
+    let path = format!("/v1/conversations/{}/emails", text(&received["session"])?);
+    for (address, route, id, left) in [
+        ("noa@example.org", "customers", "session", json!(["eve@example.org"])),
+        ("eve@example.org", "visitors", "visitor", json!([])),
+    ] {
+        let added = mail.call_ok("POST", "/v1/customers", Some(json!({ "email": address }))).await?;
+        mail.call_ok("DELETE", &format!("/v1/{route}/{}", text(&added[id])?), None).await?;
+        ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == left, "{route}");
+    }
+    // A new forward names the person again.
+    let body = json!({ "to": "noa@example.org", "subject": "Fwd: Order", "forward_of": received["session"] });
+    mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
+    ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == json!(["noa@example.org"]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;

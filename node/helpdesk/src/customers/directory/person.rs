@@ -5,9 +5,11 @@ use super::scan::wait_for_links;
 use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
 use crate::customers::visitors::{
     Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
+    record_erasures,
 };
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
+use channels::email::erased_address_id;
 use chat::limits::DIRECTORY_PAGE_MAX;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
@@ -18,7 +20,7 @@ use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Command;
 use proto::model::customer::CustomerChange;
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange, DirectoryQuery, LinkKind, Tree};
+use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange, DirectoryQuery, IdentifierKind, LinkKind, Tree};
 use proto::peer::ShardCall;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -118,7 +120,9 @@ pub async fn visitor_views(app: &App, view: SessionView) -> Result<Vec<SessionVi
 
 /// Erases the sessions in a visitor's export. The visitor's own is last, so that a retry still finds the others.
 pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem> {
-    for member in visitor_members(app, view).await?.into_iter().rev() {
+    let members = visitor_members(app, view).await?;
+    record_addresses(app, &tree(app, view.site, view.session).await?, &members, None).await?;
+    for member in members.into_iter().rev() {
         let mut after = None;
         while let page @ [.., last] = &threads(app, view.site, member, after).await?[..] {
             after = Some(*last);
@@ -178,11 +182,26 @@ pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Re
     let members = members_of(&current).into_iter().rev().collect();
     // Another request may replace the seal. The erasure is complete only when none is left.
     while let Some(seal) = Seal::of(site, root, &current) {
+        record_addresses(app, &current, &members_of(&current), Some(seal)).await?;
         erase_members(app, seal, &members_of(&current)).await?;
         current = tree(app, site, root).await?;
     }
     let found = view::read_all(app, site, members).await?;
     Ok(found.into_iter().map(|(customer, _)| customer.visitor).collect())
+}
+
+/// Stops the emails that other customers' threads would send to these members. Call it while they still have their
+/// identifiers. An address that a visitor typed may be someone else's, so it does not count.
+async fn record_addresses(app: &App, tree: &Tree, members: &[SessionId], seal: Option<Seal>) -> Result<(), Problem> {
+    let ids: Vec<SessionId> = tree
+        .members
+        .iter()
+        .filter(|member| members.contains(&member.session))
+        .flat_map(|member| &member.identifiers.list)
+        .filter(|one| one.is_trusted && one.kind == IdentifierKind::Email)
+        .map(|one| erased_address_id(one.hash))
+        .collect();
+    if ids.is_empty() { Ok(()) } else { Box::pin(record_erasures(app, ids, seal)).await }
 }
 
 async fn erase_members(app: &App, seal: Seal, members: &[SessionId]) -> Result<(), Problem> {
